@@ -6,34 +6,33 @@ import json
 import os
 import random
 import re
+import signal
 import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+import dlog
 import pytest
 from certificates import Authority
-from dlog_command import dlog, dlog_at
-from node import NodeCluster, free_port
+from node import Node, children_of, free_port
+from selection import require_installed, require_root
 from tunnels import (
-    ENVIRONMENT, PASSWORD, SASL, Connected, Gateway, Networks, Relay, TunnelNode, run, tunnel, write_secret,
+    ENVIRONMENT, PASSWORD, PEER_PROGRAMS, TOPIC, Connected, Networks, Relay, Running, TunnelNode, psql, run, tunnel,
+    write_secret,
 )
 from waiting import PATIENCE_S, eventually
 
 pytestmark = pytest.mark.full
-TOPIC = "_dlog_tunnel"
 
 
 @pytest.fixture
 def node(tmp_path):
     with TunnelNode(tmp_path) as node:
-        node.add_users()
-        tunnel("init", *node.owner)
         yield node
 
 
-def add(node, name: str, *words: str):
-    tunnel("add", name, "--output", node.folder / f"{name}.conf", *node.admin, *words)
-    return node.folder / f"{name}.conf"
+def identity(client: Connected) -> str:
+    return client.get("/v1/whoami").partition(b"\r\n\r\n")[2].decode().strip()
 
 
 def edited(file, setting: str, value: object):
@@ -44,10 +43,6 @@ def edited(file, setting: str, value: object):
 
 def diagnosis(file) -> str:
     return tunnel("connect", file, "--kafka-port=0", "--postgres-port=0", "--http-port=0", "--timeout=2s", code=1)
-
-
-def psql(host: str, port: int) -> list[str]:
-    return ["psql", "-XAtq", "-h", host, "-p", str(port), "-U", "ann", "dlog"]
 
 
 @contextlib.contextmanager
@@ -63,172 +58,182 @@ def sql_session(client: Connected):
 
 
 def test_clients_reach_a_node_through_connect_until_their_peer_is_removed(node):
-    with Gateway(node, *node.owner, *node.targets) as gateway, Connected(add(node, "laptop")) as laptop:
+    with Connected(node.add_peer("laptop")) as laptop:
         records = "".join(f"{os.urandom(500).hex()}\n" for _ in range(3000))
-        dlog(node, "topic", "create", "fruit", "--partitions", 1)
+        node.as_owner("topic", "create", "fruit", "--partitions", 1)
         laptop.kcat("-P", "-t", "fruit", text=records)
         assert laptop.kcat("-G", "eaters", "-o", "beginning", "-e", "-q", "fruit") == records
         assert run(*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT count(*) FROM fruit") == "3000\n"
-        url = f"http://127.0.0.1:{laptop.ports('http')[0]}/v1/whoami"
-        assert run("curl", "-s", "--user", f"ann:{PASSWORD}", url).strip() == "User:ann"
-        assert laptop.get("/v1/whoami").startswith(b"HTTP/1.1 401")
-        # An ACL for the host 127.0.0.1 must not match a peer.
-        caller = run(node.program, "whoami", "--json", "--bootstrap", f"127.0.0.1:{laptop.ports('kafka')[0]}",
-                     *SASL[:-2])
-        assert json.loads(caller)["host"].startswith("127.77.1.")
+        with dlog.connect(laptop.bootstrap) as client:  # It discovers the local PostgreSQL port.
+            assert client.query_sql("SELECT current_user").scalar() == "ann"
+        for name in ("received_bytes_total", "sent_bytes_total"):
+            node.wait_for_metric(name, until=lambda count: count > len(records))
 
-        with Connected(add(node, "phone")) as phone, sql_session(laptop) as ending, sql_session(phone) as staying:
-            tunnel("remove", "laptop", *node.owner)
+        with Connected(node.add_peer("phone")) as phone, sql_session(laptop) as ending, sql_session(phone) as staying:
+            node.as_owner("tunnel", "remove", "laptop")
             assert ending.wait(PATIENCE_S) != 0 and "connection" in ending.stderr.read()
-            gateway.wait_for_log("peers: 1", count=2)
+            for name in ("peers", "active_peers", "connections"):
+                node.wait_for_metric(name, equals=1)
             assert "no handshake" in diagnosis(node.folder / "laptop.conf")
-            assert phone.get("/healthz").startswith(b"HTTP/1.1 200") and staying.poll() is None
-        assert re.findall(r"^  (\S+)", tunnel("list", *node.owner), re.MULTILINE)[1:] == ["gateway-10.77.0.1", "phone"]
+            assert identity(phone) == "User:ann" and staying.poll() is None
+        assert list(node.members()) == ["node-1", "phone"]
 
 
-def test_stock_wireguard_reaches_a_node_with_its_own_key_but_not_with_another_peers_address(node):
-    with Networks() as networks, Gateway(node, *node.owner, *node.targets, host=networks.hosts[0]):
+def test_a_peer_has_its_users_privileges_and_is_not_a_local_client(node):
+    for topic in ("own", "local"):
+        node.as_owner("topic", "create", topic)
+    node.as_owner("acl", "add", "--allow", "*", "--host", "127.0.0.1", "--operation", "all", "--cluster", "--topic", "*")
+    node.as_owner("acl", "add", "--allow", "ann", "--operation", "all", "--topic", "own")
+    with Connected(write_secret(node.folder / "ann.conf", node.as_owner("tunnel", "add", "ann"))) as ann:
+        caller = run(node.program, "whoami", "--bootstrap", ann.bootstrap)
+        assert "a WireGuard key" in caller and node.members()["ann"]["address"] in caller
+        assert identity(ann) == "User:ann"
+        assert [each["topic"] for each in json.loads(ann.kcat("-L", "-J"))["topics"]] == ["own"]
+        run(*psql("127.0.0.1", ann.ports("postgres")[0]), "-c", 'SELECT * FROM "local"', code=1)
+        assert "alter privilege" in tunnel("add", "root", "--bootstrap", ann.bootstrap, code=1)
+    assert "invalid user" in node.as_owner("tunnel", "add", "ANONYMOUS", code=1)
+
+
+def test_a_forged_proxy_header_gives_no_identity(node):
+    header = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x13" + bytes([10, 77, 1, 9, 10, 77, 0, 1, 1, 1, 37, 172]) + b"\xe0\0\4root"
+    requests = {"http": b"GET /v1/whoami HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
+                "postgres": b"\0\0\0\x21\0\3\0\0user\0root\0database\0dlog\0\0", "kafka": b"\0\0\0\x0a\0\x12\0\0root\0\0"}
+    successes = {"http": rb"HTTP/1.1 200", "postgres": rb"R", "kafka": rb"(?s)....root"}
+    public_ports = {"http": node.http_port, "postgres": node.postgres_port, "kafka": node.port}
+
+    def is_served(protocol: str, family: int, address: object) -> bool:
+        with socket.socket(family) as line, contextlib.suppress(ConnectionResetError):
+            line.settimeout(PATIENCE_S)
+            line.connect(address)
+            line.sendall(header + requests[protocol])
+            return bool(re.match(successes[protocol], line.makefile("rb").read(12)))
+        return False
+
+    with Connected(node.add_peer("laptop")) as laptop, contextlib.chdir(node.data):
+        for protocol, public_port in public_ports.items():
+            assert is_served(protocol, socket.AF_UNIX, own := f"tunnel-{protocol}.sock")
+            assert os.stat(own).st_mode & 0o077 == 0
+            for port in (laptop.ports(protocol)[0], public_port):
+                assert not is_served(protocol, socket.AF_INET, ("127.0.0.1", port))
+
+
+def test_other_local_users_and_web_pages_cannot_use_the_ports_of_connect(node):
+    require_root("run a client as another user")
+
+    def as_nobody(client: Connected) -> bytes:
+        return subprocess.run(["curl", "-s", f"127.0.0.1:{client.ports('http')[0]}/v1/whoami"], user="nobody",
+                              capture_output=True, timeout=PATIENCE_S).stdout
+
+    with Connected(node.add_peer("own")) as own, Connected(node.add_peer("shared"), "--all-users") as shared:
+        assert (as_nobody(own), as_nobody(shared).strip(), identity(own)) == (b"", b"User:ann", "User:ann")
+        own.wait_for_log("it belongs to the user id 65534")
+        query = ["curl", "-sf", f"127.0.0.1:{own.ports('http')[0]}/v1/sql", "-d", "SELECT 1"]
+        run(*query)
+        for header in ("Origin: http://attacker.example", "Host: rebound.example"):
+            run(*query, "-H", header, code=22)
+
+
+def test_stock_wireguard_reaches_a_node_with_its_own_key_but_not_with_another_peers_address(tmp_path):
+    with Networks() as networks, TunnelNode(tmp_path, endpoint_host=networks.hosts[0]) as node:
         private, inside = run("wg", "genkey").strip(), networks.within(1)
-        file = add(node, "stock", "--public-key", run("wg", "pubkey", text=private).strip())
+        file = node.add_peer("stock", "--public-key", run("wg", "pubkey", text=private).strip())
         file.write_text(re.sub(r"# PrivateKey = .*", f"PrivateKey = {private}", file.read_text()))
-        other = re.search(r"Address = (\S+)/32", add(node, "other").read_text())[1]
-        dlog(node, "topic", "create", "fruit")
+        other = re.search(r"Address = (\S+)/32", node.add_peer("other", user="root").read_text())[1]
         with networks.stock(1, file) as interface:
-            kcat = [*inside, "kcat", "-b", "10.77.0.1:9092", "-m", PATIENCE_S, *SASL, "-t", "fruit"]
-            run(*kcat, "-P", text="apples\n")
-            assert run(*kcat, "-C", "-e", "-q") == "apples\n"
-            assert run(*inside, *psql("10.77.0.1", 5432), "-c", "SELECT count(*) FROM fruit") == "1\n"
-            run(*inside, "curl", "-s", f"http://10.77.0.1:{node.port}", code=7)  # Only forwarded ports are open.
+            assert run(*inside, "curl", "-s", "http://10.77.0.1:9644/v1/whoami").strip() == "User:ann"
+            run(*inside, "curl", "-s", f"http://10.77.0.1:{node.port}", code=7)  # Only the three ports are open.
+            node.wait_for_metric("rejected_connections_total")
             run(*inside, "ip", "address", "add", other, "dev", interface)
-            run(*inside, "curl", "-s", "-m", 2, "--interface", other, "http://10.77.0.1:9644/healthz", code=28)
+            run(*inside, "curl", "-s", "-m", 2, "--interface", other, "http://10.77.0.1:9644/v1/whoami", code=28)
 
 
-class TunnelCluster(NodeCluster):
-    def start(self, number: int, known: list[int]) -> None:
-        members = ",".join(f"{other}={self.addresses[other]}" for other in known)
-        own = {"node-id": str(number), "cluster-nodes": members, "cores": "1"}
-        self.nodes[number] = TunnelNode(self.folder / str(number), own | self.settings, waits=False)
+def test_boringtun_reaches_a_node_through_onetun(tmp_path):
+    require_installed(PEER_PROGRAMS / "onetun")
+    with Networks() as networks, TunnelNode(tmp_path, endpoint_host=networks.hosts[0]) as node:
+        config, inside = dict(re.findall(r"(\w+) = (\S+)", node.add_peer("laptop").read_text())), networks.within(1)
+        # onetun does not rewrite Kafka's responses, so it listens on the advertised address.
+        run(*inside, "ip", "address", "add", "10.77.0.1", "dev", "lo")
+        node.as_owner("topic", "create", "fruit")
+        with Running(tmp_path, "Tunneling", *inside, PEER_PROGRAMS / "onetun", "10.77.0.1:9092:10.77.0.1:9092",
+                     "127.0.0.1:5432:10.77.0.1:5432", "--endpoint-addr", config["Endpoint"], "--endpoint-public-key",
+                     config["PublicKey"], "--private-key", config["PrivateKey"], "--source-peer-ip",
+                     config["Address"].removesuffix("/32")):
+            select = [*inside, *psql("127.0.0.1", 5432), "-c", "SELECT current_user, count(*) FROM fruit"]
+            eventually(lambda: run(*select), equals="ann|0\n", ignoring=AssertionError)
+            run(*inside, "kcat", "-P", "-b", "10.77.0.1:9092", "-t", "fruit", text="apples\n")
+            assert run(*select) == "ann|1\n"
 
 
-def test_connect_reaches_three_nodes_and_survives_the_loss_of_one_with_its_gateway(tmp_path):
-    with TunnelCluster(tmp_path) as cluster, contextlib.ExitStack() as stack:
-        first = cluster.nodes[1]
-        first.add_users()
-        assert "only one node" in tunnel("init", *first.owner, code=1)
-        tunnel("init", *first.admin)
-        gateways = {number: stack.enter_context(Gateway(node, *node.admin, *node.targets))
-                    for number, node in cluster.nodes.items()}
-        laptop = stack.enter_context(Connected(add(first, "laptop")))
-        dlog(first, "topic", "create", "fruit", "--partitions", 3)
-        brokers = json.loads(laptop.kcat("-L", "-J"))["brokers"]
-        assert {each["name"] for each in brokers} == {f"127.0.0.1:{port}" for port in laptop.ports("kafka")}
-        for partition in range(3):
-            laptop.kcat("-P", "-t", "fruit", "-p", partition, text="before\n")
-
-        topics = json.loads(run("kcat", "-b", f"127.0.0.1:{first.admin_port}", *SASL, "-X", "sasl.username=root", "-L",
-                                "-J", "-t", TOPIC))["topics"]
-        lost = topics[0]["partitions"][0]["leader"]
-        gateways[lost].process.kill()
-        cluster.nodes[lost].kill()
-        alive = lost % 3 + 1
-        for partition in range(3):
-            laptop.kcat("-P", "-t", "fruit", "-p", partition, "-X", "enable.idempotence=true", text="after\n")
-        assert sorted(laptop.kcat("-C", "-t", "fruit", "-e", "-q").split()) == ["after"] * 3 + ["before"] * 3
-        tunnel("remove", "laptop", *cluster.nodes[alive].admin)
-        gateways[alive].wait_for_log("peers: 0", count=2)
+def test_the_commands_use_a_profile_with_tls_and_a_password(tmp_path, monkeypatch):
+    authority, port, address = Authority(tmp_path), free_port(), f"127.0.0.1:{free_port()}"
+    settings = {"listen": f"PLAINTEXT://127.0.0.1:{port},SASL_SSL://{address}",
+                "ssl-keystore-location": str(authority.issue("node"))}
+    monkeypatch.setitem(ENVIRONMENT, "XDG_CONFIG_HOME", str(tmp_path))
+    with TunnelNode(tmp_path, settings, port=port) as node:
+        for user in ("root", "ann"):
+            node.as_owner("user", "add", user, "--password-file", write_secret(tmp_path / "password", PASSWORD))
+        node.as_owner("acl", "add", "--allow", "root", "--operation", "alter", "--cluster")
+        node.as_owner("acl", "add", "--allow", "ann", "--operation", "all", "--topic", "*")
+        run(node.program, "profile", "add", "site", "--bootstrap", address, "--user", "root", "--ca", authority.certificate)
+        tunnel("add", "laptop", "--profile", "site")
+        monkeypatch.setitem(ENVIRONMENT, "DLOG_PROFILE", "site")
+        any_host = ["-X", "ssl.endpoint.identification.algorithm=none"]
+        assert "laptop" in tunnel("list", *any_host)
+        other = Authority(tmp_path, "other").certificate
+        assert "unknown authority" in tunnel("list", *any_host, "-X", f"ssl.ca.location={other}", code=1)
+        assert "alter privilege" in tunnel("remove", "laptop", "-X", "sasl.username=ann", code=1)
+        assert "do not support" in tunnel("list", "-X", "linger.ms=1", code=2)
 
 
-def test_a_listener_without_authentication_is_never_forwarded_to(node):
-    serve = ["serve", *node.owner, "--key-file", node.folder / "gateway.key", "--endpoint", f"127.0.0.1:{free_port()}"]
-    assert "not safe" in tunnel(*serve, f"--forward=kafka={node.bootstrap}", code=1)
-    assert "expected PROTOCOL" in tunnel(*serve, f"--forward=kafka=unix:{node.data}/dlog.sock", code=2)
-    with Gateway(node, *node.owner, *node.targets) as gateway, Connected(add(node, "laptop")) as laptop:
-        assert laptop.get("/v1/whoami").startswith(b"HTTP/1.1 401")
+def test_a_topic_without_the_setting_is_rejected_until_it_is_replaced(tmp_path):
+    with Node(tmp_path, {"cores": "1"}) as plain:
+        assert children_of(plain.pid) == [] and list(plain.data.glob("tunnel*")) == []
+        assert "--wireguard" in tunnel("list", "--bootstrap", f"unix:{plain.data}/dlog.sock", code=1)
+        run(plain.program, "topic", "create", TOPIC, "--partitions", 1, "--bootstrap", plain.bootstrap)
+    with TunnelNode(tmp_path, waits=False) as node:
+        node.wait_for_log("may be forged")
+        assert f"dlog topic delete {TOPIC}" in node.as_owner("tunnel", "add", "laptop", code=1)
+        node.as_owner("topic", "delete", TOPIC)
+        node.wait_until_ready()
+        assert list(node.members()) == ["node-1"]
+
+
+def test_a_gateway_registers_again_with_a_new_key_and_after_its_removal(tmp_path):
+    with TunnelNode(tmp_path / ("a long directory " * 8)) as node:
+        old = node.add_peer("laptop")
         node.stop()
-        node.scheme = ""
+        (node.data / "tunnel.key").unlink()
         node.start()
-        url = f"http://127.0.0.1:{node.http_port}/v1/whoami"
-        eventually(lambda: "ANONYMOUS" in run("curl", "-s", url), ignoring=AssertionError)
-        eventually(lambda: laptop.get("/v1/whoami") or "not safe" in gateway.log, equals=True)
-        run(*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT 1", code=2)
-    for target in node.targets[1:]:
-        assert "not safe" in tunnel(*serve, target, code=1)
+        assert "dlog tunnel show" in diagnosis(old)
+        node.as_owner("tunnel", "remove", "node-1")
+        eventually(lambda: "node-1" in node.members(), interval_s=0.2)
+        show = ["tunnel", "show", "laptop", "--key-from"]
+        assert "does not have the private key" in node.as_owner(*show, node.add_peer("other"), code=1)
+        with Connected(write_secret(old, node.as_owner(*show, old))) as laptop:
+            assert identity(laptop) == "User:ann"
 
 
-def test_listeners_with_tls_are_verified_too(tmp_path):
-    authority = Authority(tmp_path)
-    with TunnelNode(tmp_path, {"ssl-keystore-location": str(authority.issue("node"))}) as node:
-        node.add_users()
-        tunnel("init", *node.owner)
-        targets = [target.replace("=127", "=tls://127") for target in node.targets[1:]]
-
-        def restart(scheme: str) -> None:
-            node.stop()
-            node.scheme = scheme
-            node.start()
-            eventually(lambda: run("curl", "-skf", f"https://127.0.0.1:{node.http_port}/readyz"),
-                       ignoring=AssertionError)
-
-        restart("sasl+tls://")
-        with Gateway(node, *node.owner, *targets), Connected(add(node, "laptop")) as laptop:
-            assert run(*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT 1") == "1\n"
-            url = f"https://127.0.0.1:{laptop.ports('http')[0]}/v1/whoami"
-            assert run("curl", "-sk", "--user", f"ann:{PASSWORD}", url).strip() == "User:ann"
-        restart("tls://")
-        for target in targets:
-            assert "not safe" in tunnel("serve", *node.owner, "--key-file", tmp_path / "gateway.key", "--endpoint",
-                                        f"127.0.0.1:{free_port()}", target, code=1)
-
-
-def test_only_super_users_can_write_the_peers(tmp_path):
-    with TunnelNode(tmp_path) as node:
-        assert "has no ACLs" in tunnel("init", *node.owner, code=1)
-        node.add_users()
-        assert "not a super user" in tunnel("init", "--bootstrap", node.bootstrap, code=1)
-        assert "dlog-tunnel init" in tunnel("list", *node.owner, code=1)
-        dlog(node, "topic", "create", TOPIC)
-        assert "may be forged" in tunnel("init", *node.owner, code=1)
-        dlog(node, "topic", "delete", TOPIC)
-        # If the creation fails, the ACL must not stay: it would vouch for a topic that a tenant has just created.
-        dlog(node, "topic", "create", colliding := TOPIC.replace("_t", ".t"))
-        assert "cannot create the topic" in tunnel("init", *node.owner, code=1)
-        assert TOPIC not in dlog(node, "acl", "list")
-        dlog(node, "topic", "delete", colliding)
-        for _ in range(2):
-            tunnel("init", *node.admin)
-        forged = run("kcat", "-P", "-b", f"127.0.0.1:{node.admin_port}", *SASL, "-t", TOPIC, text="x\n", code=1)
-        assert "authorization failed" in forged
-        with Gateway(node, *node.owner, *node.targets) as gateway:
-            dlog_at(node.owner[1], "acl", "delete", "--deny", "*", "--topic", TOPIC)
-            assert gateway.process.wait(PATIENCE_S) == 1 and "may be forged" in gateway.log
+def test_a_restored_cluster_has_its_peers_and_its_own_gateway(node, tmp_path):
+    old = node.add_peer("laptop")
+    node.as_owner("backup", "create", tmp_path / "backup")
+    with TunnelNode(tmp_path / "restored", {"node-id": "7", "wireguard-address": "10.77.0.1"}) as restored:
+        restored.as_owner("backup", "restore", tmp_path / "backup")
+        eventually(lambda: list(restored.members()), equals=["node-7", "laptop"], interval_s=0.2)
+        with Connected(write_secret(old, restored.as_owner("tunnel", "show", "laptop", "--key-from", old))) as laptop:
+            assert identity(laptop) == "User:ann"
 
 
 def test_a_tenant_with_all_topics_cannot_reach_the_peers_through_sql(node):
-    dlog_at(node.owner[1], "acl", "delete", "--allow", "ann", "--cluster")
+    node.as_owner("acl", "add", "--allow", "*", "--operation", "all", "--topic", "*", "--transactional-id", "*")
     sql = [*psql("127.0.0.1", node.postgres_port), "-c"]
     run(*sql, "CREATE TABLE own (n int); INSERT INTO own VALUES (1)")
     attacks = [f"CREATE TABLE {TOPIC} (n int)", f"ALTER TABLE own RENAME TO {TOPIC}",
                f"CREATE MATERIALIZED VIEW {TOPIC} AS SELECT count(*) AS n FROM own"]
     for statement in [*attacks, f"SELECT * FROM {TOPIC}", f'SELECT * FROM "{TOPIC.upper()}"', f"TRUNCATE {TOPIC}",
                       f"INSERT INTO {TOPIC} (_key, _value) VALUES ('a', 'b')", f"DROP TABLE {TOPIC}",
-                      f"ALTER TABLE {TOPIC} RENAME TO taken", f"GRANT ALL ON {TOPIC} TO ann"]:
+                      f"ALTER TABLE {TOPIC} RENAME TO taken"]:
         run(*sql, statement, code=1)
-    assert json.loads(tunnel("list", "--json", *node.owner)) == []
-    dlog_at(node.owner[1], "topic", "delete", TOPIC)
-    for statement in attacks:
-        assert "permission denied" in run(*sql, statement, code=1)
-    assert "does not exist" in tunnel("list", *node.owner, code=1)
-
-
-def test_after_init_the_registrys_topic_needs_an_acl_that_names_it(tmp_path):
-    with TunnelNode(tmp_path) as node:
-        node.add_users()
-        dlog_at(node.owner[1], "topic", "create", "_schemas", "--partitions", 1, "--config", "cleanup.policy=compact")
-        assert "_schemas" in run("kcat", "-L", "-b", node.bootstrap)
-        assert "_schemas" in tunnel("init", *node.owner)
-        assert "_schemas" not in run("kcat", "-L", "-b", node.bootstrap)
-        dlog(node, "acl", "add", "--allow", "ANONYMOUS", "--operation", "read", "--topic", "_schemas")
-        assert "_schemas" in run("kcat", "-L", "-b", node.bootstrap)
+    assert list(node.members()) == ["node-1"]
 
 
 def test_concurrent_commands_give_no_name_or_address_twice(node):
@@ -237,7 +242,7 @@ def test_concurrent_commands_give_no_name_or_address_twice(node):
             return re.search(r"Address = (\S+)/32", tunnel("add", name, *node.owner))[1]
         return ""
 
-    with Gateway(node, *node.owner, *node.targets), ThreadPoolExecutor(9) as pool:
+    with ThreadPoolExecutor(9) as pool:
         names = [f"peer{number}" for number in range(6)] + ["twin"] * 3
         added = [(name, address) for name, address in zip(names, pool.map(try_add, names)) if address]
         listed = json.loads(tunnel("list", "--json", *node.owner))[1:]
@@ -245,25 +250,13 @@ def test_concurrent_commands_give_no_name_or_address_twice(node):
         assert len(added) == len({address for _, address in added}) == 7
 
 
-def test_a_gateway_without_the_list_of_peers_disconnects_them_until_it_has_it_again(node):
-    with Gateway(node, *node.owner, *node.targets, "--stale-after=5s") as gateway:
-        file = add(node, "laptop")
-        gateway.wait_for_log("peers: 1")
-        node.stop()
-        gateway.wait_for_log("peers: 0", count=2)
-        assert "no handshake" in diagnosis(file)
-        node.start()
-        with Connected(file) as laptop:
-            assert laptop.get("/healthz").startswith(b"HTTP/1.1 200")
-
-
 def test_connect_says_what_to_check_and_bad_datagrams_get_no_response(node):
     def says(file, text: str) -> None:  # A busy machine may not finish the handshake within the short timeout.
         eventually(lambda: diagnosis(file), until=lambda said: text in said)
 
     port, key = free_port(), base64.b64encode(os.urandom(32)).decode()
-    with Gateway(node, *node.owner, *node.targets) as gateway, Relay(port, gateway.port) as relay:
-        file = add(node, "laptop")
+    with Relay(port, node.udp_port) as relay:
+        file = node.add_peer("laptop")
         says(edited(file, "PrivateKey", key), "does not respond to a wrong key")
         says(edited(file, "Endpoint", f"127.0.0.1:{free_port()}"), "nothing listens on UDP")
         says(edited(file, "Address", "10.77.9.9/32"), "check that Address")
@@ -275,25 +268,34 @@ def test_connect_says_what_to_check_and_bad_datagrams_get_no_response(node):
             with socket.socket(type=socket.SOCK_DGRAM) as attacker:
                 noise = [bytes([kind, 0, 0, 0]) + os.urandom(size) for kind in range(6) for size in (0, 60, 88, 144)]
                 for datagram in relay.sent[:1] + relay.sent[-50:] + noise:
-                    attacker.sendto(datagram, ("127.0.0.1", gateway.port))
+                    attacker.sendto(datagram, ("127.0.0.1", node.udp_port))
                 assert laptop.get("/healthz").startswith(b"HTTP/1.1 200")
                 with pytest.raises(BlockingIOError):
                     attacker.recv(1, socket.MSG_DONTWAIT)
 
 
-def test_a_hybrid_peer_has_no_tunnel_before_the_exchange_or_after_it_stalls(node):
-    outer, inner = free_port(beside=(1,)), free_port(beside=(1,))
-    options = [*node.owner, *node.targets, "--hybrid", "--key-lifetime=6s", f"--listen-port={inner}"]
-    with Gateway(node, *options, port=outer) as gateway, Relay(outer, inner), Relay(outer + 1, inner + 1) as exchange:
-        file = add(node, "laptop", "--hybrid")
-        gateway.wait_for_log("peers: 1")
+@contextlib.contextmanager
+def hybrid_node(folder, lifetime_s: int):
+    """Yields a node, and the relays in front of its ports for data and for the key exchange."""
+    inner = free_port(beside=(1,))
+    settings = {"wireguard-hybrid": "true", "wireguard-key-lifetime-ms": f"{lifetime_s}000",
+                "wireguard-listen-port": str(inner)}
+    with (TunnelNode(folder, settings) as node, Relay(node.udp_port, inner) as data,
+          Relay(node.udp_port + 1, inner + 1) as exchange):
+        yield node, data, exchange
+
+
+def test_a_hybrid_peer_has_no_tunnel_before_the_exchange_or_after_it_stalls(tmp_path):
+    with hybrid_node(tmp_path, 6) as (node, _, exchange):
+        file = node.add_peer("laptop", "--hybrid")
+        node.wait_for_log("peers: 1")
         classical = write_secret(node.folder / "classical.conf", re.sub(r"KeyExchange.*\n", "", file.read_text()))
         assert "no handshake" in diagnosis(classical)
         # The client's longer lifetime shows that the gateway closes the tunnel by itself.
-        with Connected(edited(file, "MTU", "1280\nKeyLifetime = 12")) as laptop, sql_session(laptop) as session:
-            closed = gateway.log.count("closed the tunnel")
+        with Connected(edited(file, "KeyLifetime", 12)) as laptop, sql_session(laptop) as session:
+            closed = node.metric("dlog_tunnel_expired_keys_total")
             exchange.passes = lambda _datagram: False
-            gateway.wait_for_log("closed the tunnel", closed + 1)
+            node.wait_for_metric("expired_keys_total", until=lambda count: count > closed)
             assert session.wait(PATIENCE_S) != 0
             laptop.wait_for_log("closed the tunnel")
             assert laptop.get("/healthz") == b""
@@ -305,23 +307,19 @@ def test_a_scanner_reads_the_configuration_from_the_qr_code(node):
     import numpy
     import zxingcpp
 
-    with Gateway(node, *node.owner, *node.targets):
-        lines = re.sub(r"\x1b\[[\d;]+m", "", tunnel("add", "phone", "--qr", *node.owner)).splitlines()
-        rows = [[255 * (sign in light) for sign in line] for line in lines for light in ("█▀", "█▄")]
-        text = zxingcpp.read_barcode(numpy.array(rows, numpy.uint8).repeat(4, 0).repeat(4, 1)).text
-        with Connected(write_secret(node.folder / "phone.conf", text)) as phone:
-            assert phone.get("/healthz").startswith(b"HTTP/1.1 200")
+    lines = re.sub(r"\x1b\[[\d;]+m", "", tunnel("add", "phone", "--qr", *node.owner)).splitlines()
+    rows = [[255 * (sign in light) for sign in line] for line in lines for light in ("█▀", "█▄")]
+    text = zxingcpp.read_barcode(numpy.array(rows, numpy.uint8).repeat(4, 0).repeat(4, 1)).text
+    with Connected(write_secret(node.folder / "phone.conf", text)) as phone:
+        assert phone.get("/healthz").startswith(b"HTTP/1.1 200")
 
 
-def test_clients_recover_from_a_restart_of_the_gateway_and_from_packet_loss(node):
-    outer, inner = free_port(beside=(1,)), free_port(beside=(1,))
-    options = [*node.owner, *node.targets, "--hybrid", f"--listen-port={inner}"]
-    with Relay(outer, inner) as data, Relay(outer + 1, inner + 1), contextlib.ExitStack() as stack:
-        with Gateway(node, *options, port=outer):
-            laptop = stack.enter_context(Connected(add(node, "laptop", "--hybrid")))
-        with Gateway(node, *options, port=outer):
-            select = [*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT repeat('ab', 200000)"]
-            eventually(lambda: run(*select), ignoring=(AssertionError, subprocess.TimeoutExpired))
-            data.passes = lambda _datagram: random.random() > 0.02
-            with ThreadPoolExecutor(20) as pool:
-                assert set(pool.map(lambda _: run(*select), range(20))) == {"ab" * 200_000 + "\n"}
+def test_clients_recover_from_a_crash_of_the_gateway_and_from_packet_loss(tmp_path):
+    with hybrid_node(tmp_path, 90) as (node, data, _), Connected(node.add_peer("laptop", "--hybrid")) as laptop:
+        os.kill(node.gateway_pid, signal.SIGKILL)
+        node.wait_for_metric("restarts_total")
+        select = [*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT repeat('ab', 200000)"]
+        eventually(lambda: run(*select), ignoring=(AssertionError, subprocess.TimeoutExpired))
+        data.passes = lambda _datagram: random.random() > 0.02
+        with ThreadPoolExecutor(20) as pool:
+            assert set(pool.map(lambda _: run(*select), range(20))) == {"ab" * 200_000 + "\n"}

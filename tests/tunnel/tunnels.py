@@ -1,8 +1,9 @@
-"""Nodes with listeners for a tunnel, processes of dlog-tunnel, and the networks between them."""
+"""Nodes with gateways, processes of dlog-tunnel, and the networks between them."""
 
 import contextlib
 import functools
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -12,23 +13,22 @@ import subprocess
 import threading
 
 import sdk_builds
-from dlog_command import dlog
 from networks import ip
-from node import BUILD, ROOT, Node, free_port, is_reserved_here, node_environment
+from node import BINARY, ROOT, Node, NodeCluster, children_of, free_port, is_reserved_here, node_environment
 from selection import require_installed, require_root
 from waiting import PATIENCE_S, eventually
 
 PASSWORD = "a password for tests"
-SASL = ["-X", "security.protocol=sasl_plaintext", "-X", "sasl.mechanism=SCRAM-SHA-256", "-X", "sasl.username=ann",
-        "-X", f"sasl.password={PASSWORD}"]
-ENVIRONMENT = node_environment() | {"DLOG_PASSWORD": PASSWORD, "PGPASSWORD": PASSWORD}
+TOPIC = "_dlog_tunnel"
+PEER_PROGRAMS = ROOT / ".cache/wireguard-peers/bin"
+ENVIRONMENT = node_environment() | {"DLOG_PASSWORD": PASSWORD}
 numbers = itertools.count()
 
 
 @functools.cache
 def program() -> pathlib.Path:
-    sdk_builds.execute(ROOT / "tunnel/build.sh", BUILD / "tunnel", cwd=ROOT)
-    return BUILD / "tunnel/dlog-tunnel"
+    sdk_builds.execute(ROOT / "tools/setup/tunnel.sh", BINARY.parent, cwd=ROOT)
+    return BINARY.with_name("dlog-tunnel")
 
 
 def run(*words: object, text: str = "", code: int = 0) -> str:
@@ -49,55 +49,68 @@ def write_secret(file: pathlib.Path, text: str) -> pathlib.Path:
     return file
 
 
+def psql(host: str, port: int, user: str = "ann") -> list[str]:
+    return ["psql", "-XAtqw", "-h", host, "-p", str(port), "-U", user, "dlog"]
+
+
 class TunnelNode(Node):
-    """Its `bootstrap` is anonymous. The listeners for the tunnel and the administrator demand authentication."""
+    """A node whose gateway has `udp_port` and the next four ports. Unless `waits` is false, the gateway is ready."""
 
-    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None, **options):
-        self.tunnel_port, self.admin_port, self.scheme = free_port(), free_port(), "sasl://"
-        self.address = f"10.77.0.{(settings or {}).get('node-id', 1)}"
-        super().__init__(folder, settings, **options)
+    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None, endpoint_host: str = "127.0.0.1",
+                 **options):
+        program()
+        self.udp_port = free_port(beside=(1, 2, 3, 4))
+        own = {"wireguard": f"{endpoint_host}:{self.udp_port}", "cores": "1"}
+        super().__init__(folder, own | (settings or {}), **options)
 
-    def command(self) -> list[str]:
-        others = f"LOCAL://{self.bootstrap},ADMIN://127.0.0.1:{self.admin_port}"
-        self.settings |= {
-            "listen": f"{others},TUNNEL://127.0.0.1:{self.tunnel_port}",
-            "advertise": f"{others},TUNNEL://{self.address}:9092",
-            "listener-security-protocol-map": "LOCAL:PLAINTEXT,ADMIN:SASL_PLAINTEXT,TUNNEL:SASL_PLAINTEXT",
-            "postgres": f"{self.scheme}127.0.0.1:{self.postgres_port}",
-            "http": f"{self.scheme}127.0.0.1:{self.http_port}",
-            "super-users": "User:root",
-        }
-        return super().command()
+    def is_ready(self) -> bool:
+        return super().is_ready() and self.metric("dlog_tunnel_up") == 1
 
     @property
     def owner(self) -> list[str]:
-        return ["--bootstrap", f"unix:{self.data}/dlog.sock"]
+        return ["--bootstrap", f"unix:{self.data}/dlog.sock", "--timeout-ms", str(PATIENCE_S * 1000)]
 
     @property
-    def admin(self) -> list[str]:
-        return ["--bootstrap", f"127.0.0.1:{self.admin_port}", "--admin", "root", "--timeout", f"{PATIENCE_S}s"]
+    def gateway_pid(self) -> int:
+        return next(pid for pid in children_of(self.pid) if os.path.samefile(f"/proc/{pid}/exe", program()))
 
-    @property
-    def targets(self) -> list[str]:
-        ports = {"kafka": self.tunnel_port, "postgres": self.postgres_port, "http": self.http_port}
-        return [f"--forward={protocol}=127.0.0.1:{port}" for protocol, port in ports.items()]
+    def as_owner(self, *words: object, code: int = 0) -> str:
+        return run(self.program, *words, *self.owner, code=code)
 
-    def add_users(self) -> None:
-        """Local anonymous clients and ann may do everything that ACLs can allow."""
-        for user in ("root", "ann"):
-            dlog(self, "user", "add", user, "--password-file", write_secret(self.folder / "password", PASSWORD))
-        everything = ["--operation", "all", "--cluster", "--topic", "*", "--group", "*", "--transactional-id", "*"]
-        dlog(self, "acl", "add", "--allow", "ANONYMOUS", "--host", "127.0.0.1", *everything)
-        dlog(self, "acl", "add", "--allow", "ann", *everything)
+    def members(self) -> dict[str, dict]:
+        return {each["name"]: each for each in json.loads(self.as_owner("tunnel", "list", "--json"))}
+
+    def add_peer(self, name: str, *words: str, user: str = "ann") -> pathlib.Path:
+        self.as_owner("tunnel", "add", name, "--user", user, "--output", self.folder / f"{name}.conf", *words)
+        return self.folder / f"{name}.conf"
+
+    def wait_for_metric(self, name: str, **condition) -> float:
+        return eventually(lambda: self.metric(f"dlog_tunnel_{name}"), f"dlog_tunnel_{name}", interval_s=0.2, **condition)
+
+    def __exit__(self, _type, error, _traceback) -> None:
+        if error is not None:
+            error.add_note(self.log[-2000:])
+        self.close()
+
+
+class TunnelCluster(NodeCluster):
+    def __init__(self, folder: pathlib.Path, endpoint_host: str = "127.0.0.1", **options):
+        self.endpoint_host = endpoint_host
+        super().__init__(folder, **options)
+
+    def start(self, number: int, known: list[int]) -> None:
+        members = ",".join(f"{other}={self.addresses[other]}" for other in known)
+        settings = {"node-id": str(number), "cluster-nodes": members} | self.settings
+        self.nodes[number] = TunnelNode(self.folder / str(number), settings, self.endpoint_host, waits=False)
 
 
 class Running:
-    """A command of dlog-tunnel that has printed `ready`."""
+    """A command that has printed `ready`."""
 
-    def __init__(self, folder: pathlib.Path, ready: str, *words: object, within: tuple[str, ...] = ()):
-        self.log_file = folder / f"{words[0]}-{next(numbers)}.log"
+    def __init__(self, folder: pathlib.Path, ready: str, *words: object):
+        self.log_file = folder / f"process-{next(numbers)}.log"
         with self.log_file.open("wb") as log:
-            self.process = subprocess.Popen([*within, program(), *map(str, words)], stdout=log, stderr=log,
+            self.process = subprocess.Popen(list(map(str, words)), stdin=subprocess.PIPE, stdout=log, stderr=log,
                                             env=ENVIRONMENT)
         with contextlib.ExitStack() as on_failure:
             on_failure.push(self)
@@ -117,35 +130,31 @@ class Running:
 
     def __exit__(self, _type, error, _traceback) -> None:
         self.process.kill()
-        self.process.wait()
+        self.process.communicate()
         if error is not None:
             error.add_note(f"{self.log_file.name}:\n{self.log[-2000:]}")
 
 
-class Gateway(Running):
-    def __init__(self, node: TunnelNode, *words: object, host: str = "127.0.0.1", port: int = 0):
-        self.port = port or free_port(beside=(1,))
-        super().__init__(node.folder, "listens on UDP", "serve", "--key-file", node.folder / "gateway.key",
-                         "--endpoint", f"{host}:{self.port}", "--address", node.address, *words)
-
-
 class Connected(Running):
-    def __init__(self, file: pathlib.Path):
-        super().__init__(file.parent, "connected;", "connect", file, "--kafka-port=0", "--postgres-port=0",
-                         "--http-port=0", f"--timeout={PATIENCE_S}s")
+    def __init__(self, file: pathlib.Path, *words: str, within: tuple[str, ...] = ()):
+        super().__init__(file.parent, "connected;", *within, program(), "connect", file, "--kafka-port=0",
+                         "--postgres-port=0", "--http-port=0", f"--timeout={PATIENCE_S}s", *words)
+
+    @property
+    def bootstrap(self) -> str:
+        return ",".join(f"127.0.0.1:{port}" for port in self.ports("kafka"))
 
     def ports(self, protocol: str) -> list[int]:
         return list(map(int, re.findall(rf"^{protocol} +127.0.0.1:(\d+)", self.log, re.MULTILINE)))
 
     def kcat(self, *words: object, text: str = "") -> str:
-        brokers = ",".join(f"127.0.0.1:{port}" for port in self.ports("kafka"))
-        return run("kcat", "-b", brokers, "-m", PATIENCE_S, *SASL, *words, text=text)
+        return run("kcat", "-b", self.bootstrap, "-m", PATIENCE_S, *words, text=text)
 
     def open(self, protocol: str) -> socket.socket:
         return socket.create_connection(("127.0.0.1", self.ports(protocol)[0]), PATIENCE_S)
 
     def get(self, path: str) -> bytes:
-        """Returns the response to an anonymous HTTP request, which is empty if the connection is rejected."""
+        """Returns the response to an HTTP request, which is empty if the connection is rejected."""
         with self.open("http") as line, contextlib.suppress(ConnectionError):
             line.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
             return line.makefile("rb").read()
@@ -208,6 +217,23 @@ class Networks:
 
     def within(self, side: int) -> tuple[str, ...]:
         return ("ip", "netns", "exec", self.names[side])
+
+    def rekey(self, side: int, interface: str) -> None:
+        """Makes stock WireGuard start a handshake with its next packet: a change of its key expires its sessions."""
+        wg = [*self.within(side), "wg"]
+        for key in (run("wg", "genkey"), run(*wg, "show", interface, "private-key")):
+            run(*wg, "set", interface, "private-key", "/dev/stdin", text=key)
+
+    def lose_packets(self, side: int, percent: int) -> None:
+        """Drops random UDP packets in both directions."""
+        require_installed("nft")
+        rule = f"meta l4proto udp numgen random mod 100 < {percent} counter drop"
+        chains = "".join(f'chain {hook}_loss {{ type filter hook {hook} device "wan" priority 0; {rule}; }}\n'
+                         for hook in ("ingress", "egress"))
+        run(*self.within(side), "nft", "-f", "-", text=f"table netdev loss {{\n{chains}}}\n")
+
+    def lost_packets(self, side: int) -> list[int]:
+        return list(map(int, re.findall(r"packets (\d+)", run(*self.within(side), "nft", "list", "ruleset"))))
 
     @contextlib.contextmanager
     def stock(self, side: int, file: pathlib.Path):
