@@ -143,7 +143,7 @@ void PackIndex::follow(const contract::Topic& source, std::int32_t partition, st
         if (entry.link.partition != partition || entry.link.end <= truncated) break;
         if (entry.link.end < start) {
             chain.is_whole = false;
-            // The same packer has gone on from there, so the offsets in between were never packed.
+            // If one packer wrote both neighbours, the offsets between them were never packed.
             const bool is_continued = after != entries_.end() &&
                                       after->second.link.partition == partition &&
                                       after->second.reader == entry.reader;

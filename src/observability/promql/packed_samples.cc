@@ -40,19 +40,20 @@ Result<void> PackedSamples::find_chain(std::int64_t first_ms) {
     chain_ = {};
     generation_.reset();
     if (std::ranges::none_of(cuts_, [](const auto& cut) { return cut.first > 0; })) return {};
-    const auto find_in = [&](packs::PackIndex& index) -> Result<void> {
-        DLOG_TRY_ASSIGN(chain_, index.find(log_, packs_, *topic_, cuts_, first_ms,
-                                           [&] { return source_.is_cancelled(); }));
-        return {};
-    };
     if (cache_ != nullptr) {
-        DLOG_TRY(cache_->with_lock(source_, [&](SampleCache& cache) -> Result<void> {
-            DLOG_TRY(find_in(cache.packs().index));
-            generation_ = cache.packs().index.generation();
-            return {};
+        DLOG_TRY(cache_->with_lock(source_, [&](SampleCache& cache) {
+            Result<void> found = find_chain_in(cache.packs().index);
+            if (found) generation_ = cache.packs().index.generation();
+            return found;
         }));
     }
-    return generation_ ? Result<void>() : find_in(own_index_);
+    return generation_ ? Result<void>() : find_chain_in(own_index_);
+}
+
+Result<void> PackedSamples::find_chain_in(packs::PackIndex& index) {
+    DLOG_TRY_ASSIGN(chain_, index.find(log_, packs_, *topic_, cuts_, *first_ms_,
+                                       [&] { return source_.is_cancelled(); }));
+    return {};
 }
 
 Result<packs::PackBytes> PackedSamples::read(std::int64_t offset) {

@@ -20,7 +20,7 @@ namespace dlog::promql {
 
 class SharedSampleCache;
 
-/// What an engine keeps in memory about the packs. It has no files.
+/// An engine's in-memory index and cache of the packs.
 struct PackCache {
     explicit PackCache(std::size_t bytes_max) : recent(bytes_max) {}
 
@@ -59,6 +59,7 @@ class PackedSamples {
   private:
     [[nodiscard]] Result<void> find_topics();
     [[nodiscard]] Result<void> find_chain(std::int64_t first_ms);
+    [[nodiscard]] Result<void> find_chain_in(packs::PackIndex& index);
     [[nodiscard]] Result<packs::PackBytes> read(std::int64_t offset);
     /// Returns a call of the table function for the packs that have one of `flags`, if any has.
     [[nodiscard]] std::optional<std::string> rows(std::string_view part, unsigned flags,

@@ -38,7 +38,7 @@ class Packer {
         const node::TopicView* source = nullptr;
         const node::TopicView* packs = nullptr;
     };
-    /// What this node has learned since it became responsible for the two topics.
+    /// The packer's state since this node became responsible for the two topics.
     struct Term {
         TopicId source;
         TopicId packs;
