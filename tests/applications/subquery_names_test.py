@@ -44,6 +44,8 @@ RESULTS = {
     "SELECT s.* FROM a, LATERAL (SELECT k AS n, (SELECT max(n) FROM a) FROM b WHERE k = 1) s WHERE id = 1": "1|10",
     "CREATE FUNCTION g(n INT) RETURNS BIGINT LANGUAGE sql AS 'SELECT n FROM (SELECT sum(n) AS n FROM a) s'": "",
     "SELECT g(1)": "20",
+    "SELECT (SELECT col1 FROM (VALUES (1, 2)) v) FROM (SELECT 7 AS col1) s": "7",
+    "WITH v AS (VALUES (1)) SELECT (SELECT col0 FROM v) FROM (SELECT 7 AS col0) s": "7",
     "SELECT column1, col1 FROM (VALUES (1)) v, (SELECT 2 AS col1) s": "1|2",
     "CREATE VIEW v (x, y) AS VALUES (1, 2)": "",
     "CREATE VIEW w AS SELECT * FROM (VALUES (1)) v, (SELECT count(*) FROM a) s": "",
@@ -104,7 +106,6 @@ def test_the_names_in_the_views_of_earlier_versions_remain_valid():
     with Node() as node, connect(node) as sql:
         sql.execute(TABLES)
         assert answer(sql, 'SELECT "count_star()", s."max(n)" FROM (SELECT count(*), max(n) FROM a) s') == "3|10"
-        assert answer(sql, 'SELECT col0, "col1" FROM (VALUES (1, 2)) v') == "1|2"
 
 
 @pytest.mark.full

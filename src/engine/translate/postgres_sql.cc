@@ -52,27 +52,15 @@ class NativeNames {
                 continue;
             }
             if (name->find_first_of("([. ") != std::string::npos) expressions_.insert(*name);
-            has_col_ = has_col_ || is_numbered(*name, "col");
-            has_column_ = has_column_ || is_numbered(*name, "column");
         }
     }
 
     [[nodiscard]] bool has(const duckdb::ParsedExpression& output) const {
         return !expressions_.empty() && expressions_.contains(output.GetName());
     }
-    /// Beside `column1`, a name such as `col1` is taken for a table's column.
-    [[nodiscard]] bool has_values_column() const { return has_col_ && !has_column_; }
 
   private:
-    static bool is_numbered(std::string_view name, std::string_view prefix) {
-        return name.size() > prefix.size() &&
-               equal_ignoring_case(name.substr(0, prefix.size()), prefix) &&
-               name.find_first_not_of("0123456789", prefix.size()) == std::string_view::npos;
-    }
-
     duckdb::case_insensitive_set_t expressions_;
-    bool has_col_ = false;
-    bool has_column_ = false;
 };
 
 /// Translates all expressions of a statement, innermost first.
@@ -350,9 +338,8 @@ class Translator {
     }
 
     /// DuckDB names the columns of VALUES `col0`, `col1` and so on.
-    void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
-        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST ||
-            native_names().has_values_column())
+    static void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
+        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST)
             return;
         const auto& rows = select.from_table->Cast<duckdb::ExpressionListRef>().values;
         while (aliases.size() < rows.at(0).size())
