@@ -261,3 +261,26 @@ def test_qualified_columns_do_not_count_as_aliases(sql):
     months = f"(SELECT {', '.join(f'n AS m{i}' for i in range(24))} FROM t) s"
     averages = ", ".join(f"(s.m{i - 2} + s.m{i - 1}) / 2 AS m{i}" for i in range(2, 24))
     assert sql.execute(f"SELECT {averages} FROM {months}").fetchall() == [(5,) * 22]
+
+
+# ---- Statements that the limits miss
+
+
+def test_a_timeout_ends_the_planning_of_a_doubling_row_type_and_spares_other_sessions(node, sql):
+    rows = nested("(SELECT {'a': n, 'b': n} AS n FROM @)", 40, "t")
+    with connect(node) as other:
+        other.execute("CREATE TEMP TABLE survivor AS SELECT 1")
+        sql.execute("SET statement_timeout = '300ms'")
+        assert sqlstate(sql, f"SELECT n IS NULL FROM {rows}") == "57014"
+        assert other.execute("SELECT * FROM survivor").fetchall() == [(1,)]
+
+
+def test_a_timeout_ends_the_planning_of_a_prepared_statement_whose_views_were_replaced(sql):
+    for i in range(DEPTH):
+        sql.execute(f"CREATE TEMP VIEW late{i} AS SELECT 5 AS n")
+    statement = f"SELECT * FROM late{DEPTH - 1}"
+    assert sqlstate(sql, statement, prepare=True) is None
+    for i in range(DEPTH - 1, 0, -1):
+        sql.execute(f"CREATE OR REPLACE TEMP VIEW late{i} AS {UNITED.replace('@', f'late{i - 1}')}")
+    sql.execute("SET statement_timeout = '300ms'")
+    assert sqlstate(sql, statement, prepare=True) == "57014"

@@ -1,5 +1,4 @@
-/// Keeps DuckDB's optimizer, which cannot be cancelled, from enlarging a plan exponentially. The
-/// results stay the same.
+/// Keeps DuckDB's optimizer from enlarging a plan exponentially. The results stay the same.
 #pragma once
 
 #include "duck/duckdb.h"

@@ -1,7 +1,5 @@
 #include "types/numeric.h"
 
-#include <dlfcn.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -9,9 +7,9 @@
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/planner/expression/bound_comparison_expression.hpp>
 
-#include "base/assert.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/interposition.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,14 +25,6 @@ LogicalType bind_type(duckdb::BindLogicalTypeInput& input) {
     for (const auto& count : input.modifiers)
         digits.emplace_back(count.GetName(), count.GetValue());
     return duckdb::DefaultTypeGenerator::TryDefaultBind("decimal", digits);
-}
-
-/// Finds libduckdb's definition of a function that this program defines too.
-template <class Function>
-Function* interposed(const char* symbol) {
-    void* const address = dlsym(RTLD_NEXT, symbol);
-    DLOG_ASSERT(address != nullptr, symbol);
-    return reinterpret_cast<Function*>(address);
 }
 
 }  // namespace
