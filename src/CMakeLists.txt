@@ -187,13 +187,14 @@ dlog_embed_console()
 dlog_module(observe TEST_LIBRARIES dlog_sim)
 
 # program
+include(${CMAKE_SOURCE_DIR}/cmake/openssl.cmake)
 dlog_module(runner TEST_LIBRARIES dlog_contract_testing)
 add_executable(dlog-engine program/runner/engine_main.cc)
 dlog_link_hot_first(dlog-engine dlog_runner)
 set_target_properties(dlog-engine PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
     BUILD_WITH_INSTALL_RPATH ON
-    INSTALL_RPATH "$ORIGIN")
+    INSTALL_RPATH "$ORIGIN;${DLOG_OPENSSL_RPATH}")
 dlog_module(broker TEST_LIBRARIES dlog_backend dlog_sim dlog_reactor crypto)
 dlog_module(shell COLD LIBRARIES edit)
 dlog_module(hosting TEST_LIBRARIES dlog_broker dlog_sim)
@@ -206,7 +207,10 @@ dlog_module(cli COLD EXCEPT "records|bench" SPLIT_AT g)
 target_compile_definitions(dlog_cli PRIVATE DLOG_VERSION="${PROJECT_VERSION}")
 add_executable(dlog program/cli/program/dlog_main.cc)
 dlog_link_hot_first(dlog dlog_cli)
-set_target_properties(dlog PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+set_target_properties(dlog PROPERTIES
+    RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
+    BUILD_WITH_INSTALL_RPATH ON
+    INSTALL_RPATH ${DLOG_OPENSSL_RPATH})
 include(${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
 dlog_embed_commit(dlog)
 # `dlog` does not depend on the engine, so that ./run can start the node while the engine compiles.

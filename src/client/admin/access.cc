@@ -284,6 +284,8 @@ void read_setting(CallerReport& report, std::string_view name, const std::string
         caller.principal = access::parse_principal(value).value_or(access::Principal());
     } else if (name == access::kCallerMechanism) {
         report.proof = value;
+    } else if (name == access::kCallerEncryption) {
+        report.encryption = value;
     } else if (name == access::kCallerHost) {
         caller.host = value;
     } else if (name == access::kCallerGroups) {

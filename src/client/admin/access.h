@@ -64,6 +64,7 @@ struct Role {
 struct CallerReport {
     access::Caller caller;
     std::string proof;  ///< The authentication method, such as `SCRAM-SHA-256`; empty if anonymous.
+    std::string encryption;  ///< The negotiated algorithms; empty if the node reports none.
     std::vector<std::string> roles;
     /// kNoRule: each request is checked against the ACLs.
     access::Reason privileges = access::Reason::kNoRule;

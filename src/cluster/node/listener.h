@@ -16,6 +16,9 @@ struct Listener {
     port::Endpoint advertised{"127.0.0.1", 9092};  ///< Port 0 means the bound port.
     /// If true, only the owner of the data directory can connect, and has all privileges.
     bool is_for_owner = false;
+    /// If true, only the WireGuard gateway can connect. It starts each connection with a PROXY
+    /// header that has the client's address and user.
+    bool is_for_tunnel = false;
 
     /// Formats an endpoint as Kafka does: "SSL://host:9093".
     [[nodiscard]] std::string text(const port::Endpoint& endpoint) const {

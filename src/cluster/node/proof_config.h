@@ -44,6 +44,7 @@ struct ProofConfig {
     ExternalWitnesses checkpoints_witnesses;  ///< proofs.checkpoints.witnesses[.required]
     /// proofs.checkpoints.interval.ms; 0 disables writing to the topic `__checkpoints`.
     Duration checkpoints_interval = seconds(10);
+    bool signs_with_ml_dsa = false;  ///< proofs.ml.dsa
     /// Null if there are no witnesses.
     std::shared_ptr<HttpPoster> poster = nullptr;
 };

@@ -63,6 +63,7 @@ const EVP_MD* hash_for(SignatureKind kind) {
         case SignatureKind::kRs512:
             return EVP_sha512();
         case SignatureKind::kEdDsa:
+        case SignatureKind::kMlDsa87:
             return nullptr;  // Ed25519 has a built-in hash.
     }
     DLOG_UNREACHABLE();
@@ -153,6 +154,22 @@ PublicKey::Result PublicKey::of_ed25519(ByteView key) {
     return PublicKey(Family::kEd25519, {made, Free{}});
 }
 
+std::string old_openssl_text(std::string_view feature) {
+    return std::string(feature) + " needs OpenSSL 3.5, but this program uses " +
+           OpenSSL_version(OPENSSL_VERSION_STRING) +
+           ": install a DLog package, or use `./run --with openssl`";
+}
+
+PublicKey::Result PublicKey::of_ml_dsa_87(ByteView key) {
+    constexpr std::size_t kWidth = 2'592;
+    if (key.size() != kWidth) return std::unexpected("an ML-DSA-87 key must have 2592 bytes");
+    EVP_PKEY* const made =
+        EVP_PKEY_new_raw_public_key_ex(nullptr, "ML-DSA-87", nullptr, key.data(), key.size());
+    ERR_clear_error();
+    if (made == nullptr) return std::unexpected(old_openssl_text("ML-DSA"));
+    return PublicKey(Family::kMlDsa87, {made, Free{}});
+}
+
 bool PublicKey::fits(SignatureKind kind) const {
     switch (kind) {
         case SignatureKind::kRs256:
@@ -166,6 +183,8 @@ bool PublicKey::fits(SignatureKind kind) const {
             return family_ == Family::kP384;
         case SignatureKind::kEdDsa:
             return family_ == Family::kEd25519;
+        case SignatureKind::kMlDsa87:
+            return family_ == Family::kMlDsa87;
     }
     DLOG_UNREACHABLE();
 }

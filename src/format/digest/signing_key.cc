@@ -1,17 +1,12 @@
 #include "digest/signing_key.h"
 
+#include <openssl/err.h>
 #include <openssl/evp.h>
 
 #include "base/assert.h"
+#include "digest/signature.h"
 
 namespace dlog::digest {
-
-namespace {
-
-constexpr std::size_t kPublicBytes = 32;
-constexpr std::size_t kSignatureBytes = 64;
-
-}  // namespace
 
 std::expected<SigningKey, std::string> SigningKey::of_ed25519(ByteView seed) {
     if (seed.size() != kSeedBytes) return std::unexpected("an Ed25519 seed must have 32 bytes");
@@ -21,9 +16,28 @@ std::expected<SigningKey, std::string> SigningKey::of_ed25519(ByteView seed) {
     return SigningKey({made, EVP_PKEY_free});
 }
 
+std::expected<SigningKey, std::string> SigningKey::of_ml_dsa_87(ByteView seed) {
+    if (seed.size() != kSeedBytes) return std::unexpected("an ML-DSA seed must have 32 bytes");
+    const std::unique_ptr<EVP_PKEY_CTX, decltype(&EVP_PKEY_CTX_free)> context(
+        EVP_PKEY_CTX_new_from_name(nullptr, "ML-DSA-87", nullptr), EVP_PKEY_CTX_free);
+    ERR_clear_error();
+    if (context == nullptr) return std::unexpected(old_openssl_text("ML-DSA"));
+    const OSSL_PARAM parameters[] = {
+        OSSL_PARAM_construct_octet_string("seed", const_cast<std::uint8_t*>(seed.data()),
+                                          seed.size()),
+        OSSL_PARAM_construct_end()};
+    EVP_PKEY* made = nullptr;
+    const bool is_made = EVP_PKEY_keygen_init(context.get()) == 1 &&
+                         EVP_PKEY_CTX_set_params(context.get(), parameters) == 1 &&
+                         EVP_PKEY_generate(context.get(), &made) == 1;
+    DLOG_ASSERT(is_made);
+    return SigningKey({made, EVP_PKEY_free});
+}
+
 Bytes SigningKey::public_key() const {
-    Bytes key(kPublicBytes);
-    std::size_t size = key.size();
+    std::size_t size = 0;
+    EVP_PKEY_get_raw_public_key(key_.get(), nullptr, &size);
+    Bytes key(size);
     const int done = EVP_PKEY_get_raw_public_key(key_.get(), key.data(), &size);
     DLOG_ASSERT(done == 1 && size == key.size(), done, size);
     return key;
@@ -33,7 +47,7 @@ Bytes SigningKey::sign(ByteView message) const {
     const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context(EVP_MD_CTX_new(),
                                                                           EVP_MD_CTX_free);
     DLOG_ASSERT(context != nullptr);
-    Bytes signature(kSignatureBytes);
+    Bytes signature(static_cast<std::size_t>(EVP_PKEY_get_size(key_.get())));
     std::size_t size = signature.size();
     const bool is_done =
         EVP_DigestSignInit(context.get(), nullptr, nullptr, nullptr, key_.get()) == 1 &&

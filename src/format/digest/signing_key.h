@@ -13,8 +13,8 @@ struct evp_pkey_st;
 
 namespace dlog::digest {
 
-/// An Ed25519 private key (RFC 8032 §5.1). Cheap to copy. Verify its signatures with
-/// `PublicKey::of_ed25519` and kEdDsa.
+/// A private key for Ed25519 (RFC 8032 §5.1) or ML-DSA-87 (FIPS 204). Cheap to copy. `PublicKey`
+/// verifies its signatures.
 class SigningKey {
   public:
     static constexpr std::size_t kSeedBytes = 32;
@@ -22,10 +22,12 @@ class SigningKey {
     /// `seed` must be kSeedBytes of secure random data, and must be kept as secret as the key. The
     /// same seed always yields the same key.
     [[nodiscard]] static std::expected<SigningKey, std::string> of_ed25519(ByteView seed);
+    /// Like `of_ed25519`, but fails before OpenSSL 3.5.
+    [[nodiscard]] static std::expected<SigningKey, std::string> of_ml_dsa_87(ByteView seed);
 
-    /// Returns 32 bytes.
+    /// Returns 32 bytes for Ed25519, and 2,592 for ML-DSA-87.
     [[nodiscard]] Bytes public_key() const;
-    /// Returns a deterministic 64-byte signature.
+    /// Returns 64 deterministic bytes for Ed25519, and 4,627 randomized ones for ML-DSA-87.
     [[nodiscard]] Bytes sign(ByteView message) const;
 
   private:

@@ -220,6 +220,13 @@ std::vector<ConfigKey> listener_keys() {
          .value_name = "VERSIONS",
          .documentation = "The TLS versions that clients may use.",
          .choices = "TLSv1.2,TLSv1.3|TLSv1.3"},
+        {.name = "tls.profile",
+         .type = KeyType::kChoice,
+         .default_value = "default",
+         .value_name = "NAME",
+         .documentation = "With `cnsa2`, TLS listeners and inter-node connections use only "
+                          "ML-KEM-1024, ML-DSA-87 and AES-256.",
+         .choices = "default|cnsa2"},
     };
 }
 
@@ -473,6 +480,12 @@ std::vector<ConfigKey> proof_keys() {
          .documentation = "How many of `proofs.witnesses` must cosign. With fewer signatures, no "
                           "checkpoint or receipt is issued.",
          .maximum = 30},
+        {.name = "proofs.ml.dsa",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation =
+             "Adds a post-quantum ML-DSA-87 signature to the checkpoints that this node issues."},
         {.name = "proofs.checkpoints.interval.ms",
          .type = KeyType::kInteger,
          .default_value = "10000",

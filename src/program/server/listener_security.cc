@@ -37,6 +37,10 @@ std::vector<std::string> own_names(std::span<const node::Listener> listeners) {
 
 }  // namespace
 
+tls::Profile tls_profile(const Config& config) {
+    return config.text("tls.profile") == "cnsa2" ? tls::Profile::kCnsa2 : tls::Profile::kDefault;
+}
+
 bool requires_authentication(const Config& config, const node::Listener& listener) {
     const bool wants_certificate =
         is_encrypted(listener.protocol) && config.text("ssl.client.auth") == "required";
@@ -64,7 +68,8 @@ ConfigResult<tls::CredentialsPtr> make_listener_credentials(
                            .key = config.text("ssl.key.location"),
                            .authority = config.text("ssl.truststore.location"),
                            .client = rule_of(config.text("ssl.client.auth")),
-                           .allows_tls12 = config.text("ssl.enabled.protocols") != "TLSv1.3"};
+                           .allows_tls12 = config.text("ssl.enabled.protocols") != "TLSv1.3",
+                           .profile = tls_profile(config)};
     if (files.certificate.empty()) {
         return unexpected(ConfigError{
             "the listener " + encrypted->name +

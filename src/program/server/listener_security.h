@@ -13,6 +13,8 @@
 
 namespace dlog::server {
 
+[[nodiscard]] tls::Profile tls_profile(const Config& config);
+
 /// Loads the `ssl.*` settings. Returns null if no certificate is set and no listener uses TLS. The
 /// error names the setting or the file that cannot be used.
 [[nodiscard]] ConfigResult<tls::CredentialsPtr> make_listener_credentials(

@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "node/hosts.h"
 #include "port/net.h"
+#include "server/listener_security.h"
 #include "tls/cluster_secret.h"
 
 namespace dlog::server {
@@ -28,7 +29,8 @@ ConfigResult<tls::CredentialsPtr> with_certificates(const Config& config) {
     }
     const tls::IdentityFiles files{.certificate = config.text(kTlsKeys[0]),
                                    .key = config.text(kTlsKeys[1]),
-                                   .authority = config.text(kTlsKeys[2])};
+                                   .authority = config.text(kTlsKeys[2]),
+                                   .profile = tls_profile(config)};
     auto credentials = tls::Credentials::open({files.certificate, files.key, files.authority},
                                               [files] { return tls::Identity::load(files); });
     if (!credentials) return unexpected(ConfigError{std::move(credentials).error()});
@@ -71,6 +73,11 @@ ConfigResult<PeerSecurity> make_peer_security(const Config& config) {
         return unexpected(
             ConfigError{"cluster.secret.file and cluster.tls.* are both set: use either a shared "
                         "secret or certificates"});
+    }
+    if (tls_profile(config) == tls::Profile::kCnsa2 && (has_secret || security.accepts_plain)) {
+        return unexpected(
+            ConfigError{"tls.profile=cnsa2 needs certificates between nodes: set cluster.tls.*, "
+                        "and neither cluster.secret.file nor cluster.accept.plain"});
     }
     if (has_secret) {
         DLOG_TRY_ASSIGN(security.credentials, with_secret(config.text("cluster.secret.file")));

@@ -108,6 +108,12 @@ ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
     DLOG_TRY_ASSIGN(proofs.witnesses, parse_witnesses(config, "proofs.witnesses"));
     DLOG_TRY_ASSIGN(proofs.checkpoints_witnesses,
                     parse_witnesses(config, "proofs.checkpoints.witnesses"));
+    proofs.signs_with_ml_dsa = config.boolean("proofs.ml.dsa");
+    if (proofs.signs_with_ml_dsa) {
+        const auto probe =
+            digest::SigningKey::of_ml_dsa_87(digest::Bytes(digest::SigningKey::kSeedBytes));
+        if (!probe) return invalid_setting("proofs.ml.dsa", probe.error());
+    }
     tls::CredentialsPtr credentials;
     if (is_secure(proofs.witnesses) || is_secure(proofs.checkpoints_witnesses)) {
         auto identity = tls::Identity::load_client({});

@@ -549,6 +549,12 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     if (security.http) listeners.push_back(security.http->listener);
     DLOG_TRY_ASSIGN(security.peers, make_peer_security(config));
     DLOG_TRY_ASSIGN(security.clients, make_listener_credentials(config, listeners));
+    if (tls_profile(config) != tls::Profile::kDefault && security.clients == nullptr &&
+        security.peers.credentials == nullptr) {
+        return unexpected(
+            ConfigError{"tls.profile is set, but no connection uses TLS: add a listener such as "
+                        "tls://HOST:PORT, and ssl.keystore.location"});
+    }
     return security;
 }
 

@@ -59,6 +59,11 @@ Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
     }
     proof::Note note{.text = checkpoint.text(), .signatures = {}};
     note.sign(signer, now);
+    if (core.config.proofs.signs_with_ml_dsa) {
+        const auto second = signer.ml_dsa_key();
+        if (!second) return unexpected(second.error().reason);
+        note.sign(*second, now);
+    }
     return note;
 }
 

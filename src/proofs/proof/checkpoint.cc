@@ -79,6 +79,18 @@ std::vector<VerifierKey> keys_for(const Checkpoint& checkpoint, const Trust& tru
     return keys;
 }
 
+Result<void> check_ml_dsa(const Note& note, std::string_view origin, const Trust& trust) {
+    if (trust.ml_dsa.empty()) return {};
+    std::vector<VerifierKey> keys;
+    for (const VerifierKey& key : trust.ml_dsa) {
+        if (auto named = key.for_origin(origin)) keys.push_back(*std::move(named));
+    }
+    DLOG_TRY_ASSIGN(const std::vector<NoteSigner> signers, verify(note, keys));
+    if (!signers.empty()) return {};
+    return untrusted("the checkpoint of " + printable(origin) +
+                     " has no signature by a trusted ML-DSA key");
+}
+
 }  // namespace
 
 std::string Checkpoint::text() const {
@@ -140,6 +152,7 @@ Result<SignedCheckpoint> open_checkpoint(std::string_view text, const Trust& tru
         return untrusted("the checkpoint of " + origin + " is not signed by " +
                          printable(logs.front().text()));
     }
+    DLOG_TRY(check_ml_dsa(note, checkpoint.origin, trust));
     DLOG_TRY_ASSIGN(std::vector<NoteSigner> witnesses, verify(note, trust.witnesses));
     // The same key under two names counts as one witness.
     std::set<std::string_view> counted;

@@ -50,6 +50,8 @@ struct Trust {
     /// (`VerifierKey::for_origin`).
     std::vector<VerifierKey> logs;
     std::vector<RetiredKey> retired = {};
+    /// If there are any, one of these ML-DSA keys must have signed too.
+    std::vector<VerifierKey> ml_dsa = {};
     std::vector<VerifierKey> witnesses = {};
     /// The number of witness cosignatures required.
     std::size_t witnesses_min = 0;

@@ -21,15 +21,22 @@ constexpr std::array<std::string_view, 18> kSpaces = {
     "\u2006", "\u2007", "\u2008", "\u2009", "\u200a", "\u2028", "\u2029", "\u202f", "\u205f"};
 constexpr std::string_view kWideSpace = "\u3000";
 
-std::optional<KeyKind> kind_of(std::uint8_t number) {
-    for (const KeyKind kind : {KeyKind::kLog, KeyKind::kWitness}) {
-        if (number == static_cast<std::uint8_t>(kind)) return kind;
+/// The bytes that precede a key of this kind.
+std::string type_prefix(KeyKind kind) {
+    return static_cast<char>(kind) +
+           std::string(kind == KeyKind::kLogMlDsa ? "dlog/ml-dsa-87" : "");
+}
+
+std::optional<KeyKind> kind_of(ByteView typed_key) {
+    for (const KeyKind kind : {KeyKind::kLog, KeyKind::kWitness, KeyKind::kLogMlDsa}) {
+        if (as_text(typed_key).starts_with(type_prefix(kind))) return kind;
     }
     return std::nullopt;
 }
 
 digest::Bytes with_kind(KeyKind kind, ByteView key) {
-    digest::Bytes bytes = {static_cast<std::uint8_t>(kind)};
+    const std::string prefix = type_prefix(kind);
+    digest::Bytes bytes(prefix.begin(), prefix.end());
     bytes.insert(bytes.end(), key.begin(), key.end());
     return bytes;
 }
@@ -59,13 +66,13 @@ Result<KeyParts> parts_of(std::string_view text) {
     parts.id = text.substr(first + 1, second - first - 1);
     const auto bytes = digest::from_base64(text.substr(second + 1));
     if (!bytes || bytes->empty()) return malformed("the last part of the key is not base64");
-    const auto kind = kind_of(bytes->front());
+    const auto kind = kind_of(*bytes);
     if (!kind) {
         return malformed("the key is of kind " + std::to_string(bytes->front()) +
-                         "; only Ed25519 keys are known, kinds 1 and 4");
+                         "; only Ed25519 keys are known, kinds 1 and 4, and DLog's ML-DSA keys");
     }
     parts.kind = *kind;
-    parts.key.assign(bytes->begin() + 1, bytes->end());
+    parts.key.assign(bytes->begin() + std::ssize(type_prefix(*kind)), bytes->end());
     return parts;
 }
 
@@ -96,7 +103,8 @@ Result<VerifierKey> VerifierKey::make(KeyKind kind, std::string_view name, ByteV
                          "\" is not a valid key name: it is empty, or has a " +
                          "space, a \"+\" or a control character");
     }
-    auto open = digest::PublicKey::of_ed25519(key);
+    auto open = kind == KeyKind::kLogMlDsa ? digest::PublicKey::of_ml_dsa_87(key)
+                                           : digest::PublicKey::of_ed25519(key);
     if (!open) return malformed(std::move(open).error());
     return VerifierKey(kind, name, key, *std::move(open));
 }
@@ -122,11 +130,14 @@ std::optional<VerifierKey> VerifierKey::for_origin(std::string_view origin) cons
 }
 
 bool VerifierKey::verifies(std::string_view message, ByteView signature) const {
-    return open_.verifies(digest::SignatureKind::kEdDsa, as_bytes(message), signature);
+    using enum digest::SignatureKind;
+    return open_.verifies(kind_ == KeyKind::kLogMlDsa ? kMlDsa87 : kEdDsa, as_bytes(message),
+                          signature);
 }
 
 Result<SignerKey> SignerKey::make(KeyKind kind, std::string_view name, ByteView seed) {
-    auto key = digest::SigningKey::of_ed25519(seed);
+    auto key = kind == KeyKind::kLogMlDsa ? digest::SigningKey::of_ml_dsa_87(seed)
+                                          : digest::SigningKey::of_ed25519(seed);
     if (!key) return malformed(std::move(key).error());
     DLOG_TRY_ASSIGN(VerifierKey verifier, VerifierKey::make(kind, name, key->public_key()));
     return SignerKey(std::move(verifier), seed, *std::move(key));
@@ -142,6 +153,12 @@ Result<SignerKey> SignerKey::parse(std::string_view text) {
         return malformed("the private key's ID does not match its name and bytes");
     }
     return key;
+}
+
+Result<SignerKey> SignerKey::ml_dsa_key() const {
+    constexpr std::string_view kLabel = "dlog log key: ML-DSA-87";
+    return make(KeyKind::kLogMlDsa, verifier_.name(),
+                digest::hmac(digest::Hash::kSha256, seed_, as_bytes(kLabel)));
 }
 
 std::string SignerKey::text() const {

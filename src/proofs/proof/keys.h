@@ -1,4 +1,4 @@
-/// Named Ed25519 keys that sign notes (c2sp.org/signed-note, c2sp.org/tlog-cosignature).
+/// Named keys that sign notes (c2sp.org/signed-note, c2sp.org/tlog-cosignature).
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,10 @@ namespace dlog::proof {
 
 /// The numeric values are part of the format.
 enum class KeyKind : std::uint8_t {
-    kLog = 0x01,      ///< Signs the text of a note.
-    kWitness = 0x04,  ///< Signs the text together with the current time: a cosignature.
+    kLog = 0x01,      ///< Ed25519; signs the text of a note.
+    kWitness = 0x04,  ///< Ed25519; signs the text together with the current time: a cosignature.
+    /// ML-DSA-87; signs the text of a note. The format reserves this value for unassigned types.
+    kLogMlDsa = 0xff,
 };
 
 /// A valid name is non-empty UTF-8 without control characters, Unicode spaces or "+".
@@ -27,7 +29,7 @@ enum class KeyKind : std::uint8_t {
 /// "example.com/foo+530d903a+AekyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k".
 class VerifierKey {
   public:
-    /// `key` has 32 bytes.
+    /// `key` has 32 bytes, or 2,592 for ML-DSA.
     [[nodiscard]] static Result<VerifierKey> make(KeyKind kind, std::string_view name,
                                                   ByteView key);
     [[nodiscard]] static Result<VerifierKey> parse(std::string_view text);
@@ -71,6 +73,10 @@ class SignerKey {
     [[nodiscard]] std::string text() const;
     /// The seed must be kept secret.
     [[nodiscard]] ByteView seed() const { return seed_; }
+
+    /// Derives the ML-DSA key with the same name from the seed. A quantum computer that breaks an
+    /// Ed25519 key learns only a hash of its seed (RFC 8032 §5.1.5). Fails before OpenSSL 3.5.
+    [[nodiscard]] Result<SignerKey> ml_dsa_key() const;
 
     [[nodiscard]] const VerifierKey& verifier() const { return verifier_; }
     [[nodiscard]] digest::Bytes sign(std::string_view message) const;

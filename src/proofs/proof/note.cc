@@ -45,7 +45,7 @@ Result<NoteSignature> parse_signature(std::string_view line) {
 std::optional<NoteSigner> check(const Note& note, const NoteSignature& signature,
                                 const VerifierKey& key) {
     const ByteView bytes = signature.bytes;
-    if (key.kind() == KeyKind::kLog) {
+    if (key.kind() != KeyKind::kWitness) {
         if (!key.verifies(note.text, bytes)) return std::nullopt;
         return NoteSigner{};
     }
@@ -64,7 +64,7 @@ std::optional<NoteSigner> check(const Note& note, const NoteSignature& signature
 void Note::sign(const SignerKey& key, Timestamp now) {
     const VerifierKey& verifier = key.verifier();
     NoteSignature signature{.name = verifier.name(), .key_id = verifier.id(), .bytes = {}};
-    if (verifier.kind() == KeyKind::kLog) {
+    if (verifier.kind() != KeyKind::kWitness) {
         signature.bytes = key.sign(text);
     } else {
         DLOG_ASSERT(now.ms >= 0, now.ms);

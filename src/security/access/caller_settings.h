@@ -11,6 +11,9 @@ inline constexpr std::string_view kCallerPrincipal = "principal";
 /// The authentication mechanism, such as `SCRAM-SHA-256`. Empty for an unauthenticated client.
 inline constexpr std::string_view kCallerMechanism = "signed.in.by";
 inline constexpr std::string_view kCallerHost = "host";
+/// The TLS version, cipher suite, key exchange and the node's key type, or `WireGuard`. Absent for
+/// an unencrypted connection.
+inline constexpr std::string_view kCallerEncryption = "encryption";
 /// The value lists one group, claim or role per line.
 inline constexpr std::string_view kCallerGroups = "groups";
 inline constexpr std::string_view kCallerClaims = "claims";

@@ -56,6 +56,12 @@ std::uint32_t limit_of(const node::NodeConfig& config, std::string_view address)
 
 }  // namespace
 
+void count_handshake(node::Core& core, const port::Agreement& agreement) {
+    ++core.metrics.tls_connections["version=\"" + agreement.version + "\",cipher=\"" +
+                                   agreement.cipher + "\",group=\"" + agreement.group +
+                                   "\",signature=\"" + agreement.signature + "\""];
+}
+
 port::Task<port::NetResult<port::Endpoint>> Acceptor::listen(node::Listener listener) {
     auto listening = co_await guard_.net_of(listener).listen(std::move(listener.listen));
     if (!listening) co_return std::unexpected(listening.error());
@@ -160,8 +166,7 @@ port::Task<void> Acceptor::introduce(Acceptor* self, AcceptedClient accepted_cli
         ++core.metrics.tls_failures;
         co_return;
     }
-    ++core.metrics.tls_connections["version=\"" + agreement->version + "\",cipher=\"" +
-                                   agreement->cipher + "\",group=\"" + agreement->group + "\""];
+    count_handshake(core, *agreement);
     core.ports.log.debug("TLS handshake completed",
                          {{"peer", accepted_client.connection->peer()},
                           {"listener", accepted_client.listener->name},

@@ -34,6 +34,9 @@ struct AcceptedClient {
     [[nodiscard]] bool is_private() const;
 };
 
+/// Adds a completed TLS handshake to `dlog_tls_connections_total`.
+void count_handshake(node::Core& core, const port::Agreement& agreement);
+
 /// The reason why a connection is rejected.
 struct LimitReached {
     std::string_view limit;  ///< The setting or quota that was reached.

@@ -326,6 +326,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     request.gateway = &gateway_;
     request.received = core_.ports.clock.exact_now();
     request.peer = connection_->peer();
+    request.connection = connection_.get();
     request.listener = listener_;
     request.caller = &caller_;
     request.member = member_ ? &*member_ : nullptr;

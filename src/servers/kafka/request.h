@@ -42,6 +42,8 @@ struct Request {
     std::string_view client_id;
     /// The peer's address; lives as long as the connection.
     std::string_view peer;
+    /// Null for requests forwarded by another node.
+    const port::Connection* connection = nullptr;
     /// The listener that accepted the client; null for requests forwarded by another node.
     const node::Listener* listener = nullptr;
     /// The caller; lives as long as the connection.

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/sqlstate.h"
+#include "guard/acceptor.h"
 #include "guard/authentication.h"
 #include "node/core.h"
 #include "port/close_after.h"
@@ -124,6 +125,7 @@ class StartupPhase {
             ++guard_.core.metrics.tls_failures;
             co_return false;
         }
+        guard::count_handshake(guard_.core, *agreement);
         is_encrypted_ = true;
         subject_ = agreement->subject;
         co_return true;

@@ -102,13 +102,18 @@ Task<Response> tell_records(const node::Core* core, LedgerPtr ledger, Offset fro
 /// Returns the public key for the log's checkpoints (signed Merkle roots). One cluster key signs
 /// all logs. It is returned under the cluster's name, except for the checkpoint log, because the
 /// third-party tools that read that log expect a key named after it.
-Response tell_key(const node::Core& core, const ledger::Ledger& ledger) {
+Response tell_key(const node::Core& core, const ledger::Ledger& ledger, bool is_ml_dsa) {
     const std::string origin = ledger::origin_of(core, ledger.log()->key());
     const bool is_for_others = ledger.hashing() == proof::Hashing::kSha256;
     const auto signer =
         ledger::signer_for(core, is_for_others ? origin : origin.substr(0, origin.find('/')));
     if (!signer) return answer_of(std::unexpected(signer.error()));
-    return Response{.body = signer->verifier().text() + "\n"};
+    if (!is_ml_dsa) return Response{.body = signer->verifier().text() + "\n"};
+    if (!core.config.proofs.signs_with_ml_dsa)
+        return say(404, "This node does not sign with ML-DSA: start it with --proofs-ml-dsa.");
+    const auto second = signer->ml_dsa_key();
+    if (!second) return answer_of(std::unexpected(second.error().reason));
+    return Response{.body = second->verifier().text() + "\n"};
 }
 
 /// Returns all keys that the cluster has had, so that a reader who trusts an old key can verify the
@@ -142,7 +147,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
                       "This node has no proofs for the partition. Either the topic was created "
                       "without verification=true, or the partition is on other nodes.");
     }
-    if (what == "key") co_return tell_key(*core, *ledger);
+    if (what == "key" || what == "ml-dsa-key") co_return tell_key(*core, *ledger, what != "key");
     if (what == "keys") co_return tell_keys(*core, *ledger);
     if (what == "witness") co_return co_await tell_witness(core);
     if (what == "changed") co_return tell_changed(*ledger);

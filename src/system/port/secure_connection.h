@@ -13,7 +13,8 @@ namespace dlog::port {
 struct Agreement {
     std::string version;  ///< "TLSv1.3"
     std::string cipher;
-    std::string group;  ///< "x25519"; empty if the TLS version has no groups.
+    std::string group;      ///< "x25519"; empty if the TLS version has no groups.
+    std::string signature;  ///< The key type of this side's certificate, if any: "ML-DSA-87".
     /// The subject of the peer's certificate, in the RFC 2253 form that Java prints. Empty if the
     /// peer presented no certificate.
     std::string subject;
@@ -25,6 +26,8 @@ class Secured {
     /// Performs the TLS handshake. Call this before any read or write. If the handshake fails or
     /// exceeds `limit`, the connection is closed and the Net logs the reason.
     [[nodiscard]] virtual Task<NetResult<Agreement>> introduce(Duration limit) = 0;
+    /// Call this only after `introduce` has succeeded.
+    [[nodiscard]] virtual Agreement agreement() const = 0;
 
   protected:
     ~Secured() = default;

@@ -35,6 +35,9 @@ std::string_view words_for(int reason, Identity::Kind kind) {
             return "the peer rejected our certificate, which may be for another host name";
         case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
             return "the peer requires a certificate";
+        case SSL_R_NO_SUITABLE_KEY_SHARE:
+        case SSL_R_NO_SHARED_GROUPS:
+            return "no key exchange in common with the peer; tls.profile=cnsa2 needs MLKEM1024";
         case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
         case SSL_R_NO_SHARED_CIPHER:
         case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "digest/signature.h"
 #include "tls/errors.h"
 
 namespace dlog::tls {
@@ -21,8 +22,10 @@ namespace {
 constexpr long kCertificateBytesMax = 32 << 10;
 
 /// Key exchange groups, with a fallback for OpenSSL before 3.5. X25519MLKEM768 is post-quantum. "*"
-/// sends a key share in the first message, and groups before "/" are preferred.
-constexpr const char* kGroups[] = {"*X25519MLKEM768/*X25519:P-256:P-384", "X25519:P-256:P-384"};
+/// sends a key share in the first message, and groups before "/" are preferred. MLKEM1024 is for
+/// peers with `Profile::kCnsa2`.
+constexpr const char* kGroups[] = {"*X25519MLKEM768:MLKEM1024/*X25519:P-256:P-384",
+                                   "X25519:P-256:P-384"};
 
 /// Fails instead of prompting for a passphrase, because the process runs unattended.
 int reject_password(char*, int, int, void*) {
@@ -45,6 +48,45 @@ int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned 
     *chosen = offers + at + 1;
     *chosen_size = 2;
     return SSL_TLSEXT_ERR_OK;
+}
+
+bool is_cnsa2_certificate(const X509* certificate) {
+    const EVP_PKEY* const key = X509_get0_pubkey(certificate);
+    return key != nullptr && EVP_PKEY_is_a(key, "ML-DSA-87") == 1 &&
+           X509_get_signature_nid(certificate) == OBJ_txt2nid("ML-DSA-87");
+}
+
+/// OpenSSL applies the list of signature algorithms only to the handshake, and not to the chain.
+int verify_cnsa2_chain(X509_STORE_CTX* store, void* /*data*/) {
+    if (X509_verify_cert(store) != 1) return 0;
+    const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+        if (is_cnsa2_certificate(sk_X509_value(chain, i))) continue;
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CA_KEY_TOO_SMALL);
+        return 0;
+    }
+    return 1;
+}
+
+std::expected<void, std::string> restrict_to_cnsa2(SSL_CTX* context) {
+    const bool is_supported = SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+                              SSL_CTX_set_ciphersuites(context, "TLS_AES_256_GCM_SHA384") == 1 &&
+                              SSL_CTX_set1_groups_list(context, "MLKEM1024") == 1 &&
+                              SSL_CTX_set1_sigalgs_list(context, "mldsa87") == 1 &&
+                              SSL_CTX_set1_client_sigalgs_list(context, "mldsa87") == 1;
+    ERR_clear_error();
+    if (!is_supported) return std::unexpected(digest::old_openssl_text("tls.profile=cnsa2"));
+    SSL_CTX_set_cert_verify_callback(context, verify_cnsa2_chain, nullptr);
+    return {};
+}
+
+bool has_cnsa2_chain(SSL_CTX* context) {
+    STACK_OF(X509)* issuers = nullptr;
+    SSL_CTX_get0_chain_certs(context, &issuers);
+    for (int i = 0; i < sk_X509_num(issuers); ++i) {
+        if (!is_cnsa2_certificate(sk_X509_value(issuers, i))) return false;
+    }
+    return is_cnsa2_certificate(SSL_CTX_get0_certificate(context));
 }
 
 }  // namespace
@@ -89,14 +131,25 @@ std::shared_ptr<Identity> Identity::make(Kind kind) {
 }
 
 std::expected<void, std::string> Identity::use(const std::string& certificate,
-                                               const std::string& key) {
+                                               const std::string& key, Profile profile) {
     SSL_CTX* const context = context_.get();
+    if (profile == Profile::kCnsa2) DLOG_TRY(restrict_to_cnsa2(context));
     if (SSL_CTX_use_certificate_chain_file(context, certificate.c_str()) != 1) {
         return std::unexpected(unusable_text("the certificate", certificate));
+    }
+    if (profile == Profile::kCnsa2 && !has_cnsa2_chain(context)) {
+        return std::unexpected("Cannot use " + certificate +
+                               " with tls.profile=cnsa2: each certificate needs an ML-DSA-87 key "
+                               "and an ML-DSA-87 signature. See docs/post-quantum.md.");
     }
     DLOG_TRY(check_secret_file(key));
     if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1) {
         return std::unexpected(unusable_text("the key", key));
+    }
+    // A key of another type is accepted above, and selects a slot that has no certificate.
+    if (SSL_CTX_get0_certificate(context) == nullptr) {
+        return std::unexpected("The key in " + key + " does not belong to the certificate in " +
+                               certificate + ".");
     }
     expires_ = end_of(*SSL_CTX_get0_certificate(context));
     return {};
@@ -106,7 +159,7 @@ IdentityResult Identity::load(const IdentityFiles& files) {
     const auto identity = make(Kind::kNode);
     SSL_CTX* const context = identity->context_.get();
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-    DLOG_TRY(identity->use(files.certificate, files.key));
+    DLOG_TRY(identity->use(files.certificate, files.key, files.profile));
     if (SSL_CTX_load_verify_locations(context, files.authority.c_str(), nullptr) != 1) {
         return std::unexpected(unusable_text("the CA certificates", files.authority));
     }
@@ -120,7 +173,7 @@ IdentityResult Identity::load_server(const ServerFiles& files) {
     const int are_set = SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
     DLOG_ASSERT(are_set == 1);
     SSL_CTX_set_alpn_select_cb(context, choose_protocol, nullptr);
-    DLOG_TRY(identity->use(files.certificate, files.key));
+    DLOG_TRY(identity->use(files.certificate, files.key, files.profile));
     if (files.client == ClientCertificate::kNone) return identity;
     const bool is_required = files.client == ClientCertificate::kRequired;
     SSL_CTX_set_verify(

@@ -13,11 +13,20 @@ struct ssl_ctx_st;
 
 namespace dlog::tls {
 
+/// The algorithms that a connection may use.
+enum class Profile : std::uint8_t {
+    kDefault,
+    /// Only TLS 1.3 with ML-KEM-1024, ML-DSA-87 and AES-256-GCM (draft-becker-cnsa2-tls-profile).
+    /// Needs OpenSSL 3.5.
+    kCnsa2,
+};
+
 /// Paths of PEM files.
 struct IdentityFiles {
     std::string certificate;  ///< the node's certificate chain, leaf first
     std::string key;
     std::string authority;  ///< the CA certificates that verify other nodes
+    Profile profile = Profile::kDefault;
 };
 
 enum class ClientCertificate : std::uint8_t { kNone, kRequested, kRequired };
@@ -30,6 +39,7 @@ struct ServerFiles {
     ClientCertificate client = ClientCertificate::kNone;
     /// Allows TLS 1.2 as well as 1.3.
     bool allows_tls12 = true;
+    Profile profile = Profile::kDefault;
 };
 
 /// The session id context that OpenSSL needs for the sessions of this program.
@@ -78,7 +88,8 @@ class Identity {
     };
     static std::shared_ptr<Identity> make(Kind kind);
     [[nodiscard]] std::expected<void, std::string> use(const std::string& certificate,
-                                                       const std::string& key);
+                                                       const std::string& key,
+                                                       Profile profile = Profile::kDefault);
     std::unique_ptr<ssl_ctx_st, Free> context_;
     Kind kind_ = Kind::kNode;
     bool checks_host_ = true;

@@ -133,6 +133,8 @@ class SecureConnection final : public port::Connection, public port::Secured {
         return inner_net.adopt(*inner_);
     }
 
+    [[nodiscard]] port::Agreement agreement() const override { return session_.agreement(); }
+
     Task<NetResult<port::Agreement>> introduce(Duration limit) override {
         port::Clock& clock = net_->ports().clock;
         const Instant end = clock.now() + limit;

@@ -168,6 +168,10 @@ port::Agreement Session::agreement() const {
     const auto group = static_cast<int>(SSL_get_negotiated_group(session));
     const char* const group_name = SSL_group_to_name(session, group);
     if (group_name != nullptr) agreement.group = group_name;
+    if (const EVP_PKEY* const key = SSL_get_privatekey(session); key != nullptr) {
+        const char* const type = EVP_PKEY_get0_type_name(key);
+        if (type != nullptr) agreement.signature = type;
+    }
     const X509* const certificate = SSL_get0_peer_certificate(session);
     if (certificate != nullptr) agreement.subject = subject_text(*certificate);
     return agreement;

@@ -51,6 +51,8 @@ port::Task<int> tell_caller(Session& session, bool is_json) {
             json_object(
                 {{"principal", json_string(name)},
                  {"signed_in_by", report->proof.empty() ? "null" : json_string(report->proof)},
+                 {"encryption",
+                  report->encryption.empty() ? "null" : json_string(report->encryption)},
                  {"host", json_string(caller.host)},
                  {"groups", array_json(caller.groups)},
                  {"claims", '{' + joined(caller.claims, ",") + '}'},
@@ -68,6 +70,7 @@ port::Task<int> tell_caller(Session& session, bool is_json) {
         {"groups", names_text(caller.groups)},
         {"roles", names_text(report->roles)},
         {"privileges", std::string(privileges_text(report->privileges))}};
+    if (!report->encryption.empty()) rows.push_back({"encryption", report->encryption});
     if (!caller.claims.empty()) rows.push_back({"claims", joined(caller.claims)});
     static_cast<void>(write_out(table_text(rows)));
     co_return kOk;

@@ -260,7 +260,9 @@ Command whoami_command() {
     return {
         .name = "whoami",
         .summary = "Show the authenticated user",
-        .description = "Shows your principal, authentication method and roles.",
+        .description =
+            "Shows your principal, authentication method and roles, and the connection's "
+            "encryption.",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog whoami", "Show the current user"},
                      {"dlog whoami --profile prod", "Use a connection profile"}},

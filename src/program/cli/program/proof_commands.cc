@@ -63,7 +63,8 @@ Command verify_command() {
                      .value_name = "KEY",
                      .documentation =
                          "The log's trusted public key. The default is the key in the receipt, "
-                         "which anyone could have generated. If you also give node keys, a "
+                         "which anyone could have generated. With an ML-DSA key, that must have "
+                         "signed too. If you also give node keys, a "
                          "majority of those nodes must have countersigned.",
                      .is_repeated = true},
                     keys_option()},

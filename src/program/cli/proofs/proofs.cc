@@ -220,6 +220,7 @@ int verify(const Invocation& invocation) {
         }
     }
     const std::string said = "Proven: " + proof::describe(*proven) + ".\n" +
+                             (trust->ml_dsa.empty() ? "" : "Its ML-DSA-87 signature is valid.\n") +
                              (has_file ? "" : shown_value(proven->content.record));
     return write_out(said) ? kOk : kFailed;
 }

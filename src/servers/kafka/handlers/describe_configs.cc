@@ -14,6 +14,7 @@
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
 #include "kafka/capabilities.h"
+#include "kafka/connection_security.h"
 #include "kafka/discovery.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
@@ -203,18 +204,6 @@ void describe_role(const node::Core& core, const std::string& role, ConfigsResul
     line.value = std::move(lines);
 }
 
-/// Returns how the client authenticated, or an empty string for an anonymous client.
-std::string proof_of(const Request& request) {
-    const access::Caller& caller = *request.caller;
-    if (caller.is_owner) return "the socket in the node's data directory";
-    if (capability_of(request) != nullptr) return "capability";
-    if (request.member != nullptr) {
-        const std::string_view mechanism = sasl::name_of(request.member->session.mechanism);
-        return caller.has_token ? "delegation token" : std::string(mechanism);
-    }
-    return caller.principal.is_anonymous() ? "" : "certificate";
-}
-
 std::string_view privileges_of(const Request& request) {
     if (capability_of(request) != nullptr) return access::kPrivilegesByRules;
     const node::Core& core = *request.core;
@@ -263,7 +252,9 @@ void describe_caller(const Request& request, std::string_view question, ConfigsR
             "Specify an operation, a resource type and a name, as in \"write topic orders\".");
     }
     add(access::kCallerPrincipal, caller.principal.text());
-    add(access::kCallerMechanism, proof_of(request));
+    add(access::kCallerMechanism, authentication_of(request));
+    if (auto encryption = encryption_of(request))
+        add(access::kCallerEncryption, *std::move(encryption));
     add(access::kCallerHost, caller.host);
     add(access::kCallerGroups, joined(caller.groups, "\n"));
     if (!caller.claims.empty()) add(access::kCallerClaims, joined(caller.claims, "\n"));
