@@ -1,4 +1,4 @@
-"""The package for Debian 12, in the format of deb(5). It uses the system libraries, so apt keeps them up to date."""
+"""The package for Debian 12, in the format of deb(5). It uses the system's libraries, except for OpenSSL."""
 
 import email.utils
 import hashlib

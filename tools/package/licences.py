@@ -5,7 +5,7 @@ import pathlib
 import re
 from collections.abc import Iterable
 
-from release import ROOT, DebianPackage, PackageError, Release, installed, owner_of
+from release import OPENSSL, ROOT, DebianPackage, PackageError, Release, installed, owner_of
 
 COMMON = pathlib.Path("/usr/share/common-licenses")
 HEAD = """DLog
@@ -65,6 +65,7 @@ def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> s
     """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
     sections["USearch"] = (ROOT / ".cache/usearch/LICENSE").read_text()
+    sections["OpenSSL 3.5"] = (OPENSSL / "LICENSE.txt").read_text()
     sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
     sections["tantivy and its dependencies"] = (ROOT / ".cache/fulltext/LICENSES").read_text()
     for name in ("LICENSE.txt", "NOTICE.txt"):

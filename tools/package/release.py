@@ -18,6 +18,7 @@ DUCKDB = "libduckdb.so"
 WASMTIME = "libwasmtime-51.so"
 FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
+OPENSSL = ROOT / ".cache/openssl"
 # The programs that a node starts.
 CHILDREN = ("dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
 COMPLETIONS = {
@@ -78,6 +79,11 @@ class Release:
         self.components = [scratch / WASMTIME, scratch / FULLTEXT]  # loaded with dlopen
         self.arrow = [scratch / name for name in ARROW]
         self.children = [scratch / name for name in CHILDREN]
+        # These replace Debian's OpenSSL 3.0. Their own directory hides them from ldd and dpkg-shlibdeps.
+        self.openssl = [scratch / "openssl" / name for name in ("libssl.so.3", "libcrypto.so.3")]
+        (scratch / "openssl").mkdir()
+        for library in self.openssl:
+            output_of("strip", "--strip-unneeded", "-o", library, OPENSSL / "lib" / library.name)
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
@@ -114,7 +120,7 @@ class Release:
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in self.children:
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
-        for library in (*self.components, self.duckdb, *self.arrow):
+        for library in (*self.components, self.duckdb, *self.arrow, *self.openssl):
             files.add(f"usr/lib/dlog/{library.name}", library)
 
     def add_help(self, files: Files, share: str) -> None:

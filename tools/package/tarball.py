@@ -39,7 +39,7 @@ def make(release: Release) -> tuple[str, bytes]:
         files.add(f"lib/dlog/bundled/{library.name}", library)
     for library in release.components:
         files.add(f"lib/dlog/{library.name}", library)
-    for name, library in release.libraries.items():
+    for name, library in (release.libraries | {each.name: each for each in release.openssl}).items():
         if name == LOADER:
             files.add("lib/dlog/dlog-loader", library, PROGRAM)
         else:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|functions|clouds|fulltext|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on
+# setup.sh build|functions|clouds|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on
 # Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
@@ -15,12 +15,13 @@
 # clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
 # fulltext adds fulltext.sh (into .cache/fulltext) to build, for `./run --with fulltext`; package, full and bench
 # include it.
-# package and test include functions and clouds; all others include test; full includes all but bench, ml and
+# openssl adds openssl.sh (into .cache/openssl) to build, for `./run --with openssl`.
+# package and test include functions, clouds and openssl; all others include test; full includes all but bench, ml and
 # kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|functions|clouds|fulltext|package|test|sanitize|full|bench|ml|kubernetes}
+level=${1:?usage: setup.sh build|functions|clouds|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -169,7 +170,7 @@ exec 8>"$stamps/lock"
 flock -n 8 || step "waiting for another setup" flock 8
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
-build | functions | clouds | fulltext) install_apt build ;;
+build | functions | clouds | fulltext | openssl) install_apt build ;;
 package | test) install_apt build "$level" ;;
 ml | kubernetes) install_apt build test ;;
 sanitize | bench) install_apt build test "$level" ;;
@@ -179,11 +180,14 @@ esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
 step "fetching USearch" "$setup/usearch.sh" "$root/.cache/usearch" || die "npm could not fetch USearch"
-if [[ ! $level =~ build|clouds|fulltext ]]; then
+if [[ ! $level =~ build|clouds|fulltext|openssl ]]; then
     step "fetching wasmtime" "$setup/wasmtime.sh" "$root/.cache/wasmtime" || die "pip could not fetch wasmtime"
 fi
-if [[ ! $level =~ build|functions|fulltext ]]; then
+if [[ ! $level =~ build|functions|fulltext|openssl ]]; then
     step "fetching Apache Arrow" "$setup/arrow.sh" "$root/.cache/arrow" || die "pip could not fetch pyarrow"
+fi
+if [[ $level =~ openssl|package|test|sanitize|full$|bench|ml|kubernetes ]]; then
+    step "fetching OpenSSL" "$setup/openssl.sh" "$root/.cache/openssl" || die "could not fetch OpenSSL from conda-forge"
 fi
 if [[ $level =~ fulltext|package|full|bench ]]; then
     step "building the component fulltext" "$setup/fulltext.sh" "$root/.cache/fulltext" ||
@@ -192,7 +196,7 @@ fi
 if [[ $level =~ package|full$ ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
-[[ $level =~ build|functions|clouds|fulltext|package ]] && packages=build || packages=test
+[[ $level =~ build|functions|clouds|fulltext|openssl|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
