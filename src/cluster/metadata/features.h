@@ -86,8 +86,11 @@ inline constexpr std::int16_t kNamespacesLevel = 21;
 /// Adds packed samples of metrics.
 inline constexpr std::int16_t kPackedSamplesLevel = 22;
 
+/// Adds the setting tunnel.peers, and restricts the topic of WireGuard peers to administrators.
+inline constexpr std::int16_t kTunnelLevel = 23;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 22;
+inline constexpr std::int16_t kLatestFeatureLevel = 23;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

@@ -50,6 +50,7 @@ constexpr NewSetting kNewSettings[] = {
     {"rule", kRulesLevel},
     {"sql.object", kNamespacesLevel},
     {"sql.row.ids", kNamespacesLevel},
+    {"tunnel.peers", kTunnelLevel},
 };
 
 std::string_view live_setting(const ConfigMap& topic, std::string_view name) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/tunnel_topic.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "metadata/catalog/hidden_names.h"
@@ -37,7 +38,8 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
     }
     // Such a topic would prevent the brokers from creating the internal one.
     if (const std::string key = collision_key(name);
-        key != name && (is_internal_topic(key) || is_for_super_users(key))) {
+        key != name &&
+        (is_internal_topic(key) || is_for_super_users(key) || key == access::kTunnelTopicName)) {
         return std::unexpected("The name " + std::string(name) + " collides with " + key +
                                ", which is an internal topic.");
     }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/tunnel_topic.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/internal_topics.h"
@@ -150,7 +151,8 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
 }
 
 bool is_covered_by_cluster(std::string_view name) {
-    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName;
+    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
+           name != access::kTunnelTopicName;
 }
 
 std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "access/tunnel_topic.h"
 #include "backup/background.h"
 #include "backup/choose_backup.h"
 #include "backup/foreign_keys.h"
@@ -303,7 +304,11 @@ Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
 }
 
 Result<void> Restorer::plan_topics() {
-    DLOG_TRY_ASSIGN(const auto wanted, options_.selection.without_excluded(topic_names(manifest_)));
+    DLOG_TRY_ASSIGN(auto wanted, options_.selection.without_excluded(topic_names(manifest_)));
+    // WireGuard peers are credentials, so they are restored only with the users, or by name.
+    if (!wants_all_state() &&
+        std::ranges::count(options_.selection.topics, access::kTunnelTopicName) == 0)
+        std::erase(wanted, access::kTunnelTopicName);
     DLOG_TRY_ASSIGN(const auto names, options_.selection.choose(wanted, "backup " + manifest_.id));
     if (!options_.new_name.empty() && (names.size() != 1 || options_.selection.is_all())) {
         return failed("only a single topic can be restored under a new name", "specify that topic");

@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "access/tunnel_topic.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
@@ -197,7 +198,8 @@ bool Selection::has(std::string_view name) const {
 }
 
 bool Selection::has_topic(std::string_view name) const {
-    if (!transfer::is_copied(name)) return false;
+    // Each site has its own WireGuard gateways, which must be able to write their topic.
+    if (!transfer::is_copied(name) || name == access::kTunnelTopicName) return false;
     if (name.ends_with(schema::kConflictTableEnding)) {
         name.remove_suffix(schema::kConflictTableEnding.size());
     }

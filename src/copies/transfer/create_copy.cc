@@ -67,6 +67,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "sequence",
                                            "sql.authors",
                                            "sql.object",
+                                           "tunnel.peers",
                                            "verification",
                                            "view"};
 

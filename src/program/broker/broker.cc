@@ -298,6 +298,13 @@ port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
     if (services.http) {
         advertise(is_encrypted(services.http->protocol) ? "https" : "http", *services.http);
     }
+    for (const node::Listener& listener : services.tunnel) {
+        // With the first listener's protocol, `listener_for` never selects this entry.
+        registration.listeners.push_back({.name = kafka::tunnel_entry_name(listener.name),
+                                          .protocol = self.shared.listeners.front().protocol,
+                                          .host = listener.advertised.host,
+                                          .port = listener.advertised.port});
+    }
     if (self.cluster != nullptr) {
         const port::Endpoint& peer = self.config.cluster_nodes.at(self.config.node_id);
         registration.peer_host = peer.host;

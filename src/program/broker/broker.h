@@ -36,6 +36,8 @@ struct Services {
     /// `Broker::serve_sql` must get it too.
     std::optional<node::Listener> postgres = std::nullopt;
     std::optional<node::Listener> http = std::nullopt;  ///< Already bound.
+    /// The listeners behind the WireGuard gateway, each named after its service.
+    std::vector<node::Listener> tunnel = {};
 };
 
 /// Constructed, started, stopped and destroyed on core 0, which also runs the controller. `cores`

@@ -230,6 +230,62 @@ std::vector<ConfigKey> listener_keys() {
     };
 }
 
+std::vector<ConfigKey> wireguard_keys() {
+    return {
+        {.name = "wireguard",
+         .type = KeyType::kEndpoint,
+         .default_value = "",
+         .value_name = "HOST:PORT",
+         .documentation = "Runs a WireGuard gateway, which peers reach at this UDP address. It "
+                          "listens on all interfaces."},
+        {.name = "wireguard.address",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "ADDRESS",
+         .documentation =
+             "The node's IPv4 address in the tunnel. Default: 10.77.0.N for the node ID N."},
+        {.name = "wireguard.listen.port",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "PORT",
+         .documentation =
+             "The local UDP port behind a port mapping; 0 for the port in `wireguard`.",
+         .maximum = 65'534},
+        {.name = "wireguard.hybrid",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation = "Also accepts peers whose pre-shared key is renewed by ML-KEM-1024."},
+        {.name = "wireguard.obfuscation",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation =
+             "Obfuscates and pads the tunnel's datagrams. Stock WireGuard then cannot connect."},
+        {.name = "wireguard.hop.ports",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "N",
+         .documentation = "The number of UDP ports among which peers hop; 0 disables port hopping.",
+         .maximum = 64},
+        {.name = "wireguard.key.lifetime.ms",
+         .type = KeyType::kInteger,
+         .default_value = "180000",
+         .value_name = "MS",
+         .documentation = "A hybrid tunnel closes if its key is not renewed for this time.",
+         .minimum = 1'000,
+         .maximum = 86'400'000},
+        {.name = "wireguard.stale.ms",
+         .type = KeyType::kInteger,
+         .default_value = "120000",
+         .value_name = "MS",
+         .documentation =
+             "The gateway disconnects all peers if it cannot read their list for this time.",
+         .minimum = 4'000,
+         .maximum = 86'400'000},
+    };
+}
+
 std::vector<ConfigKey> cluster_keys() {
     return {
         {.name = "cluster.nodes",
@@ -785,9 +841,9 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
-    for (auto& more :
-         {listener_keys(), authentication_keys(), ldap_keys(), cluster_keys(), proof_keys(),
-          tier_keys(), sql_keys(), observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
+    for (auto& more : {listener_keys(), wireguard_keys(), authentication_keys(), ldap_keys(),
+                       cluster_keys(), proof_keys(), tier_keys(), sql_keys(), observe_keys(),
+                       alert_keys(), pipeline_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {

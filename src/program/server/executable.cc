@@ -70,6 +70,13 @@ std::string find_program(std::string_view name) {
     return ::access(installed.c_str(), X_OK) == 0 ? installed : dir + "/" + std::string(name);
 }
 
+std::expected<std::string, std::string> find_tunnel_program() {
+    std::string path = find_program("dlog-tunnel");
+    if (::access(path.c_str(), X_OK) == 0) return path;
+    return std::unexpected("WireGuard needs the program " + path +
+                           ": install a DLog package, or use `./run --with tunnel`");
+}
+
 std::string own_program() {
     return is_bundled() ? program_dir() + "/dlog" : kOwnFile;
 }

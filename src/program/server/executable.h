@@ -5,6 +5,7 @@
 /// executable.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
 
@@ -16,6 +17,9 @@ namespace dlog::server {
 /// Returns the path of another of DLog's programs: in ../lib/dlog once installed, and otherwise
 /// next to the running one.
 [[nodiscard]] std::string find_program(std::string_view name);
+/// Returns the path of the optional program `dlog-tunnel`, or a message that says how to install
+/// it.
+[[nodiscard]] std::expected<std::string, std::string> find_tunnel_program();
 
 /// Returns a path that starts another instance of this program.
 [[nodiscard]] std::string own_program();

@@ -60,6 +60,7 @@
 #include "server/subprocess_launcher.h"
 #include "server/systemd_notify.h"
 #include "server/telemetry_settings.h"
+#include "server/wireguard_settings.h"
 #include "supervisor/engine_service.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"
@@ -146,6 +147,7 @@ struct Security {
     std::vector<otlp::Port> otlp;
     /// Includes the alert receivers' passwords and the CAs that verify their certificates.
     alerts::Settings alerts;
+    std::optional<wireguard::Settings> wireguard;
 };
 
 /// Joins the addresses of all listeners except the owner's socket with commas. Listeners that use
@@ -242,6 +244,7 @@ class Server {
                                   telemetry_.store(), [this] { return all_metrics_text(); })),
           http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {
         node_.cores()[0]->part<registry::Lookup>().service().compiler().set_launcher(launcher);
+        if (security_.wireguard) wireguard_.emplace(*node_.cores()[0], http_, *security_.wireguard);
     }
 
     /// The error is a message for the operator.
@@ -257,6 +260,7 @@ class Server {
         DLOG_CO_TRY(co_await telemetry_.listen());
         broker::Services services{.sql = &sql_, .postgres = security_.postgres};
         if (security_.http) services.http = security_.http->listener;
+        if (wireguard_) services.tunnel = wireguard_->listeners();
         DLOG_CO_TRY(co_await node_.start(std::move(services)));
         postgres_ = co_await node_.serve_sql(&sql_, security_.postgres);
         cores_[0].spawn.spawn(sql_.clean_up());
@@ -268,6 +272,7 @@ class Server {
         pipelines_.serve();
         if (security_.http) console_.start();
         if (observer_ != nullptr) observer_->start();
+        if (wireguard_) DLOG_CO_TRY(co_await wireguard_->serve());
         co_return std::expected<void, std::string>();
     }
 
@@ -319,6 +324,7 @@ class Server {
 
     port::Task<std::string> metrics_text() {
         std::string text = process_metrics_text();
+        if (wireguard_) text += wireguard_->metrics_text();
         if (node_.is_ready()) text += co_await observe::disk_metrics_text(node_.cores()[0]);
         // Check again: shutdown may have begun during the await.
         if (node_.is_ready())
@@ -372,6 +378,7 @@ class Server {
     console::Console console_;
     const std::unique_ptr<observe::Observer> observer_;  ///< null without `observe`
     web::Gateway http_;
+    std::optional<wireguard::Service> wireguard_;
 };
 
 /// The components of a running node, outermost first.
@@ -541,6 +548,7 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     DLOG_TRY_ASSIGN(security.http, make_http_config(config, listeners));
     DLOG_TRY_ASSIGN(security.otlp, make_otlp_ports(config, listeners));
     DLOG_TRY_ASSIGN(security.alerts, make_alert_settings(config));
+    DLOG_TRY_ASSIGN(security.wireguard, make_wireguard_settings(config));
     // The OTLP, PostgreSQL and HTTP listeners also need a certificate if they use TLS.
     for (const otlp::Port& port : security.otlp) {
         if (port.config) listeners.push_back(port.config->listener);

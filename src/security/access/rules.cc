@@ -9,6 +9,7 @@
 #include "access/any_group.h"
 #include "access/condition.h"
 #include "access/host.h"
+#include "access/tunnel_topic.h"
 #include "base/assert.h"
 
 namespace dlog::access {
@@ -32,6 +33,15 @@ constexpr std::string_view kMetricsTopicName = "dlog_metrics";
 
 bool is_pack_topic(ResourceType type, std::string_view name) {
     return type == ResourceType::kTopic && name == "dlog_metrics__packs";
+}
+
+bool is_tunnel_topic(ResourceType type, std::string_view name) {
+    return type == ResourceType::kTopic && name == kTunnelTopicName;
+}
+
+/// Whether the ACLs of another resource apply instead of the resource's own.
+bool has_derived_acls(ResourceType type, std::string_view name) {
+    return is_pack_topic(type, name) || is_tunnel_topic(type, name);
 }
 
 /// A change of the packs can both add and remove samples, so it needs these privileges too.
@@ -470,7 +480,8 @@ bool Rules::may(const Policy& policy, const Caller& caller, Operation operation,
     const Reason reason = without_rules(policy, caller);
     if (const auto fixed = may_use_reserved(reason, operation, type, name)) return *fixed;
     if (reason != Reason::kNoRule) return true;
-    if (is_pack_topic(type, name)) return verdict(policy, caller, operation, type, name).is_allowed;
+    if (has_derived_acls(type, name))
+        return verdict(policy, caller, operation, type, name).is_allowed;
     const Grant grant = grant_on(caller, type, name);
     return !grant.denying(operation) && grant.allowing(operation);
 }
@@ -483,7 +494,7 @@ std::int32_t Rules::authorized_operations(const Policy& policy, const Caller& ca
     std::int32_t bits = 0;
     for (const Operation operation : operations_on(type)) {
         const bool is_granted =
-            is_pack_topic(type, name)
+            has_derived_acls(type, name)
                 ? may(policy, caller, operation, type, name)
                 : is_all || (!grant.denying(operation) && grant.allowing(operation));
         if (may_use_reserved(reason, operation, type, name).value_or(is_granted)) {
@@ -498,6 +509,8 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
     const Reason reason = without_rules(policy, caller);
     if (!may_use_reserved(reason, operation, type, name).value_or(true)) return {};
     if (reason != Reason::kNoRule) return {.is_allowed = true, .reason = reason};
+    if (is_tunnel_topic(type, name))
+        return verdict(policy, caller, kAlter, ResourceType::kCluster, kClusterName);
     if (is_pack_topic(type, name)) {
         for (const Operation other : also_needed_for_packs(operation)) {
             Verdict one = verdict(policy, caller, other, type, kMetricsTopicName);

@@ -1,6 +1,7 @@
 #include "guard/acceptor.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,9 +10,13 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/result.h"
+#include "guard/proxy_header.h"
 #include "metadata/client_quotas.h"
 #include "node/core.h"
 #include "node/peer_address.h"
+#include "port/close_after.h"
+#include "port/proxied_connection.h"
 #include "port/spawn.h"
 
 namespace dlog::guard {
@@ -54,6 +59,22 @@ std::uint32_t limit_of(const node::NodeConfig& config, std::string_view address)
                                                             : own->second;
 }
 
+port::Task<ProxyResult<ProxiedClient>> read_proxy_header(node::Core* core,
+                                                         port::Connection* connection) {
+    const port::CloseAtStop at_stop(core->stopping, *connection);
+    const port::CloseAfter closer(core->ports.clock, *connection, kIntroductionMax);
+    constexpr std::string_view kIncomplete = "the PROXY header is incomplete";
+    std::array<std::uint8_t, kProxyHeaderBytesMax> bytes{};
+    const MutableBytes prefix = MutableBytes(bytes).first(kProxyPrefixBytes);
+    const auto has_prefix = co_await port::read_exactly(*connection, prefix);
+    if (!has_prefix.value_or(false)) co_return std::unexpected(kIncomplete);
+    DLOG_CO_TRY_ASSIGN(const std::size_t size, parse_proxy_prefix(prefix));
+    const MutableBytes body = MutableBytes(bytes).subspan(kProxyPrefixBytes, size);
+    const auto has_body = co_await port::read_exactly(*connection, body);
+    if (!has_body.value_or(false)) co_return std::unexpected(kIncomplete);
+    co_return parse_proxy_body(body);
+}
+
 }  // namespace
 
 void count_handshake(node::Core& core, const port::Agreement& agreement) {
@@ -77,8 +98,8 @@ void Acceptor::open(const std::vector<node::Listener>& listeners) {
 }
 
 bool AcceptedClient::is_private() const {
-    return is_encrypted(listener->protocol) || listener->is_for_owner || caller.host == "::1" ||
-           caller.host.starts_with("127.");
+    return is_encrypted(listener->protocol) || listener->is_for_owner || listener->is_for_tunnel ||
+           caller.host == "::1" || caller.host.starts_with("127.");
 }
 
 void Acceptor::close() {
@@ -177,6 +198,31 @@ port::Task<void> Acceptor::introduce(Acceptor* self, AcceptedClient accepted_cli
     self->let_in(std::move(accepted_client));
 }
 
+port::Task<void> Acceptor::accept_proxied(Acceptor* self, port::ConnectionPtr connection,
+                                          const node::Listener* listener) {
+    node::Core& core = self->guard_.core;
+    const port::Gate::Hold hold = core.work.enter();
+    const port::Gate::Hold at_acceptor = self->work_.enter();
+    auto client = co_await read_proxy_header(&core, connection.get());
+    if (core.stopping.is_raised()) co_return;
+    if (!client) {
+        core.ports.log.warn("rejected a connection on a tunnel socket",
+                            {{"listen", listener->listen.host}, {"reason", client.error()}});
+        co_return;
+    }
+    auto* const proxied = dynamic_cast<port::Proxied*>(connection.get());
+    DLOG_ASSERT(proxied != nullptr);
+    proxied->set_peer(client->peer);
+    std::optional<Admission> admission(std::in_place);
+    if (self->limits_ == Limits::kForAll) admission = self->admit(connection);
+    if (!admission) co_return;
+    self->let_in({.connection = std::move(connection),
+                  .admission = *std::move(admission),
+                  .listener = listener,
+                  .caller = {.principal = {.name = std::move(client->user)},
+                             .host = node::address_of_peer(client->peer)}});
+}
+
 /// Sets the principal from the client certificate. Returns false if no mapping rule matches.
 bool Acceptor::recognize(AcceptedClient& accepted_client, const port::Agreement& agreement) {
     // On a SASL listener, the principal comes from SASL and not from the certificate.
@@ -210,12 +256,15 @@ port::Task<void> Acceptor::accept_connections(Acceptor* self, port::Listener* fr
             continue;
         }
         // Connection limits do not apply to the data directory's owner.
-        std::optional<Admission> admission(std::in_place);
-        if (!listener->is_for_owner && self->limits_ == Limits::kForAll) {
-            if (!co_await self->await_creation_rate()) break;
-            admission = self->admit(*accepted);
-            if (!admission) continue;
+        const bool is_limited = !listener->is_for_owner && self->limits_ == Limits::kForAll;
+        if (is_limited && !co_await self->await_creation_rate()) break;
+        if (listener->is_for_tunnel) {
+            core.ports.spawn.spawn(accept_proxied(self, *std::move(accepted), listener));
+            continue;
         }
+        std::optional<Admission> admission(std::in_place);
+        if (is_limited) admission = self->admit(*accepted);
+        if (!admission) continue;
         const std::string host = node::address_of_peer((*accepted)->peer());
         AcceptedClient accepted_client{
             .connection = *std::move(accepted),

@@ -82,6 +82,9 @@ class Acceptor {
                                                const node::Listener* listener);
     /// Runs the TLS handshake, then passes the client to `receive_`.
     static port::Task<void> introduce(Acceptor* self, AcceptedClient accepted_client);
+    /// Reads the PROXY header, then passes the client that it names to `receive_`.
+    static port::Task<void> accept_proxied(Acceptor* self, port::ConnectionPtr connection,
+                                           const node::Listener* listener);
     [[nodiscard]] bool recognize(AcceptedClient& accepted_client, const port::Agreement& agreement);
     void let_in(AcceptedClient accepted_client);
     [[nodiscard]] port::Task<bool> await_creation_rate();

@@ -23,6 +23,10 @@ std::string service_entry_name(std::string_view service, bool is_local) {
 std::expected<std::string, std::string> service_address(std::string_view service, NodeId id,
                                                         const metadata::NodeState& state,
                                                         const DiscoveryClient& client) {
+    if (client.listener.is_for_tunnel) {
+        if (const auto address = tunnel_address(state, service)) return address->text();
+        return std::unexpected("does not offer " + std::string(service) + " in the tunnel");
+    }
     const std::string flag = service == "postgres" ? "--postgres" : "--http";
     const std::string local_name = service_entry_name(service, true);
     const auto entry = std::ranges::find_if(state.listeners, [&](const auto& each) {
@@ -77,6 +81,18 @@ std::optional<metadata::NodeListener> service_entry(std::string_view service,
                                   .protocol = kafka.front().protocol,
                                   .host = std::move(address.host),
                                   .port = address.port};
+}
+
+std::string tunnel_entry_name(std::string_view service) {
+    return "dlog:tunnel:" + std::string(service);
+}
+
+std::optional<port::Endpoint> tunnel_address(const metadata::NodeState& node,
+                                             std::string_view service) {
+    const auto entry = std::ranges::find(node.listeners, tunnel_entry_name(service),
+                                         &metadata::NodeListener::name);
+    if (entry == node.listeners.end()) return std::nullopt;
+    return port::Endpoint{.host = entry->host, .port = static_cast<std::uint16_t>(entry->port)};
 }
 
 std::map<std::string, std::string> discover(

@@ -25,6 +25,12 @@ inline constexpr std::string_view kDiscoveryResource = "dlog:listeners";
     std::string_view service, const node::Listener& listener,
     std::span<const node::Listener> kafka);
 
+/// Returns the name under which a node registers a service's address in the WireGuard tunnel.
+[[nodiscard]] std::string tunnel_entry_name(std::string_view service);
+/// Returns nothing if the node has no gateway, or does not offer the service through it.
+[[nodiscard]] std::optional<port::Endpoint> tunnel_address(const metadata::NodeState& node,
+                                                           std::string_view service);
+
 struct DiscoveryClient {
     NodeId node;                     ///< The node to which the client is connected.
     const node::Listener& listener;  ///< The Kafka listener that accepted the client.

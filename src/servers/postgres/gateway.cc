@@ -62,7 +62,9 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
     port::Endpoint peer;
     if (port::parse_endpoint(client->connection->peer(), peer) &&
         accepted_client.listener != nullptr) {
-        (*session)->set_addresses(peer, accepted_client.listener->listen);
+        const node::Listener& listener = *accepted_client.listener;
+        (*session)->set_addresses(peer,
+                                  listener.is_for_tunnel ? listener.advertised : listener.listen);
     }
     self->keys_.set_session(cancel_key, **session);
     {

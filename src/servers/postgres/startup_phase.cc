@@ -206,7 +206,8 @@ class StartupPhase {
     }
 
     port::Task<bool> name_by_certificate() {
-        if (subject_.empty()) co_return true;
+        // A tunnel or the Kafka listener may have authenticated the client already.
+        if (subject_.empty() || !client_.caller.principal.is_anonymous()) co_return true;
         auto name = guard_.node.names.name_of(subject_);
         if (!name) {
             co_return co_await reject(

@@ -36,6 +36,8 @@ class Gateway final : private port::Notifier::Listener {
 
     /// Returns the address with the bound port.
     [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> start(Config config);
+    /// Serves a client, which may be from another acceptor with `Limits::kLater`.
+    void receive(guard::AcceptedClient accepted_client);
     /// Closes all connections, and returns when no work is pending.
     [[nodiscard]] port::Task<void> stop();
 
@@ -49,7 +51,6 @@ class Gateway final : private port::Notifier::Listener {
 
   private:
     void notified() override { close(); }
-    void receive(guard::AcceptedClient accepted_client);
     void close();
 
     guard::CoreGuard& guard_;

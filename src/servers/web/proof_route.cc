@@ -192,9 +192,10 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         if (!tile->is_entries) co_return co_await tell_tile(ledger, tile->tile);
         co_return co_await tell_entries(core, ledger, tile->tile);
     }
-    co_return say(404,
-                  "There is no such path. Available paths: checkpoint, key, keys, witness, "
-                  "changed, tile/LEVEL/NUMBER, records/OFFSET, receipt/OFFSET and growth/LEAVES.");
+    co_return say(
+        404,
+        "There is no such path. Available paths: checkpoint, key, keys, ml-dsa-key, witness, "
+        "changed, tile/LEVEL/NUMBER, records/OFFSET, receipt/OFFSET and growth/LEAVES.");
 }
 
 bool may_read(const node::Core& core, const access::Caller& caller, std::string_view topic) {

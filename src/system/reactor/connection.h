@@ -5,9 +5,11 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "port/net.h"
+#include "port/proxied_connection.h"
 #include "reactor/loop.h"
 
 namespace dlog::reactor {
@@ -17,7 +19,7 @@ namespace dlog::reactor {
 /// and one epoll_wait. Small reads (such as a frame length) read ahead into a pooled buffer that
 /// serves the next reads. The event loop sends file ranges that are in the page cache. The I/O
 /// thread pool sends the others, because they may block on the disk.
-class TcpConnection final : public port::Connection, private Pollable {
+class TcpConnection final : public port::Connection, public port::Proxied, private Pollable {
   public:
     /// Takes ownership of `fd`. Returns null and sets errno if epoll registration fails.
     [[nodiscard]] static port::ConnectionPtr adopt(Loop& loop, int fd, std::string peer);
@@ -36,6 +38,7 @@ class TcpConnection final : public port::Connection, private Pollable {
         return is_closed_ || is_busy || loop_ == nullptr ? -1 : fd_;
     }
     [[nodiscard]] const std::string& peer() const override { return peer_; }
+    void set_peer(std::string peer) override { peer_ = std::move(peer); }
 
   private:
     /// The progress of a write through its parts.
@@ -97,7 +100,7 @@ class TcpConnection final : public port::Connection, private Pollable {
     std::unique_ptr<std::uint8_t[]> ahead_;  // the kAheadBytes read-ahead buffer, or null
     std::uint16_t ahead_begin_ = 0;
     std::uint16_t ahead_end_ = 0;
-    const std::string peer_;
+    std::string peer_;
 };
 
 }  // namespace dlog::reactor

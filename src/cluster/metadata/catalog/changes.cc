@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "access/tunnel_topic.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "metadata/catalog/domain_copies.h"
@@ -85,7 +86,8 @@ std::expected<Definition, Rejection> next_definition(const TopicState& topic,
 std::expected<void, Rejection> check_renaming(const TopicState& topic, const TopicVersion& next,
                                               const ConfigMap& broker) {
     for (const std::string& name : {topic.name, next.definition.name}) {
-        if (!is_internal_topic(name) && !is_for_super_users(name) && !is_mirror_journal(name))
+        if (!is_internal_topic(name) && !is_for_super_users(name) && !is_mirror_journal(name) &&
+            name != access::kTunnelTopicName)
             continue;
         return reject(ErrorCode::kInvalidTopicException,
                       "SQL cannot create, rename or drop the internal topic " + name + ".");

@@ -351,6 +351,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Whether UPDATE and DELETE may give hidden row ids to a table without a "
                     "PRIMARY KEY, which makes the topic compacted. Set by CREATE TABLE."},
      .synonyms = {}},
+    {.definition = {"tunnel.peers", kBoolean, "false",
+                    "Whether WireGuard gateways trust the records of _dlog_tunnel. Set by the "
+                    "gateway that creates the topic."},
+     .synonyms = {}},
     {.definition =
          {"unclean.leader.election.enable", kBoolean, "false",
           "Whether a partition that has had no quorum for five seconds elects a leader among the "

@@ -269,6 +269,24 @@ Command whoami_command() {
     };
 }
 
+Command tunnel_command() {
+    return {
+        .name = "tunnel",
+        .summary = "Manage WireGuard peers, or connect through a tunnel",
+        .description =
+            "Runs the program dlog-tunnel. `dlog tunnel --help` lists its commands, and `dlog "
+            "tunnel COMMAND\n--help` their options. Start the nodes with --wireguard HOST:PORT "
+            "first.",
+        .arguments = {{.name = "COMMAND",
+                       .documentation =
+                           "A command, such as add, list, remove or connect, and its arguments.",
+                       .is_repeated = true}},
+        .examples = {{"dlog tunnel add ann > ann.conf", "Let a new key authenticate as ann"},
+                     {"dlog tunnel connect ann.conf", "Offer the cluster on local ports"},
+                     {"dlog tunnel remove ann", "Revoke the key, and end its connections"}},
+    };
+}
+
 Command token_create_command() {
     return {
         .name = "token create",
@@ -404,6 +422,7 @@ Command capability_inspect_command() {
 std::vector<Command> access_commands() {
     return {
         whoami_command(),
+        tunnel_command(),
         user_add_command(),
         user_delete_command(),
         user_list_command(),

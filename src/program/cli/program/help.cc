@@ -23,7 +23,7 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"SQL and schemas", "sql, view, schema, registry"},
     {"Pipelines and actors", "function, trigger, actor"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
-    {"Security", "user, acl, role, token, capability, quota, whoami"},
+    {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
     {"Disaster recovery", "backup, mirror, tier"},
     {"Monitoring", "top, alerts, bench"},

@@ -4,7 +4,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstdlib>
+#include <cstring>
 #include <string_view>
 #include <vector>
 
@@ -63,6 +66,7 @@
 #include "cli/tier/tier.h"
 #include "cli/top/top.h"
 #include "server/config.h"
+#include "server/executable.h"
 #include "server/serve.h"
 
 extern char** environ;
@@ -147,6 +151,18 @@ int completion(const Invocation& invocation) {
                                 "\"; supported shells are bash, zsh and fish");
     }
     return write_out(*script) ? kOk : kFailed;
+}
+
+/// Replaces this process by dlog-tunnel, which parses its own options. Returns only on failure.
+int exec_tunnel(std::span<const std::string> words) {
+    auto program = server::find_tunnel_program();
+    if (!program) return tell(kFailed, program.error());
+    std::vector<char*> arguments = {program->data()};
+    for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
+    arguments.push_back(nullptr);
+    ::setenv("DLOG_TUNNEL_COMMAND", "dlog tunnel", 1);
+    ::execv(program->c_str(), arguments.data());
+    return tell(kFailed, "cannot run " + *program + ": " + std::strerror(errno));
 }
 
 struct CommandHandler {
@@ -293,6 +309,7 @@ constexpr CommandHandler kHandlers[] = {
 }  // namespace
 
 int run(std::span<const std::string> words, std::string_view commit) {
+    if (!words.empty() && words.front() == "tunnel") return exec_tunnel(words.subspan(1));
     const auto invocation = parse(words);
     if (!invocation) {
         const UsageError& error = invocation.error();

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/tunnel_topic.h"
 #include "backup/background.h"
 #include "backup/selection.h"
 #include "base/joined.h"
@@ -126,6 +127,10 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
         return "its Merkle tree cannot be rebuilt, because " + std::string(reason) +
                "; restore it from a backup, or recover it without proofs with "
                "-c verification=false";
+    }
+    if (topic.name == access::kTunnelTopicName) {
+        return "its records are credentials, and those in the tier may have been revoked; add the "
+               "peers again";
     }
     if (topic.runs_as_owner()) {
         return "it is a live view, function or trigger, whose progress may be ahead of its "
