@@ -40,6 +40,7 @@ nav:
           - security.md
           - capabilities.md
           - tunnel.md
+          - post-quantum.md
           - tiered-storage.md
           - backup.md
           - object-stores.md
@@ -213,4 +214,5 @@ nav:
           - decisions/0069-member-indexes-and-path-cache.md
           - decisions/0070-sample-blocks.md
           - decisions/0071-packed-samples.md
+          - decisions/0072-post-quantum-cryptography.md
   - FAQ: faq.md

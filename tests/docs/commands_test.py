@@ -7,7 +7,7 @@ import re
 
 import console
 import pytest
-from certificates import Authority
+from certificates import NEW_OPENSSL, Authority
 from node import BINARY, ROOT, Node, NodeCluster, free_port
 from tiering import tier_settings
 from waiting import PATIENCE_S, eventually
@@ -15,10 +15,11 @@ from waiting import PATIENCE_S, eventually
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
 TIERS_PAGE = "docs/tiered-storage.md"
+POST_QUANTUM_PAGE = "docs/post-quantum.md"
 KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
 # These pages need a super user, and the shared node's client is none once docs/security.md has added ACLs.
 EXTERNAL_PAGES = ("docs/external-tables.md", "docs/copy.md")
-PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, KUBERNETES_PAGE, *EXTERNAL_PAGES)
+PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE, KUBERNETES_PAGE, *EXTERNAL_PAGES)
 
 # These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
 # view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
@@ -52,8 +53,8 @@ class Reader:
             "DLOG_BOOTSTRAP": addresses["127.0.0.1:9092"], "TZ": "UTC",
         }
 
-    def follow(self, page: str) -> None:
-        for command, expected in console.steps(TEXTS[page]):
+    def follow(self, page: str, part: slice = slice(None)) -> None:
+        for command, expected in console.steps(TEXTS[page])[part]:
             for default, own in self.addresses.items():
                 command, expected = command.replace(default, own), expected.replace(default, own)
             printed = self.output_of(command, expected)
@@ -121,6 +122,21 @@ def test_the_commands_for_external_files_do_what_the_pages_say(tmp_path):
     with Node(tmp_path / "node", {"external-dir": str(folder)}) as node:
         for page in EXTERNAL_PAGES:
             Reader(folder, {"127.0.0.1:9092": node.bootstrap}).follow(page)
+
+
+def test_the_post_quantum_commands_do_what_the_page_says(tmp_path):
+    port = free_port()
+    addresses = {"127.0.0.1:9092": f"127.0.0.1:{port}", "127.0.0.1:9093": f"127.0.0.1:{free_port()}"}
+    reader = Reader(tmp_path, addresses)
+    reader.environment["PATH"] = f"{NEW_OPENSSL.parent}:{reader.environment['PATH']}"
+    reader.follow(POST_QUANTUM_PAGE, slice(1))
+    settings = {
+        "listen": ",tls://".join(addresses.values()), "tls-profile": "cnsa2", "proofs-ml-dsa": "true",
+        "ssl-keystore-location": str(tmp_path / "node.crt"), "ssl-key-location": str(tmp_path / "node.key"),
+    }
+    with Node(tmp_path / "node", settings, port=port) as node:
+        addresses["127.0.0.1:9644"] = f"127.0.0.1:{node.http_port}"
+        reader.follow(POST_QUANTUM_PAGE, slice(1, None))
 
 
 def test_readme_leads_to_every_page_with_commands():

@@ -3,6 +3,9 @@
 import pathlib
 import subprocess
 
+# The optional component, which has ML-KEM and ML-DSA.
+NEW_OPENSSL = pathlib.Path(__file__).resolve().parents[2] / ".cache/openssl/bin/openssl"
+
 
 def openssl(*words: object) -> None:
     subprocess.run(["openssl", *map(str, words)], check=True, capture_output=True)
