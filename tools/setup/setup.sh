@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|functions|clouds|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes: installs dependencies on
-# Debian 12.
+# setup.sh LEVEL: installs dependencies on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv, .cache/ml or .cache/applications),
