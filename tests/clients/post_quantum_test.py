@@ -94,7 +94,7 @@ def test_librdkafka_and_libpq_connect_with_the_cnsa_profile(cnsa, pem, tmp_path)
                    env=os.environ | {"OPENSSL_CONF": str(tmp_path / "conf")}, timeout=PATIENCE_S)
     with pytest.raises(psycopg.OperationalError, match="handshake failure"):
         psycopg.connect(address)
-    cnsa.wait_for_log("tls.profile=cnsa2 needs MLKEM1024")
+    cnsa.wait_for_log("it must offer MLKEM1024")
 
 
 def test_the_cnsa_profile_rejects_each_weaker_algorithm(cnsa, pem):
@@ -164,3 +164,8 @@ def test_a_verifier_with_the_ml_dsa_key_requires_both_signatures(tmp_path):
         assert "no signature by a trusted ML-DSA key" in verify(receipt, tmp_path, key, ml_dsa, code=1)
         verify(receipt, tmp_path, key, ml_dsa, rotated)
         dlog_at(None, *audit, "--key", key, "--key", ml_dsa, "--key", rotated)
+
+        node.stop()
+        node.settings.clear()
+        node.start()
+        assert "no signature by a trusted ML-DSA key" in dlog_at(None, *audit, code=1)

@@ -103,7 +103,7 @@ def test_only_tunnelled_clients_get_the_addresses_in_the_tunnel(node):
 
 
 def test_the_acls_of_local_clients_do_not_apply_to_a_peer(node):
-    dlog(node, "sql", "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('secret')")
+    dlog(node, "sql", "-c", "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('secret')")
     dlog(node, "acl", "add", "--allow", "*", "--host", "127.0.0.1", "--operation", "all", "--cluster", "--topic", "*")
     assert b"secret" not in query(node, "SELECT v FROM t")
     dlog(node, "acl", "add", "--allow", "ann", "--host", "10.77.1.5", "--operation", "read", "--topic", "t")
@@ -154,13 +154,13 @@ def test_only_cluster_administrators_can_use_the_topic_of_peers():
         owner = f"unix:{node.data}/dlog.sock"
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "all", "--topic", "*", "--topic", TOPIC)
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "create", "--operation", "describe", "--cluster")
-        dlog(node, "sql", "CREATE TABLE t (v TEXT)")
+        dlog(node, "sql", "-c", "CREATE TABLE t (v TEXT)")
         for command in [("topic", "create", TOPIC), ("topic", "create", "_dlog.tunnel"), ("produce", TOPIC),
-                        ("sql", f"CREATE TABLE {TOPIC} (v TEXT)"), ("sql", f"ALTER TABLE t RENAME TO {TOPIC}")]:
+                        ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"), ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
             dlog(node, *command, text="forged\n", code=1)
         dlog_at(owner, "topic", "create", TOPIC, "--config", "tunnel.peers=true")
         for command in [("produce", TOPIC), ("consume", TOPIC), ("topic", "describe", TOPIC),
-                        ("sql", f"INSERT INTO {TOPIC} (_value) VALUES ('forged')")]:
+                        ("sql", "-c", f"INSERT INTO {TOPIC} (_value) VALUES ('forged')")]:
             dlog(node, *command, text="forged\n", code=1)
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "alter", "--cluster")
         dlog(node, "produce", TOPIC, text="peer\n")
@@ -176,3 +176,11 @@ def test_peers_are_restored_only_with_the_users(tmp_path):
         with Node() as target:
             dlog(target, "backup", "restore", tmp_path / "backup", *options)
             assert (TOPIC in dlog(target, "topic", "list")) == (not options)
+
+
+def test_a_continuous_query_cannot_add_peers():
+    with Node() as node:
+        dlog(node, "topic", "create", TOPIC, "--config", "tunnel.peers=true")
+        dlog(node, "topic", "create", "seed")
+        statement = f"CREATE CONTINUOUS QUERY q INTO {TOPIC} AS SELECT * FROM seed"
+        assert "only to a plain topic" in dlog(node, "sql", "-c", statement, code=1)

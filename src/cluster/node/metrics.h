@@ -72,7 +72,7 @@ struct CoreMetrics {
     std::uint64_t connections_over_ip_max = 0;
     std::uint64_t connections_over_ip_rate = 0;
     std::uint64_t connections_delayed = 0;
-    /// Keyed by the negotiated parameters as labels: `version="TLSv1.3",cipher="…",group="x25519"`.
+    /// Keyed by the negotiated parameters as labels: `version="TLSv1.3",cipher="…",group="…",…`.
     std::map<std::string, std::uint64_t> tls_connections;
     std::uint64_t tls_failures = 0;
     std::uint64_t stalled_connections = 0;

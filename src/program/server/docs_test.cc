@@ -17,6 +17,7 @@
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
 #include "supervisor/engine_service.h"
+#include "wireguard/gateway_process.h"
 
 namespace {
 
@@ -90,11 +91,13 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     service.measure(dlog::CoreId(0), sql);
     dlog::pipelines::Service(*node.program().node->cores().front(), {}).measure(sql);
     dlog::publisher::Publisher(*node.program().node->cores().front(), {}, {}).measure(sql);
-    check_part("metrics", metrics_table(node.metrics() + sql.text() + dlog::otlp::Counts().text() +
-                                        dlog::control::render_cluster_metrics({}) +
-                                        dlog::server::process_metrics_text() +
-                                        dlog::observe::render_disk_metrics({}) +
-                                        dlog::observe::render_topic_metrics({}, {})));
+    const dlog::wireguard::GatewayProcess gateway(*node.program().node->cores().front(), {});
+    check_part(
+        "metrics",
+        metrics_table(
+            node.metrics() + sql.text() + gateway.metrics_text() + dlog::otlp::Counts().text() +
+            dlog::control::render_cluster_metrics({}) + dlog::server::process_metrics_text() +
+            dlog::observe::render_disk_metrics({}) + dlog::observe::render_topic_metrics({}, {})));
 }
 
 TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") {

@@ -152,6 +152,10 @@ Trust trust_in(const KeyChain& chain) {
 Result<Trust> parse_trust(std::string_view text) {
     if (!text.contains('\n')) {
         DLOG_TRY_ASSIGN(VerifierKey key, VerifierKey::parse(text));
+        if (key.kind() == KeyKind::kLogMlDsa)
+            return malformed(
+                "give the log's Ed25519 key; only `dlog verify` and `dlog audit` take an ML-DSA "
+                "key");
         return Trust{.logs = {std::move(key)}};
     }
     DLOG_TRY_ASSIGN(const KeyChain chain, KeyChain::parse(text));

@@ -143,7 +143,8 @@ Result<Receipt> parse_receipt(std::string_view text) {
 
 Result<ProvenRecord> verify_receipt(const Receipt& receipt, Trust trust,
                                     std::optional<ByteView> missing_value) {
-    const bool is_key_pinned = !trust.logs.empty() || !trust.retired.empty();
+    const bool is_key_pinned =
+        !trust.logs.empty() || !trust.retired.empty() || !trust.ml_dsa.empty();
     if (receipt.chain) trust_successors(trust, *receipt.chain);
     complete(trust, receipt);
     if (trust.logs.empty()) return untrusted("no log key was given, and the receipt names none");

@@ -203,6 +203,7 @@ port::Task<void> Acceptor::accept_proxied(Acceptor* self, port::ConnectionPtr co
     node::Core& core = self->guard_.core;
     const port::Gate::Hold hold = core.work.enter();
     const port::Gate::Hold at_acceptor = self->work_.enter();
+    if (core.stopping.is_raised()) co_return;
     auto client = co_await read_proxy_header(&core, connection.get());
     if (core.stopping.is_raised()) co_return;
     if (!client) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/tunnel_topic.h"
 #include "alerts/receiver.h"
 #include "base/ascii.h"
 #include "base/result.h"
@@ -131,6 +132,8 @@ void Planner::add_view_edges(const node::TopicView& view) {
 std::expected<const node::TopicView*, std::string> Planner::find(const access::Caller& user,
                                                                  Operation operation,
                                                                  const std::string& name) const {
+    if (operation == Operation::kWrite && name == access::kTunnelTopicName)
+        return unexpected("a function or trigger cannot write to " + name);
     if (metadata::is_hidden_name(name) ||
         !node::may_use_topic(view_.state(), policy_, user, operation, name)) {
         const bool is_read = operation == Operation::kRead;

@@ -111,7 +111,11 @@ std::string GatewayProcess::metrics_text() const {
                  restart_count_);
     for (const auto& [name, help] : kGatewayMetrics) {
         const std::uint64_t value = metrics_.contains(name) ? metrics_.at(name) : 0;
-        name.ends_with("_total") ? sums.counter(name, help, value) : sums.gauge(name, help, value);
+        if (name.ends_with("_total")) {
+            sums.counter(name, help, value);
+        } else {
+            sums.gauge(name, help, value);
+        }
     }
     return sums.text();
 }

@@ -37,7 +37,8 @@ std::string_view words_for(int reason, Identity::Kind kind) {
             return "the peer requires a certificate";
         case SSL_R_NO_SUITABLE_KEY_SHARE:
         case SSL_R_NO_SHARED_GROUPS:
-            return "no key exchange in common with the peer; tls.profile=cnsa2 needs MLKEM1024";
+            return "no key exchange in common with the peer (with tls.profile=cnsa2, it must offer "
+                   "MLKEM1024)";
         case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
         case SSL_R_NO_SHARED_CIPHER:
         case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
@@ -84,6 +85,8 @@ std::string fault_text(const ssl_st& session, Identity::Kind kind) {
         ERR_clear_error();
         if (kind == Identity::Kind::kSecret) return "the peer does not have the cluster secret";
         const long verdict = SSL_get_verify_result(&session);
+        if (verdict == X509_V_ERR_APPLICATION_VERIFICATION)
+            return "its certificate chain is not all ML-DSA-87, as tls.profile=cnsa2 requires";
         const bool is_stranger = verdict == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
                                  verdict == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
                                  verdict == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;

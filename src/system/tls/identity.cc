@@ -62,7 +62,7 @@ int verify_cnsa2_chain(X509_STORE_CTX* store, void* /*data*/) {
     const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(store);
     for (int i = 0; i < sk_X509_num(chain); ++i) {
         if (is_cnsa2_certificate(sk_X509_value(chain, i))) continue;
-        X509_STORE_CTX_set_error(store, X509_V_ERR_CA_KEY_TOO_SMALL);
+        X509_STORE_CTX_set_error(store, X509_V_ERR_APPLICATION_VERIFICATION);
         return 0;
     }
     return 1;

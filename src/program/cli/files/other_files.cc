@@ -100,8 +100,8 @@ bool is_named(std::string_view name, const KnownFile& file) {
 
 /// Whether the file needs no check, because the node recreates it or uses it only while running.
 bool is_disposable(std::string_view dir, std::string_view name) {
-    return name == "lock" || name == "dlog.sock" || name == "reserve" || dir == "sql-tables" ||
-           dir == "sql-columns" || dir == "sql-spill";
+    return name == "lock" || name.ends_with(".sock") || name == "tunnel.key" || name == "reserve" ||
+           dir == "sql-tables" || dir == "sql-columns" || dir == "sql-spill";
 }
 
 /// Removes the last component from the path and returns it.

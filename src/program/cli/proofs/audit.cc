@@ -166,11 +166,8 @@ int audit(const Invocation& invocation) {
     if (!alarm->empty()) {
         return print_failure({.is_proven = true, .text = *alarm}, invocation.is_on("json"));
     }
-    if (plan->trust.logs.empty()) {
-        const auto key = files.key();
-        if (!key) return tell(kFailed, key.error());
-        if (*key) plan->trust.logs.push_back(**key);
-    }
+    if (const auto added = files.add_pinned_keys(plan->trust); !added)
+        return tell(kFailed, added.error());
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) { return run_audit(&ports, &*plan); });
     reactor.stop();
@@ -184,7 +181,7 @@ int audit(const Invocation& invocation) {
         }
         return print_failure(failure, is_json);
     }
-    const auto saved = files.save(plan->state, signing_key_of(plan->state.checkpoint, plan->trust));
+    const auto saved = files.save(plan->state, plan->trust);
     if (!saved) return tell(kFailed, saved.error());
     return print_audit_report(*plan->report, is_json);
 }

@@ -247,11 +247,7 @@ class DirectoryAudit {
         if (!state) return unclear(state.error());
         if (state->checkpoint.empty()) return {};
         proof::Trust trust = trust_;
-        if (trust.logs.empty()) {
-            const auto key = files.key();
-            if (!key) return unclear(key.error());
-            if (*key) trust.logs.push_back(**key);
-        }
+        if (const auto added = files.add_pinned_keys(trust); !added) return unclear(added.error());
         if (known.chain) proof::trust_successors(trust, *known.chain);
         return add_checkpoint(known, state->checkpoint, trust, "the last audit in " + state_);
     }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "cli/proofs/log_keys.h"
 #include "cli/read_text.h"
 #include "files/new_file.h"
 #include "proof/lines.h"
@@ -34,12 +35,17 @@ StateFiles::Read<AuditState> StateFiles::load() const {
     return state;
 }
 
-StateFiles::Read<std::optional<proof::VerifierKey>> StateFiles::key() const {
-    DLOG_TRY_ASSIGN(const std::string text, read(".key"));
-    if (text.empty()) return std::nullopt;
-    const auto key = proof::VerifierKey::parse(text);
-    if (!key) return unexpected(path(".key") + " is corrupt: " + key.error().reason);
-    return *key;
+StateFiles::Read<void> StateFiles::add_pinned_keys(proof::Trust& trust) const {
+    for (const auto& [kind, keys] :
+         {std::pair(".key", &trust.logs), std::pair(".ml-dsa-key", &trust.ml_dsa)}) {
+        if (!keys->empty()) continue;
+        DLOG_TRY_ASSIGN(const std::string text, read(kind));
+        if (text.empty()) continue;
+        const auto key = proof::VerifierKey::parse(text);
+        if (!key) return unexpected(path(kind) + " is corrupt: " + key.error().reason);
+        keys->push_back(*key);
+    }
+    return {};
 }
 
 StateFiles::Read<std::string> StateFiles::alarm() const {
@@ -57,11 +63,14 @@ StateFiles::Read<std::string> StateFiles::save_alarm(const AuditFailure& failure
     return path(".alarm");
 }
 
-StateFiles::Read<void> StateFiles::save(const AuditState& state,
-                                        const proof::VerifierKey& key) const {
+StateFiles::Read<void> StateFiles::save(const AuditState& state, const proof::Trust& trust) const {
     make_dir();
     const std::vector<std::uint8_t> edge = state.hashed.to_bytes();
-    DLOG_TRY(replace(".key", key.text()));
+    DLOG_TRY(replace(".key", signing_key_of(state.checkpoint, trust).text()));
+    for (const proof::VerifierKey& key : trust.ml_dsa) {
+        if (proof::open_checkpoint(state.checkpoint, {.logs = {key}}))
+            DLOG_TRY(replace(".ml-dsa-key", key.text()));
+    }
     DLOG_TRY(replace(".edge", as_text(edge)));
     DLOG_TRY(replace(".again", std::to_string(state.parts_left)));
     return replace(".checkpoint", state.checkpoint);

@@ -2,12 +2,11 @@
 #pragma once
 
 #include <expected>
-#include <optional>
 #include <string>
 #include <string_view>
 
 #include "cli/proofs/auditor.h"
-#include "proof/keys.h"
+#include "proof/checkpoint.h"
 
 namespace dlog::cli {
 
@@ -20,14 +19,15 @@ class StateFiles {
     StateFiles(std::string dir, std::string_view path);
 
     [[nodiscard]] Read<AuditState> load() const;
-    /// Returns the pinned key, or nullopt before the first audit.
-    [[nodiscard]] Read<std::optional<proof::VerifierKey>> key() const;
+    /// Adds the pinned log key and ML-DSA key to `trust`, each unless it has keys of that kind.
+    [[nodiscard]] Read<void> add_pinned_keys(proof::Trust& trust) const;
     /// Returns the alarm raised by an earlier audit, or an empty string. An alarm persists until
     /// its file is removed.
     [[nodiscard]] Read<std::string> alarm() const;
     /// Saves the alarm to a file, and returns its path.
     [[nodiscard]] Read<std::string> save_alarm(const AuditFailure& failure) const;
-    [[nodiscard]] Read<void> save(const AuditState& state, const proof::VerifierKey& key) const;
+    /// Also pins the keys of `trust` that have signed the state's checkpoint.
+    [[nodiscard]] Read<void> save(const AuditState& state, const proof::Trust& trust) const;
 
   private:
     void make_dir() const;

@@ -9,6 +9,7 @@
 
 #include "access/caller_text.h"
 #include "access/rules.h"
+#include "access/tunnel_topic.h"
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"
@@ -217,7 +218,9 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     }
     topic.partition_count = view.partition_count();
     topic.schema = as_bytes(setting_of(view, schema::kSetting));
-    topic.is_internal = view.is_internal || topic.name == contract::kNotificationsTopic;
+    // A continuous query from an untrusted backup must not be able to add a WireGuard peer.
+    topic.is_internal = view.is_internal || topic.name == contract::kNotificationsTopic ||
+                        topic.name == access::kTunnelTopicName;
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;
