@@ -89,7 +89,7 @@ def test_an_optional_component_is_installed_only_on_request(clone):
     for words in ("tunnel list", "serve -h --wireguard a:1", "-h --wireguard=a:1", "--with tunnel top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up tunnel\nbuilt\n")
     assert "set up functions" in run("function", "deploy").stdout
-    assert "--with takes functions, clouds, fulltext, tunnel or all" in run("--with", "typo").stderr
+    assert "--with takes functions, clouds, fulltext, openssl, tunnel or all" in run("--with", "typo").stderr
     with (clone.root / "build/release/dlog-engine.building").open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
         assert run("function", "deploy").stdout == "set up functions\ndlog function deploy\n"

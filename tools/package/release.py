@@ -18,6 +18,7 @@ DUCKDB = "libduckdb.so"
 WASMTIME = "libwasmtime-51.so"
 FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
+OPENSSL = ROOT / ".cache/openssl"
 # The programs that a node starts.
 CHILDREN = ("dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
 COMPLETIONS = {
@@ -81,6 +82,11 @@ class Release:
         self.tunnel = build / "dlog-tunnel"  # static, and already stripped
         if not self.tunnel.exists():
             raise PackageError(f"{build} has no dlog-tunnel: run tools/setup/tunnel.sh {build}")
+        # These replace Debian's OpenSSL 3.0. Their own directory hides them from ldd and dpkg-shlibdeps.
+        self.openssl = [scratch / "openssl" / name for name in ("libssl.so.3", "libcrypto.so.3")]
+        (scratch / "openssl").mkdir()
+        for library in self.openssl:
+            output_of("strip", "--strip-unneeded", "-o", library, OPENSSL / "lib" / library.name)
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
@@ -117,7 +123,7 @@ class Release:
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
-        for library in (*self.components, self.duckdb, *self.arrow):
+        for library in (*self.components, self.duckdb, *self.arrow, *self.openssl):
             files.add(f"usr/lib/dlog/{library.name}", library)
 
     def add_help(self, files: Files, share: str) -> None:

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/sqlstate.h"
+#include "guard/acceptor.h"
 #include "guard/authentication.h"
 #include "node/core.h"
 #include "port/close_after.h"
@@ -124,6 +125,7 @@ class StartupPhase {
             ++guard_.core.metrics.tls_failures;
             co_return false;
         }
+        guard::count_handshake(guard_.core, *agreement);
         is_encrypted_ = true;
         subject_ = agreement->subject;
         co_return true;
@@ -204,7 +206,8 @@ class StartupPhase {
     }
 
     port::Task<bool> name_by_certificate() {
-        if (subject_.empty()) co_return true;
+        // A tunnel or the Kafka listener may have authenticated the client already.
+        if (subject_.empty() || !client_.caller.principal.is_anonymous()) co_return true;
         auto name = guard_.node.names.name_of(subject_);
         if (!name) {
             co_return co_await reject(

@@ -260,10 +260,30 @@ Command whoami_command() {
     return {
         .name = "whoami",
         .summary = "Show the authenticated user",
-        .description = "Shows your principal, authentication method and roles.",
+        .description =
+            "Shows your principal, authentication method and roles, and the connection's "
+            "encryption.",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog whoami", "Show the current user"},
                      {"dlog whoami --profile prod", "Use a connection profile"}},
+    };
+}
+
+Command tunnel_command() {
+    return {
+        .name = "tunnel",
+        .summary = "Manage WireGuard peers, or connect through a tunnel",
+        .description =
+            "Runs the program dlog-tunnel. `dlog tunnel --help` lists its commands, and `dlog "
+            "tunnel COMMAND\n--help` their options. Start the nodes with --wireguard HOST:PORT "
+            "first.",
+        .arguments = {{.name = "COMMAND",
+                       .documentation =
+                           "A command, such as add, list, remove or connect, and its arguments.",
+                       .is_repeated = true}},
+        .examples = {{"dlog tunnel add ann > ann.conf", "Let a new key authenticate as ann"},
+                     {"dlog tunnel connect ann.conf", "Offer the cluster on local ports"},
+                     {"dlog tunnel remove ann", "Revoke the key, and end its connections"}},
     };
 }
 
@@ -402,6 +422,7 @@ Command capability_inspect_command() {
 std::vector<Command> access_commands() {
     return {
         whoami_command(),
+        tunnel_command(),
         user_add_command(),
         user_delete_command(),
         user_list_command(),
