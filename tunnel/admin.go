@@ -83,6 +83,9 @@ func defineAdd(flags *flag.FlagSet) action {
 		err := printer.print(peer, private, func() (conf.Config, error) { return addPeer(ctx, topic, peer, private) })
 		if err == nil {
 			fmt.Fprintf(os.Stderr, "added %s, whose key authenticates as User:%s\n", peer.Name, peer.User)
+			if topic.LacksACLs(ctx) {
+				fmt.Fprintln(os.Stderr, "warning: the cluster has no ACLs, so every peer is an administrator; see `dlog acl`")
+			}
 		}
 		return err
 	})

@@ -80,6 +80,10 @@ def test_clients_reach_a_node_through_connect_until_their_peer_is_removed(node):
 
 
 def test_a_peer_has_its_users_privileges_and_is_not_a_local_client(node):
+    def warns(name: str) -> bool:
+        return "no ACLs" in run("sh", "-c", '"$@" 2>&1', "sh", node.program, "tunnel", "add", name, *node.owner)
+
+    assert warns("before")
     for topic in ("own", "local"):
         node.as_owner("topic", "create", topic)
     node.as_owner("acl", "add", "--allow", "*", "--host", "127.0.0.1", "--operation", "all", "--cluster", "--topic", "*")
@@ -91,6 +95,7 @@ def test_a_peer_has_its_users_privileges_and_is_not_a_local_client(node):
         assert [each["topic"] for each in json.loads(ann.kcat("-L", "-J"))["topics"]] == ["own"]
         run(*psql("127.0.0.1", ann.ports("postgres")[0]), "-c", 'SELECT * FROM "local"', code=1)
         assert "alter privilege" in tunnel("add", "root", "--bootstrap", ann.bootstrap, code=1)
+    assert not warns("after")
     assert "invalid user" in node.as_owner("tunnel", "add", "ANONYMOUS", code=1)
 
 
@@ -216,9 +221,10 @@ def test_a_gateway_registers_again_with_a_new_key_and_after_its_removal(tmp_path
 def test_a_restored_cluster_has_its_peers_and_its_own_gateway(node, tmp_path):
     old = node.add_peer("laptop")
     node.as_owner("backup", "create", tmp_path / "backup")
+    with Node(tmp_path / "restored", {"node-id": "7", "cores": "1"}) as empty:
+        run(empty.program, "backup", "restore", tmp_path / "backup", "--bootstrap", f"unix:{empty.data}/dlog.sock")
     with TunnelNode(tmp_path / "restored", {"node-id": "7", "wireguard-address": "10.77.0.1"}) as restored:
-        restored.as_owner("backup", "restore", tmp_path / "backup")
-        eventually(lambda: list(restored.members()), equals=["node-7", "laptop"], interval_s=0.2)
+        assert list(restored.members()) == ["node-7", "laptop"]
         with Connected(write_secret(old, restored.as_owner("tunnel", "show", "laptop", "--key-from", old))) as laptop:
             assert identity(laptop) == "User:ann"
 

@@ -113,3 +113,11 @@ func (s *Store) Nodes(ctx context.Context) (ids []int32, err error) {
 	}
 	return ids, nil
 }
+
+// LacksACLs reports whether the cluster is known to have no ACL, in which case it allows everything.
+func (s *Store) LacksACLs(ctx context.Context) bool {
+	request := kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, Operation: kmsg.ACLOperationAny,
+		ResourcePatternType: kmsg.ACLResourcePatternTypeAny, PermissionType: kmsg.ACLPermissionTypeAny}
+	response, err := request.RequestWith(ctx, s.metadata)
+	return err == nil && response.ErrorCode == 0 && len(response.Resources) == 0
+}
