@@ -27,7 +27,8 @@ type command struct {
 }
 
 var commands = []command{
-	{"add", "NAME", "Add a peer, and print its WireGuard configuration", "laptop --user ann --output laptop.conf", defineAdd},
+	{"add", "NAME", "Add a peer, and print its WireGuard configuration",
+		"laptop --user ann --output laptop.conf", defineAdd},
 	{"show", "NAME", "Print a peer's configuration again, with the current gateways",
 		"laptop --key-from laptop.conf --output new.conf", defineShow},
 	{"list", "", "List the gateways and peers", "--json", defineList},

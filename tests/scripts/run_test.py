@@ -80,12 +80,15 @@ def test_an_optional_component_is_installed_only_on_request(clone):
 
     assert run("topic", "list").stdout == "set up build\nbuilt\ndlog topic list\n"
     assert run("--with", "all", "top").stdout == (
-        "set up build\nset up functions\nset up clouds\nset up fulltext\nset up tunnel\nbuilt\ndlog top\n")
+        "set up build\nset up functions\nset up clouds\nset up openssl\nset up fulltext\nset up tunnel\n"
+        "built\ndlog top\n")
     assert run("--with", "fulltext", "top").stdout == "set up build\nset up fulltext\nbuilt\ndlog top\n"
     for words in ("serve -h --tier s3://b", "serve -h --tier=az://b", "backup list gs://b", "--with clouds top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up clouds\nbuilt\n")
     for words in ("serve -h --tier file:///b", "backup list s3://b"):
         assert "clouds" not in run(*words.split()).stdout
+    for words in ("serve -h --tls-profile cnsa2", "--with openssl top"):
+        assert run(*words.split()).stdout.startswith("set up build\nset up openssl\nbuilt\n")
     for words in ("tunnel list", "serve -h --wireguard a:1", "-h --wireguard=a:1", "--with tunnel top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up tunnel\nbuilt\n")
     assert "set up functions" in run("function", "deploy").stdout

@@ -86,7 +86,8 @@ def test_a_peer_has_its_users_privileges_and_is_not_a_local_client(node):
     assert warns("before")
     for topic in ("own", "local"):
         node.as_owner("topic", "create", topic)
-    node.as_owner("acl", "add", "--allow", "*", "--host", "127.0.0.1", "--operation", "all", "--cluster", "--topic", "*")
+    node.as_owner("acl", "add", "--allow", "*", "--host", "127.0.0.1", "--operation", "all", "--cluster",
+                  "--topic", "*")
     node.as_owner("acl", "add", "--allow", "ann", "--operation", "all", "--topic", "own")
     with Connected(write_secret(node.folder / "ann.conf", node.as_owner("tunnel", "add", "ann"))) as ann:
         caller = run(node.program, "whoami", "--bootstrap", ann.bootstrap)
@@ -100,9 +101,11 @@ def test_a_peer_has_its_users_privileges_and_is_not_a_local_client(node):
 
 
 def test_a_forged_proxy_header_gives_no_identity(node):
-    header = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x13" + bytes([10, 77, 1, 9, 10, 77, 0, 1, 1, 1, 37, 172]) + b"\xe0\0\4root"
+    addresses = bytes([10, 77, 1, 9, 10, 77, 0, 1, 1, 1, 37, 172])
+    header = b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x13" + addresses + b"\xe0\0\4root"
     requests = {"http": b"GET /v1/whoami HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
-                "postgres": b"\0\0\0\x21\0\3\0\0user\0root\0database\0dlog\0\0", "kafka": b"\0\0\0\x0a\0\x12\0\0root\0\0"}
+                "postgres": b"\0\0\0\x21\0\3\0\0user\0root\0database\0dlog\0\0",
+                "kafka": b"\0\0\0\x0a\0\x12\0\0root\0\0"}
     successes = {"http": rb"HTTP/1.1 200", "postgres": rb"R", "kafka": rb"(?s)....root"}
     public_ports = {"http": node.http_port, "postgres": node.postgres_port, "kafka": node.port}
 
@@ -179,7 +182,8 @@ def test_the_commands_use_a_profile_with_tls_and_a_password(tmp_path, monkeypatc
             node.as_owner("user", "add", user, "--password-file", write_secret(tmp_path / "password", PASSWORD))
         node.as_owner("acl", "add", "--allow", "root", "--operation", "alter", "--cluster")
         node.as_owner("acl", "add", "--allow", "ann", "--operation", "all", "--topic", "*")
-        run(node.program, "profile", "add", "site", "--bootstrap", address, "--user", "root", "--ca", authority.certificate)
+        run(node.program, "profile", "add", "site", "--bootstrap", address, "--user", "root",
+            "--ca", authority.certificate)
         tunnel("add", "laptop", "--profile", "site")
         monkeypatch.setitem(ENVIRONMENT, "DLOG_PROFILE", "site")
         any_host = ["-X", "ssl.endpoint.identification.algorithm=none"]

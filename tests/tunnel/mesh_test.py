@@ -96,7 +96,8 @@ def test_rosenpass_supplies_and_renews_the_key_between_up_and_stock_wireguard(ne
     # The unoptimized program keeps Classic McEliece's keys on its stack.
     rosenpass = ["prlimit", f"--stack={256 << 20}", PEER_PROGRAMS / "rosenpass"]
     for side in (1, 2):
-        run(*rosenpass, "gen-keys", "--public-key", tmp_path / f"{side}.public", "--secret-key", tmp_path / f"{side}.key")
+        run(*rosenpass, "gen-keys", "--public-key", tmp_path / f"{side}.public",
+            "--secret-key", tmp_path / f"{side}.key")
 
     def exchange(side: int, ready: str, *options: object) -> Running:
         return Running(tmp_path, ready, *networks.within(side), *rosenpass, "exchange", "public-key",
@@ -106,7 +107,8 @@ def test_rosenpass_supplies_and_renews_the_key_between_up_and_stock_wireguard(ne
     (paris, rome), key_file, keys = mesh(networks, tmp_path), tmp_path / "key_out", set()
     with up(networks, 1, with_rosenpass(paris, key_file)), networks.stock(2, rome) as interface:
         assert not is_reachable(networks)
-        with exchange(2, "", "wireguard", interface, run(*networks.within(2), "wg", "show", interface, "peers").strip()):
+        peer = run(*networks.within(2), "wg", "show", interface, "peers").strip()
+        with exchange(2, "", "wireguard", interface, peer):
             for _ in range(2):  # A restart starts the next exchange at once.
                 with exchange(1, "exchanged", "endpoint", f"{networks.hosts[2]}:9999", "outfile", key_file):
                     eventually(lambda: run(*networks.within(2), "wg", "show", interface, "preshared-keys").split()[1]
@@ -124,7 +126,8 @@ def capture(networks: Networks, folder):
     for side in (1, 2):  # Otherwise the capture has batches that a network card would split.
         run(*networks.within(side), "ip", "link", "set", "wan", "gso_max_segs", 1)
     with Running(folder, "Capture started", *networks.within(2), "tshark", "-nl", "-i", "wan", "-f", "ip and udp",
-                 "-a", f"duration:{PATIENCE_S}", "-Tfields", "-eframe.protocols", "-eudp.dstport", "-eudp.length") as tshark:
+                 "-a", f"duration:{PATIENCE_S}",
+                 "-Tfields", "-eframe.protocols", "-eudp.dstport", "-eudp.length") as tshark:
         try:
             yield lambda: [(protocol, int(port), int(length) - 8) for protocol, port, length
                            in re.findall(r":udp:(\S+)\t(\d+)\t(\d+)\n", tshark.log)]
@@ -154,7 +157,8 @@ def test_tshark_does_not_recognize_an_obfuscated_tunnel_which_pads_and_hops(netw
     with capture(networks, tmp_path) as captured, up(networks, 1, paris), up(networks, 2, rome):
         # The fourth port of each end has the key exchange.
         expected = {first + step for first in (51830, 51840) for step in range(4)}
-        eventually(lambda: send_all_sizes(networks) or {port for _, port, _ in captured()}, equals=expected, interval_s=1)
+        eventually(lambda: send_all_sizes(networks) or {port for _, port, _ in captured()},
+                   equals=expected, interval_s=1)
         packets = captured()
     assert "wg" not in {protocol for protocol, *_ in packets}
     # A junk packet has a random size, and a keepalive has 32 bytes.

@@ -85,7 +85,7 @@ class TunnelNode(Node):
         return self.folder / f"{name}.conf"
 
     def wait_for_metric(self, name: str, **condition) -> float:
-        return eventually(lambda: self.metric(f"dlog_tunnel_{name}"), f"dlog_tunnel_{name}", interval_s=0.2, **condition)
+        return eventually(lambda: self.metric(f"dlog_tunnel_{name}"), name, interval_s=0.2, **condition)
 
     def __exit__(self, _type, error, _traceback) -> None:
         if error is not None:

@@ -180,7 +180,7 @@ func (l *Link) SetPeers(peers []conf.Peer) error {
 	return nil
 }
 
-// resetConnections also reaches closed connections with unsent data, which the next peer with the address would receive.
+// resetConnections also reaches closed connections with unsent data, which the address's next peer would receive.
 func (l *Link) resetConnections(peers []*peer) {
 	addresses := map[netip.Addr]bool{}
 	for _, p := range peers {

@@ -15,7 +15,8 @@ func TestAProfilesPasswordIsKeptExactlyButNotSentForAnotherUser(t *testing.T) {
 	directory := t.TempDir()
 	t.Setenv("XDG_CONFIG_HOME", directory)
 	os.Mkdir(filepath.Join(directory, "dlog"), 0o700)
-	os.WriteFile(filepath.Join(directory, "dlog/a.conf"), []byte("# a\n\nsasl.username = ann\nsasl.password= a=b \n"), 0o600)
+	os.WriteFile(filepath.Join(directory, "dlog/a.conf"),
+		[]byte("# a\n\nsasl.username = ann\nsasl.password= a=b \n"), 0o600)
 	for overrides, expected := range map[string]string{"": "\x00ann\x00 a=b ", "sasl.username=bob": "\x00bob\x00typed"} {
 		settings, _ := Load("a", strings.Fields("sasl.mechanism=PLAIN "+overrides))
 		mechanism, err := settings.SASL(t.Context(), prompt)
