@@ -11,7 +11,8 @@ go build -trimpath -buildvcs=false -ldflags='-s -w' -o "$output/dlog-tunnel$(go 
 shopt -s nullglob nocaseglob
 {
     echo "DLog .."
-    echo "Go $(go env GOROOT)"
+    # Some distributions of Go lack its licence file. The Go project's modules have the same text.
+    go list -m -f 'Go {{.Dir}}' golang.org/x/sys
     go list -deps -f '{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' . |
         sort -u
 } | while read -r name directory; do
