@@ -38,8 +38,9 @@ type Store struct {
 func Open(ctx context.Context, config Config) (*Store, error) {
 	options := []kgo.Opt{kgo.ClientID("dlog-tunnel"), kgo.DisableClientMetrics(), kgo.DefaultProduceTopic(Topic),
 		kgo.MetadataMinAge(retryInterval), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.AllowIdempotentProduceCancellation(), kgo.RequestTimeoutOverhead(5 * time.Second),
-		kgo.DialTimeout(5 * time.Second)}
+		kgo.RequestTimeoutOverhead(5 * time.Second), kgo.DialTimeout(5 * time.Second),
+		// A producer id needs a further privilege. A repeated record has the same key and value as the first.
+		kgo.DisableIdempotentWrite()}
 	reachesAll := true
 	path, isSocket := strings.CutPrefix(config.Bootstrap, "unix:")
 	if !isSocket {
