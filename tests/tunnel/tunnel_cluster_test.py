@@ -42,9 +42,9 @@ def survive_faults(cluster: TunnelCluster, networks: Networks, bootstrap: str, s
         java.process.stdin.write(b"\n")
         java.process.stdin.flush()
         java.wait_for_log("sent ")
-        java.wait_for_log("\nread ", java.log.count("\nwrote "))
-        wrote, read = (sorted(re.findall(rf"^{verb} (.*)", java.log, re.MULTILINE)) for verb in ("wrote", "read"))
-        assert wrote == read and f"sent {len(wrote)}\n" in java.log
+        wrote = sorted(re.findall(r"^wrote (.*)", java.log, re.MULTILINE))
+        java.wait_for_log(f"sent {len(wrote)}\n")
+        eventually(lambda: sorted(re.findall(r"^read (.*)", java.log, re.MULTILINE)), equals=wrote, interval_s=0.5)
     assert sorted(run(*kcat, "-C", "-e", "-q").split()) == sorted(written)
     assert min(networks.lost_packets(1)) > 0
     survivors = [node for node in cluster.nodes.values() if node.is_running()]
