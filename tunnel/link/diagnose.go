@@ -52,7 +52,7 @@ func (s symptoms) explain(self conf.Interface) error {
 }
 
 // Check waits until packets of the full MTU reach the peer and return. Its error says what to check. The stack must be
-// the link's packet device. It takes at most three times the timeout.
+// the link's packet device. It takes up to about three times the timeout.
 func (l *Link) Check(ctx context.Context, stack *Stack, address netip.Addr, timeout time.Duration) error {
 	l.mutex.Lock()
 	p := l.peers[address]
@@ -65,6 +65,10 @@ func (l *Link) Check(ctx context.Context, stack *Stack, address netip.Addr, time
 		return err
 	}
 	defer socket.Close()
+	// A ping before the first key exchange would be dropped, and its retry would delay the start.
+	for end := time.Now().Add(retryInterval); l.Session(address) == nil && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
 	if echo(ctx, socket, timeout, 64) == 0 {
 		return l.examine(p).explain(l.self)
 	}
