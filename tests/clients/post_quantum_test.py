@@ -40,14 +40,13 @@ def pem(tmp_path_factory) -> dict[str, str]:
 
 def tls_node(pem, certificate: str, settings: dict[str, str] | None = None, **options) -> Node:
     port = free_port()
-    own = {"listen": f"tls://127.0.0.1:{port}", "ssl-keystore-location": pem[certificate],
-           "ssl-truststore-location": pem["cas"], "ssl-client-auth": "requested"}
+    own = {"listen": f"tls://127.0.0.1:{port}", "ssl-keystore-location": pem[certificate]}
     return Node(settings=own | (settings or {}), port=port, **options)
 
 
-def whoami(node: Node, pem, *options: str) -> dict:
+def whoami(node: Node, pem) -> dict:
     tls = ("-X", "security.protocol=ssl", "-X", f"ssl.ca.location={pem['cas']}")
-    return json.loads(dlog(node, "whoami", "--json", *tls, *options))
+    return json.loads(dlog(node, "whoami", "--json", *tls))
 
 
 def fetch(node: Node, path: str) -> str:
@@ -57,7 +56,9 @@ def fetch(node: Node, path: str) -> str:
 
 @pytest.fixture(scope="module")
 def cnsa(pem):
-    with tls_node(pem, "good", {"tls-profile": "cnsa2", "http": f"tls://127.0.0.1:{free_port()}"}) as node:
+    settings = {"tls-profile": "cnsa2", "http": f"tls://127.0.0.1:{free_port()}",
+                "ssl-truststore-location": pem["cas"], "ssl-client-auth": "requested"}
+    with tls_node(pem, "good", settings) as node:
         yield node
 
 
@@ -168,4 +169,4 @@ def test_a_verifier_with_the_ml_dsa_key_requires_both_signatures(tmp_path):
         node.stop()
         node.settings.clear()
         node.start()
-        assert "no signature by a trusted ML-DSA key" in dlog_at(None, *audit, code=1)
+        assert "no signature by a trusted ML-DSA key" in dlog_at(None, *audit, code=3)

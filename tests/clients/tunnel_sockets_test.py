@@ -90,7 +90,7 @@ def test_the_header_gives_the_user_and_the_address_in_each_protocol(node):
     assert read_all(connect(node, "http", header(b"\4\0\1x" + user_tlv(b"ann")) + WHOAMI)).endswith(b"User:ann\n")
     caller = describe_configs(node, 101, b"")
     assert all(part in caller for part in (b"User:ann", b"10.77.1.5", b"a WireGuard key"))
-    assert b"ann 10.77.1.5" in query(node, "SELECT current_user || ' ' || host(inet_client_addr())")
+    assert b"ann 10.77.1.5" in query(node, "SELECT current_user || ' ' || inet_client_addr()")
 
 
 def test_only_tunnelled_clients_get_the_addresses_in_the_tunnel(node):
