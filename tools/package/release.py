@@ -79,6 +79,9 @@ class Release:
         self.components = [scratch / WASMTIME, scratch / FULLTEXT]  # loaded with dlopen
         self.arrow = [scratch / name for name in ARROW]
         self.children = [scratch / name for name in CHILDREN]
+        self.tunnel = build / "dlog-tunnel"  # static, and already stripped
+        if not self.tunnel.exists():
+            raise PackageError(f"{build} has no dlog-tunnel: run tools/setup/tunnel.sh {build}")
         # These replace Debian's OpenSSL 3.0. Their own directory hides them from ldd and dpkg-shlibdeps.
         self.openssl = [scratch / "openssl" / name for name in ("libssl.so.3", "libcrypto.so.3")]
         (scratch / "openssl").mkdir()
@@ -118,7 +121,7 @@ class Release:
     def add_programs(self, files: Files) -> None:
         """In the places where a node looks for its programs (server/executable.cc)."""
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
-        for program in self.children:
+        for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
         for library in (*self.components, self.duckdb, *self.arrow, *self.openssl):
             files.add(f"usr/lib/dlog/{library.name}", library)

@@ -1,6 +1,7 @@
 package link
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -13,11 +14,14 @@ import (
 	"dlog/tunnel/conf"
 	"dlog/tunnel/hybrid"
 	"golang.zx2c4.com/wireguard/device"
+	"golang.zx2c4.com/wireguard/tun/tuntest"
+	"gvisor.dev/gvisor/pkg/tcpip/header"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 )
 
 const patience = 4 * time.Minute
 
-func setting(from *device.Device, name string) string {
+func setting(from wireGuard, name string) string {
 	state, _ := from.IpcGet()
 	if match := regexp.MustCompile(name + `=(\w+)`).FindStringSubmatch(state); match != nil {
 		return match[1]
@@ -53,7 +57,7 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 			return func(c *Conn) { io.Copy(c, c) }
 		})
 		must(t, err)
-		links[i], err = Open(selves[i], stacks[i], true)
+		links[i], err = Open(conf.Config{Interface: selves[i]}, stacks[i], true)
 		must(t, err)
 		defer links[i].Close()
 	}
@@ -80,7 +84,8 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 		key := setting(links[0].data, "preshared_key")
 		return key != first && key == setting(links[1].data, "preshared_key")
 	})
-	links[0].data.LookupPeer(device.NoisePublicKey(selves[1].PrivateKey.Public())).ExpireCurrentKeypairs()
+	stock := links[0].data.(*device.Device)
+	stock.LookupPeer(device.NoisePublicKey(selves[1].PrivateKey.Public())).ExpireCurrentKeypairs()
 	stream.SetDeadline(time.Now().Add(patience))
 	stream.Write([]byte{1})
 	_, err = stream.Read(make([]byte, 1))
@@ -102,5 +107,47 @@ func TestAConnectionSurvivesANewKeyAndAHandshakeWithIt(t *testing.T) {
 	})
 	if time.Since(start) < 9*exchangeGap {
 		t.Fatal("the responder does not limit the rate of exchanges")
+	}
+}
+
+func TestAChangedPeerLosesItsSessionAndItsUnsentData(t *testing.T) {
+	accepted := make(chan *Conn)
+	client, _, server := connected(t, func(netip.Addr, uint16) func(*Conn) {
+		return func(c *Conn) {
+			c.Write([]byte("for ann"))
+			c.Close()
+			accepted <- c
+		}
+	}, func(segment header.TCP) bool { return len(segment.Payload()) == 0 })
+	unused, _ := NewStack(gateway.Addr(), conf.DefaultMTU, nil)
+	l, err := Open(conf.Config{Interface: conf.Interface{PrivateKey: conf.NewKey()}}, unused, false)
+	must(t, err)
+	defer l.Close()
+	l.stack = server
+	peer := conf.Peer{User: "ann", PublicKey: conf.NewKey().Public(),
+		AllowedIPs: []netip.Prefix{netip.MustParsePrefix("10.0.0.2/32")}}
+	must(t, l.SetPeers([]conf.Peer{peer}))
+	_, err = client.Dial(t.Context(), gateway)
+	must(t, err)
+	closed, first := <-accepted, l.Session(peer.Address())
+	peer.User = "bob"
+	must(t, l.SetPeers([]conf.Peer{peer}))
+	if first.Err() == nil || first.User != "ann" || l.Session(peer.Address()).User != "bob" {
+		t.Fatal("the session has outlived its user")
+	}
+	if state := tcp.EndpointState(closed.endpoint.State()); state != tcp.StateError && state != tcp.StateClose {
+		t.Fatal("the connection still retransmits:", state)
+	}
+}
+
+func TestPaddingIsZerosAndEndsAtTheMTU(t *testing.T) {
+	source := tuntest.NewChannelTUN()
+	for size, padded := range map[int]int{1: 256, 256: 256, 257: 512, 1030: 1100, 1200: 1200} {
+		go func() { source.Outbound <- bytes.Repeat([]byte{1}, size) }()
+		buffer, sizes := bytes.Repeat([]byte{2}, 2000), []int{0}
+		paddedPackets{source.TUN(), 256, 1100}.Read([][]byte{buffer}, sizes, 16)
+		if sizes[0] != padded || bytes.Count(buffer[16:16+padded], []byte{0}) != padded-size {
+			t.Error(size, sizes)
+		}
 	}
 }
