@@ -165,6 +165,7 @@ def test_a_verifier_with_the_ml_dsa_key_requires_both_signatures(tmp_path):
         assert "no signature by a trusted ML-DSA key" in verify(receipt, tmp_path, key, ml_dsa, code=1)
         verify(receipt, tmp_path, key, ml_dsa, rotated)
         dlog_at(None, *audit, "--key", key, "--key", ml_dsa, "--key", rotated)
+        dlog_at(None, *audit)
 
         node.stop()
         node.settings.clear()

@@ -31,7 +31,11 @@ def header(tlvs: bytes = user_tlv(b"ann"), source: str = "10.77.1.5", kind: int 
 def installation(directory: pathlib.Path) -> pathlib.Path:
     """Returns a `dlog` without a `dlog-tunnel` beside it."""
     (directory / "dlog-engine").symlink_to(BINARY.with_name("dlog-engine"))
-    return pathlib.Path(shutil.copy(BINARY, directory))
+    try:
+        (directory / "dlog").hardlink_to(BINARY)
+    except OSError:  # The directory is on another file system.
+        shutil.copy(BINARY, directory)
+    return directory / "dlog"
 
 
 @pytest.fixture(scope="module")
@@ -156,7 +160,8 @@ def test_only_cluster_administrators_can_use_the_topic_of_peers():
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "create", "--operation", "describe", "--cluster")
         dlog(node, "sql", "-c", "CREATE TABLE t (v TEXT)")
         for command in [("topic", "create", TOPIC), ("topic", "create", "_dlog.tunnel"), ("produce", TOPIC),
-                        ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"), ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
+                        ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"),
+                        ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
             dlog(node, *command, text="forged\n", code=1)
         dlog_at(owner, "topic", "create", TOPIC, "--config", "tunnel.peers=true")
         for command in [("produce", TOPIC), ("consume", TOPIC), ("topic", "describe", TOPIC),

@@ -267,7 +267,7 @@ std::vector<ConfigKey> wireguard_keys() {
          .default_value = "0",
          .value_name = "N",
          .documentation = "The number of UDP ports among which peers hop; 0 disables port hopping.",
-         .maximum = 64},
+         .maximum = 16},
         {.name = "wireguard.key.lifetime.ms",
          .type = KeyType::kInteger,
          .default_value = "180000",
