@@ -266,12 +266,19 @@ def test_qualified_columns_do_not_count_as_aliases(sql):
 # ---- Statements that the limits miss
 
 
-def test_a_timeout_ends_the_planning_of_a_doubling_row_type_and_spares_other_sessions(node, sql):
-    rows = nested("(SELECT {'a': n, 'b': n} AS n FROM @)", 40, "t")
+DOUBLING_ROW = "SELECT n IS NULL FROM " + nested("(SELECT {'a': n, 'b': n} AS n FROM @)", 40, "t")
+
+
+@pytest.mark.parametrize("statement", [
+    DOUBLING_ROW,
+    f"CREATE FUNCTION doubling() RETURNS BOOLEAN LANGUAGE sql AS $${DOUBLING_ROW}$$",
+    "SELECT 1 FROM " + nested("(SELECT concat(*columns(*)), * FROM @)", 30, "t"),
+], ids=["type", "function", "name"])
+def test_a_timeout_ends_exponential_planning_and_spares_other_sessions(node, sql, statement):
     with connect(node) as other:
         other.execute("CREATE TEMP TABLE survivor AS SELECT 1")
         sql.execute("SET statement_timeout = '300ms'")
-        assert sqlstate(sql, f"SELECT n IS NULL FROM {rows}") == "57014"
+        assert sqlstate(sql, statement) == "57014"
         assert other.execute("SELECT * FROM survivor").fetchall() == [(1,)]
 
 

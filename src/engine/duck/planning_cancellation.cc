@@ -2,7 +2,8 @@
 /// only between optimizer passes. Without this, a cancel would have to terminate the engine.
 ///
 /// 1. The binder, the optimizer and the physical planner record their context for the thread.
-/// 2. Their recursions over queries, plans, expressions and types each call an interposed function.
+/// 2. Their recursions over queries, plans, expressions, types and names each call an interposed
+/// function.
 /// 3. That function throws if the context is interrupted, as it could for lack of memory or for an
 ///    invalid argument.
 #include <cstdint>
@@ -12,10 +13,13 @@
 #include <duckdb/execution/physical_plan_generator.hpp>
 #include <duckdb/optimizer/filter_pushdown.hpp>
 #include <duckdb/optimizer/optimizer.hpp>
+#include <duckdb/parser/keyword_helper.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/expression_iterator.hpp>
 #include <duckdb/planner/planner.hpp>
 
+#include "base/quotes.h"
 #include "duck/duckdb.h"
 #include "duck/interposition.h"
 
@@ -25,14 +29,17 @@ namespace {
 class PlanningPhase {
   public:
     explicit PlanningPhase(duckdb::ClientContext& context)
-        : context_(context), outer_(std::exchange(current_, this)) {}
+        : context_(context), outer_(std::exchange(current_, this)) {
+        if (outer_ == nullptr) step_count_ = 0;
+    }
     PlanningPhase(const PlanningPhase&) = delete;
     PlanningPhase& operator=(const PlanningPhase&) = delete;
     ~PlanningPhase() { current_ = outer_; }
 
-    static void step() {
-        if (current_ != nullptr && ++current_->step_count_ > kUncheckedSteps &&
-            current_->context_.IsInterrupted())
+    static void step(std::uint64_t count = 1) {
+        if (current_ == nullptr) return;
+        step_count_ += count;
+        if (step_count_ > kUncheckedSteps && current_->context_.IsInterrupted())
             throw duckdb::InterruptException();
     }
 
@@ -40,10 +47,10 @@ class PlanningPhase {
     /// The short statements that clean up after a cancel must still be planned.
     static constexpr std::uint64_t kUncheckedSteps = 20'000;
     static inline thread_local PlanningPhase* current_ = nullptr;
+    static inline thread_local std::uint64_t step_count_ = 0;
 
     duckdb::ClientContext& context_;
     PlanningPhase* const outer_;
-    std::uint64_t step_count_ = 0;
 };
 
 }  // namespace
@@ -56,6 +63,14 @@ namespace duckdb {
         "_ZN6duckdb7Planner10CreatePlanERNS_12SQLStatementE");
     const dlog::duck::PlanningPhase phase(context);
     original(this, statement);
+}
+
+/// DDL binds its expressions and function bodies without a planner.
+[[gnu::visibility("default")]] BoundStatement Binder::Bind(QueryNode& query) {
+    static auto* const original = dlog::duck::interposed<BoundStatement(Binder*, QueryNode&)>(
+        "_ZN6duckdb6Binder4BindERNS_9QueryNodeE");
+    const dlog::duck::PlanningPhase phase(context);
+    return original(this, query);
 }
 
 [[gnu::visibility("default")]] unique_ptr<LogicalOperator> Optimizer::Optimize(
@@ -112,6 +127,13 @@ namespace duckdb {
         "_ZN6duckdb10StructType13GetChildTypesB5cxx11ERKNS_11LogicalTypeE");
     dlog::duck::PlanningPhase::step();
     return original(type);
+}
+
+/// The name of an output contains those of its inputs, so it can double in each subquery. This does
+/// not call DuckDB's definition, which takes quadratic time in the number of quotes.
+[[gnu::visibility("default")]] string KeywordHelper::WriteQuoted(const string& text, char quote) {
+    dlog::duck::PlanningPhase::step(text.size() / 16);
+    return dlog::in_quotes(text, quote);
 }
 
 }  // namespace duckdb
