@@ -94,6 +94,11 @@ def test_a_node_is_installed_upgraded_and_purged_and_its_data_stays(machine, deb
     assert machine.run("stat", "--format=%U", f"/proc/{machine.service('MainPID')}") == "dlog\n"
     eventually(lambda: SANDBOX in machine.run("journalctl", "--unit=dlog"), "the engine has entered its whole sandbox")
 
+    # A node with the first setting starts only with OpenSSL 3.5.
+    machine.run("systemctl", "set-environment", "DLOG_PROOFS_ML_DSA=true", "DLOG_WIREGUARD=127.0.0.1:51820")
+    machine.run("systemctl", "restart", "dlog")
+    eventually(lambda: "gateway is ready" in machine.run("journalctl", "--unit=dlog"), "the gateway runs in the unit")
+
     killed = machine.service("MainPID")
     machine.run("sh", "-c", f"kill -KILL {killed}")
     eventually(lambda: machine.service("MainPID") not in ("0", killed), "systemd starts the node again")

@@ -57,6 +57,12 @@ def root(tmp_path, packages):
     shutil.rmtree(folder, ignore_errors=True)  # A node that was killed may still be ending.
 
 
+def test_a_node_has_openssl_3_5_and_a_wireguard_gateway(root, tmp_path):
+    log, options = tmp_path / "node.log", ("--proofs-ml-dsa", "true", "--wireguard", f"127.0.0.1:{free_port()}")
+    with root.serve(log, "--listen", f"127.0.0.1:{free_port()}", *options) as process:
+        wait_for_line(process, log, "the WireGuard gateway is ready")
+
+
 def test_a_node_serves_records_and_sql_in_an_empty_root(root, tmp_path):
     log, address = tmp_path / "node.log", f"127.0.0.1:{free_port()}"
     root.environment["DLOG_BOOTSTRAP"] = address
