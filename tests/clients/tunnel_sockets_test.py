@@ -82,12 +82,16 @@ def describe_configs(node: Node, resource_type: int, name: bytes) -> bytes:
     return kafka(node, "kafka", header(), 32, body)
 
 
-def query(node: Node, text: str) -> bytes:
+def send_sql(node: Node, *queries: str) -> socket.socket:
     """Claims to be the user `root`."""
     startup = struct.pack(">i", 3 << 16) + b"user\0root\0database\0dlog\0\0"
-    messages = [(b"", startup), (b"Q", text.encode() + b"\0"), (b"X", b"")]
+    messages = [(b"", startup), *((b"Q", text.encode() + b"\0") for text in queries), (b"X", b"")]
     framed = b"".join(kind + struct.pack(">i", len(body) + 4) + body for kind, body in messages)
-    return read_all(connect(node, "postgres", header() + framed))
+    return connect(node, "postgres", header() + framed)
+
+
+def query(node: Node, text: str) -> bytes:
+    return read_all(send_sql(node, text))
 
 
 def test_the_header_gives_the_user_and_the_address_in_each_protocol(node):
@@ -128,6 +132,21 @@ def test_an_invalid_or_forged_header_gets_nobody_in(node):
     direct.sendall(forged)
     assert b"User:" not in read_all(direct)
     assert [each.stat().st_mode & 0o077 for each in node.data.glob("tunnel-*.sock")] == [0] * 4
+
+
+def test_an_aborted_connection_ends_its_running_and_pipelined_statements(node):
+    def running() -> int:
+        count = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'ann' AND state = 'active'"
+        return int(dlog(node, "sql", "--format", "csv", "-c", count).split()[-1])
+
+    sleep, create = "SELECT pg_sleep(3600)", "CREATE TABLE leftover (n INT)"
+    post = "POST /v1/sql HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{}"
+    requests = "".join(post.format(len(text), text) for text in (sleep, create)).encode()
+    with send_sql(node, sleep, create) as sql, connect(node, "http", header() + requests):
+        eventually(running, "both statements run", equals=2)
+        sql.sendall(bytes(100))
+    eventually(running, "both statements have ended", equals=0)
+    assert "leftover" not in dlog(node, "topic", "list")
 
 
 def test_the_node_restarts_its_gateway_and_stops_it(node):

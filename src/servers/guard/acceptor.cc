@@ -31,6 +31,9 @@ constexpr std::uint64_t kNodeMeter = 1002;
 /// The TLS handshake timeout, and the maximum number of concurrent handshakes.
 constexpr Duration kIntroductionMax = seconds(10);
 constexpr std::size_t kHandshakesMax = 256;
+/// The gateway allows a peer half as many, but an aborted connection still counts here while its
+/// Fetch waits.
+constexpr std::uint32_t kTunnelConnectionsMax = 512;
 
 /// Delays, then closes, a connection that exceeded its address's connection rate, as Kafka does. If
 /// it were closed immediately, the client would reconnect immediately.
@@ -111,7 +114,8 @@ port::Task<void> Acceptor::drain() {
     while (work_.held() > 0) co_await work_.left().wait();
 }
 
-std::expected<Admission, LimitReached> Acceptor::count_in(const std::string& peer) {
+std::expected<Admission, LimitReached> Acceptor::count_in(const std::string& peer,
+                                                          std::uint32_t per_address_max) {
     node::Core& core = guard_.core;
     std::optional<Admission> admission = guard_.node.connections.enter(core.config.connections_max);
     if (!admission) {
@@ -119,8 +123,8 @@ std::expected<Admission, LimitReached> Acceptor::count_in(const std::string& pee
         return std::unexpected(LimitReached{.limit = "max.connections"});
     }
     const std::string address = node::address_of_peer(peer);
-    if (!guard_.node.connections.count_address(*admission, address,
-                                               limit_of(core.config, address))) {
+    if (!guard_.node.connections.count_address(
+            *admission, address, std::min(limit_of(core.config, address), per_address_max))) {
         note_rejected(core, core.metrics.connections_over_ip_max, peer, "max.connections.per.ip");
         return std::unexpected(LimitReached{.limit = "max.connections.per.ip"});
     }
@@ -138,8 +142,9 @@ std::expected<Admission, LimitReached> Acceptor::count_in(const std::string& pee
         .limit = "connection_creation_rate", .wait = wait, .place = *std::move(admission)});
 }
 
-std::optional<Admission> Acceptor::admit(port::ConnectionPtr& connection) {
-    auto admission = count_in(connection->peer());
+std::optional<Admission> Acceptor::admit(port::ConnectionPtr& connection,
+                                         std::uint32_t per_address_max) {
+    auto admission = count_in(connection->peer(), per_address_max);
     if (admission) return *std::move(admission);
     LimitReached& reached = admission.error();
     if (reached.wait.ns > 0) {
@@ -213,9 +218,10 @@ port::Task<void> Acceptor::accept_proxied(Acceptor* self, port::ConnectionPtr co
     }
     auto* const proxied = dynamic_cast<port::Proxied*>(connection.get());
     DLOG_ASSERT(proxied != nullptr);
-    proxied->set_peer(client->peer);
+    proxied->set_proxy_client(client->peer);
     std::optional<Admission> admission(std::in_place);
-    if (self->limits_ == Limits::kForAll) admission = self->admit(connection);
+    if (self->limits_ == Limits::kForAll)
+        admission = self->admit(connection, kTunnelConnectionsMax);
     if (!admission) co_return;
     self->let_in({.connection = std::move(connection),
                   .admission = *std::move(admission),

@@ -75,7 +75,8 @@ class Acceptor {
 
     /// Counts a connection from `peer` against the connection limits. Call only while the node is
     /// serving.
-    [[nodiscard]] std::expected<Admission, LimitReached> count_in(const std::string& peer);
+    [[nodiscard]] std::expected<Admission, LimitReached> count_in(
+        const std::string& peer, std::uint32_t per_address_max = UINT32_MAX);
 
   private:
     static port::Task<void> accept_connections(Acceptor* self, port::Listener* from,
@@ -89,7 +90,8 @@ class Acceptor {
     void let_in(AcceptedClient accepted_client);
     [[nodiscard]] port::Task<bool> await_creation_rate();
     /// Rejects the connection and returns nothing if it exceeds a limit.
-    [[nodiscard]] std::optional<Admission> admit(port::ConnectionPtr& connection);
+    [[nodiscard]] std::optional<Admission> admit(port::ConnectionPtr& connection,
+                                                 std::uint32_t per_address_max = UINT32_MAX);
 
     CoreGuard& guard_;
     std::function<void(AcceptedClient)> receive_;

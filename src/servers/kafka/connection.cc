@@ -18,6 +18,7 @@
 #include "node/node_config.h"
 #include "node/peer_address.h"
 #include "port/ports.h"
+#include "port/proxied_connection.h"
 #include "port/spawn.h"
 #include "port/turn.h"
 #include "protocol/reader.h"
@@ -163,7 +164,10 @@ ClientConnection::~ClientConnection() = default;
 port::Task<std::optional<CoreId>> ClientConnection::run() {
     watch_again();
     core_.ports.spawn.spawn(write_responses());
+    port::OnProxyAbort on_abort(*connection_);
+    on_abort.call([this] { close(); });
     co_await serve();
+    on_abort.stop_listening();
     if (next_home_ || begins_sql_) {
         // Only the idle writer is still running.
         is_closing_ = true;

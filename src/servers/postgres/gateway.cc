@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "node/core.h"
 #include "port/entropy.h"
+#include "port/proxied_connection.h"
 #include "port/spawn.h"
 #include "wire/frames.h"
 #include "wire/output.h"
@@ -33,6 +34,8 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
                                 StartupRules rules) {
     node::Core& core = self->guard_.core;
     const port::Gate::Hold hold = core.work.enter();
+    // TLS may wrap the connection during the startup phase.
+    port::OnProxyAbort on_abort(*accepted_client.connection);
     auto client =
         co_await let_in(&self->guard_, &self->keys_, rules, std::move(accepted_client.connection),
                         std::move(accepted_client.caller));
@@ -72,7 +75,9 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         const guard::OpenConnections<ClientConnection>::Entry entry(self->connections_, connection);
         // The node may have begun to stop while the session was opened.
         if (core.stopping.is_raised()) connection.close();
+        on_abort.call([&connection] { connection.close(); });
         co_await connection.run();
+        on_abort.stop_listening();
     }
     self->keys_.clear_session(cancel_key);
     co_await (*session)->close();

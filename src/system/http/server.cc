@@ -12,6 +12,7 @@
 #include "http/http2.h"
 #include "port/clock.h"
 #include "port/close_after.h"
+#include "port/proxied_connection.h"
 #include "port/spawn.h"
 
 namespace dlog::http {
@@ -219,6 +220,9 @@ port::Task<bool> Server::serve_one(Client* client) {
     }
     const bool keeps_alive = head->keeps_alive;
     const auto gone = std::make_shared<port::StopSignal>();
+    port::OnProxyAbort on_abort(*client->connection);
+    if (on_abort.is_aborted()) co_return false;
+    on_abort.call([gone] { gone->raise(); });
     client->incoming->watch(ports_.spawn, ports_.clock, gone);
     Response response = co_await client->handler->answer({.head = *std::move(head),
                                                           .body = *std::move(body),

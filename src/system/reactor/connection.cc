@@ -105,7 +105,22 @@ void TcpConnection::close_descriptor() {
     if (fd_ >= 0) ::close(std::exchange(fd_, -1));
 }
 
+void TcpConnection::set_proxy_client(std::string peer) {
+    peer_ = std::move(peer);
+    aborted_ = std::make_shared<port::StopSignal>();
+    if (is_disconnected_) abort_proxied();
+}
+
+void TcpConnection::abort_proxied() {
+    close();
+    // A listener may destroy this connection.
+    const std::shared_ptr<port::StopSignal> signal = aborted_;
+    signal->raise();
+}
+
 void TcpConnection::on_events(std::uint32_t events) {
+    if ((events & (EPOLLHUP | EPOLLERR)) != 0) is_disconnected_ = true;
+    if (is_disconnected_ && aborted_ != nullptr) return abort_proxied();
     if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) is_hung_up_ = true;
     if (is_hung_up_ || (events & EPOLLIN) != 0) is_readable_ = true;
     if ((events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0) {

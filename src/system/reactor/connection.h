@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "port/net.h"
@@ -38,7 +37,10 @@ class TcpConnection final : public port::Connection, public port::Proxied, priva
         return is_closed_ || is_busy || loop_ == nullptr ? -1 : fd_;
     }
     [[nodiscard]] const std::string& peer() const override { return peer_; }
-    void set_peer(std::string peer) override { peer_ = std::move(peer); }
+    void set_proxy_client(std::string peer) override;
+    [[nodiscard]] std::shared_ptr<port::StopSignal> abort_signal() const override {
+        return aborted_;
+    }
 
   private:
     /// The progress of a write through its parts.
@@ -82,13 +84,15 @@ class TcpConnection final : public port::Connection, public port::Proxied, priva
     port::Task<Step> send_range(const port::FileRange* range, Cursor* cursor);
     void set_cork(bool is_corked) const;
     void close_descriptor();
+    void abort_proxied();
 
     Loop* loop_ = nullptr;  // null while moving between cores
     int fd_;
     bool is_closed_ = false;
     bool is_readable_ = false;
     bool is_writable_ = true;
-    bool is_hung_up_ = false;  // the peer has closed, so a read never blocks
+    bool is_hung_up_ = false;       // the peer has closed, so a read never blocks
+    bool is_disconnected_ = false;  // the peer has closed both directions
     bool is_reading_ = false;
     bool is_writing_ = false;
     bool is_pool_sending_ = false;
@@ -101,6 +105,7 @@ class TcpConnection final : public port::Connection, public port::Proxied, priva
     std::uint16_t ahead_begin_ = 0;
     std::uint16_t ahead_end_ = 0;
     std::string peer_;
+    std::shared_ptr<port::StopSignal> aborted_;  // null unless the connection is proxied
 };
 
 }  // namespace dlog::reactor
