@@ -171,3 +171,7 @@ def test_a_verifier_with_the_ml_dsa_key_requires_both_signatures(tmp_path):
         node.settings.clear()
         node.start()
         assert "no signature by a trusted ML-DSA key" in dlog_at(None, *audit, code=3)
+        dlog(node, "produce", "t", text="two\n")
+        fetch(node, "t/0/receipt/1")
+        node.stop()
+        assert "no signature by a trusted ML-DSA key" in dlog_at(None, "audit", node.data, *audit[2:], code=3)

@@ -172,6 +172,11 @@ def test_a_node_that_cannot_run_a_gateway_does_not_start(tmp_path, settings, mes
         Node(settings={"wireguard": "127.0.0.1:51820"} | settings, program=installation(tmp_path))
 
 
+def test_a_gateway_option_without_a_gateway_is_rejected():
+    with pytest.raises(RuntimeError, match="add --wireguard"):
+        Node(settings={"wireguard-hybrid": "true"})
+
+
 def test_only_cluster_administrators_can_use_the_topic_of_peers():
     with Node() as node:
         owner = f"unix:{node.data}/dlog.sock"

@@ -12,6 +12,7 @@
 #include "node/hosts.h"
 #include "reactor/loop.h"
 #include "reactor/process.h"
+#include "server/config_keys.h"
 #include "server/executable.h"
 
 namespace dlog::server {
@@ -54,7 +55,16 @@ std::vector<std::string> gateway_arguments(const Config& config,
 }  // namespace
 
 ConfigResult<std::optional<wireguard::Settings>> make_wireguard_settings(const Config& config) {
-    if (!config.is_set("wireguard")) return std::nullopt;
+    if (!config.is_set("wireguard")) {
+        for (const ConfigKey& key : config_keys()) {
+            if (!key.name.starts_with("wireguard.") || config.text(key.name) == key.default_value)
+                continue;
+            return unexpected(
+                ConfigError{std::string(key.name) +
+                            " is set, but the node has no gateway: add --wireguard HOST:PORT"});
+        }
+        return std::nullopt;
+    }
     port::Endpoint endpoint;
     if (!port::parse_endpoint(config.text("wireguard"), endpoint) || endpoint.port == 0 ||
         node::is_wildcard_address(endpoint.host)) {

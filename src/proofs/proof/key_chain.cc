@@ -106,8 +106,7 @@ Result<KeyChain> KeyChain::parse(std::string_view text) {
     const auto line = take_line(text);
     if (!line) return malformed("a key chain must start with a line that holds the first key");
     DLOG_TRY_ASSIGN(VerifierKey first, VerifierKey::parse(*line));
-    if (first.kind() != KeyKind::kLog)
-        return malformed("the first key is a witness key, not a log key");
+    if (first.kind() != KeyKind::kLog) return malformed("the first key is not a log's Ed25519 key");
     KeyChain chain(std::move(first));
     while (!text.empty()) {
         if (take_line(text) != "") return malformed("an empty line is missing between the keys");

@@ -265,7 +265,8 @@ Command cluster_rotate_key_command() {
         .summary = "Rotate the signing key of verified topics",
         .description =
             "The old and new keys cross-sign each other, so verifiers that trust the old key need "
-            "no changes.\nExisting receipts remain valid.",
+            "no changes.\nExisting receipts remain valid. Verifiers that require an ML-DSA "
+            "signature need the new ML-DSA key.",
         .options = {bootstrap_option(), timeout_option()},
         .examples = {{"dlog cluster rotate-key", "Rotate yearly, or if the key may have leaked"}},
     };

@@ -235,6 +235,13 @@ class DirectoryAudit {
                 if (key.kind() == proof::KeyKind::kLog) trust.logs.push_back(key);
             }
         }
+        // An ML-DSA key that the auditor has pinned also applies to the stored checkpoint.
+        const std::string origin = file->checkpoint.substr(0, file->checkpoint.find('\n'));
+        const std::string end = origin.substr(std::min(origin.find('/'), origin.size()));
+        if (end.size() >= 2) {
+            const auto added = StateFiles(state_, path_of(end)).add_pinned_keys(trust);
+            if (!added) return unclear(added.error());
+        }
         known.chain = file->chain;
         if (known.chain) proof::trust_successors(trust, *known.chain);
         return add_checkpoint(known, file->checkpoint, trust, ledger::kSignedFile);
