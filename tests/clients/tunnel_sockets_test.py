@@ -31,7 +31,11 @@ def header(tlvs: bytes = user_tlv(b"ann"), source: str = "10.77.1.5", kind: int 
 def installation(directory: pathlib.Path) -> pathlib.Path:
     """Returns a `dlog` without a `dlog-tunnel` beside it."""
     (directory / "dlog-engine").symlink_to(BINARY.with_name("dlog-engine"))
-    return pathlib.Path(shutil.copy(BINARY, directory))
+    try:
+        (directory / "dlog").hardlink_to(BINARY)
+    except OSError:  # The directory is on another file system.
+        shutil.copy(BINARY, directory)
+    return directory / "dlog"
 
 
 @pytest.fixture(scope="module")
@@ -78,19 +82,23 @@ def describe_configs(node: Node, resource_type: int, name: bytes) -> bytes:
     return kafka(node, "kafka", header(), 32, body)
 
 
-def query(node: Node, text: str) -> bytes:
+def send_sql(node: Node, *queries: str) -> socket.socket:
     """Claims to be the user `root`."""
     startup = struct.pack(">i", 3 << 16) + b"user\0root\0database\0dlog\0\0"
-    messages = [(b"", startup), (b"Q", text.encode() + b"\0"), (b"X", b"")]
+    messages = [(b"", startup), *((b"Q", text.encode() + b"\0") for text in queries), (b"X", b"")]
     framed = b"".join(kind + struct.pack(">i", len(body) + 4) + body for kind, body in messages)
-    return read_all(connect(node, "postgres", header() + framed))
+    return connect(node, "postgres", header() + framed)
+
+
+def query(node: Node, text: str) -> bytes:
+    return read_all(send_sql(node, text))
 
 
 def test_the_header_gives_the_user_and_the_address_in_each_protocol(node):
     assert read_all(connect(node, "http", header(b"\4\0\1x" + user_tlv(b"ann")) + WHOAMI)).endswith(b"User:ann\n")
     caller = describe_configs(node, 101, b"")
     assert all(part in caller for part in (b"User:ann", b"10.77.1.5", b"a WireGuard key"))
-    assert b"ann 10.77.1.5" in query(node, "SELECT current_user || ' ' || host(inet_client_addr())")
+    assert b"ann 10.77.1.5" in query(node, "SELECT current_user || ' ' || inet_client_addr()")
 
 
 def test_only_tunnelled_clients_get_the_addresses_in_the_tunnel(node):
@@ -126,6 +134,21 @@ def test_an_invalid_or_forged_header_gets_nobody_in(node):
     assert [each.stat().st_mode & 0o077 for each in node.data.glob("tunnel-*.sock")] == [0] * 4
 
 
+def test_an_aborted_connection_ends_its_running_and_pipelined_statements(node):
+    def running() -> int:
+        count = "SELECT count(*) FROM pg_stat_activity WHERE usename = 'ann' AND state = 'active'"
+        return int(dlog(node, "sql", "--format", "csv", "-c", count).split()[-1])
+
+    sleep, create = "SELECT pg_sleep(3600)", "CREATE TABLE leftover (n INT)"
+    post = "POST /v1/sql HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n{}"
+    requests = "".join(post.format(len(text), text) for text in (sleep, create)).encode()
+    with send_sql(node, sleep, create) as sql, connect(node, "http", header() + requests):
+        eventually(running, "both statements run", equals=2)
+        sql.sendall(bytes(100))
+    eventually(running, "both statements have ended", equals=0)
+    assert "leftover" not in dlog(node, "topic", "list")
+
+
 def test_the_node_restarts_its_gateway_and_stops_it(node):
     node.wait_for_log("--address=10.77.0.1 --services=kafka,postgres,http")
     assert node.metric("dlog_tunnel_peers") == 7
@@ -149,6 +172,11 @@ def test_a_node_that_cannot_run_a_gateway_does_not_start(tmp_path, settings, mes
         Node(settings={"wireguard": "127.0.0.1:51820"} | settings, program=installation(tmp_path))
 
 
+def test_a_gateway_option_without_a_gateway_is_rejected():
+    with pytest.raises(RuntimeError, match="add --wireguard"):
+        Node(settings={"wireguard-hybrid": "true"})
+
+
 def test_only_cluster_administrators_can_use_the_topic_of_peers():
     with Node() as node:
         owner = f"unix:{node.data}/dlog.sock"
@@ -156,7 +184,8 @@ def test_only_cluster_administrators_can_use_the_topic_of_peers():
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "create", "--operation", "describe", "--cluster")
         dlog(node, "sql", "-c", "CREATE TABLE t (v TEXT)")
         for command in [("topic", "create", TOPIC), ("topic", "create", "_dlog.tunnel"), ("produce", TOPIC),
-                        ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"), ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
+                        ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"),
+                        ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
             dlog(node, *command, text="forged\n", code=1)
         dlog_at(owner, "topic", "create", TOPIC, "--config", "tunnel.peers=true")
         for command in [("produce", TOPIC), ("consume", TOPIC), ("topic", "describe", TOPIC),
