@@ -22,6 +22,8 @@ const (
 	pendingMax = 1 << 14
 	// The size, API key, API version and correlation id.
 	requestPrefixBytes = 12
+	// After DLog's StartSql request and its response, a connection carries PostgreSQL's protocol.
+	startSQL kmsg.Key = 120
 )
 
 // firstVersions has each API that can return broker addresses, with the first version that does (KIP-951).
@@ -40,6 +42,7 @@ type Rewriter struct {
 	Map     func(host string, port int32) (string, int32)
 	mutex   sync.Mutex
 	pending []request
+	isSQL   bool // Only Responses uses it.
 }
 
 // Requests copies requests unchanged, and records those whose responses may have addresses.
@@ -55,11 +58,17 @@ func (r *Rewriter) Requests(to io.Writer, from io.Reader) error {
 		if _, err := io.ReadFull(from, head[4:]); err != nil {
 			return err
 		}
+		var sent request
 		if len(head) == requestPrefixBytes {
-			r.expect(request{kmsg.Key(binary.BigEndian.Uint16(head[4:])), int16(binary.BigEndian.Uint16(head[6:])),
-				binary.BigEndian.Uint32(head[8:])})
+			sent = request{kmsg.Key(binary.BigEndian.Uint16(head[4:])), int16(binary.BigEndian.Uint16(head[6:])),
+				binary.BigEndian.Uint32(head[8:])}
+			r.expect(sent)
 		}
 		if _, err := to.Write(head); err != nil {
+			return err
+		}
+		if sent.key == startSQL {
+			_, err := io.Copy(to, from)
 			return err
 		}
 		if _, err := io.CopyBuffer(to, io.LimitReader(from, 4+size-int64(len(head))), buffer); err != nil {
@@ -69,7 +78,7 @@ func (r *Rewriter) Requests(to io.Writer, from io.Reader) error {
 }
 
 func (r *Rewriter) expect(sent request) {
-	if first, found := firstVersions[sent.key]; found && sent.version >= first {
+	if first, found := firstVersions[sent.key]; found && sent.version >= first || sent.key == startSQL {
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
 		r.pending = append(r.pending[max(0, len(r.pending)+1-pendingMax):], sent)
@@ -94,7 +103,7 @@ type FormatError struct{ error }
 
 // Responses copies responses, and replaces their addresses.
 func (r *Rewriter) Responses(to io.Writer, from io.Reader) error {
-	for {
+	for !r.isSQL {
 		// The buffer grows as bytes arrive, because the size field is not trusted.
 		var buffer bytes.Buffer
 		if _, err := io.CopyN(&buffer, from, 4); err != nil {
@@ -115,6 +124,8 @@ func (r *Rewriter) Responses(to io.Writer, from io.Reader) error {
 			return err
 		}
 	}
+	_, err := io.Copy(to, from)
+	return err
 }
 
 func (r *Rewriter) rewrite(frame []byte) ([]byte, error) {
@@ -123,7 +134,7 @@ func (r *Rewriter) rewrite(frame []byte) ([]byte, error) {
 		return frame, nil
 	}
 	sent, found := r.take(binary.BigEndian.Uint32(frame[4:]))
-	if !found {
+	if r.isSQL = sent.key == startSQL; !found || r.isSQL {
 		return frame, nil
 	}
 	response := sent.key.Response()
