@@ -54,6 +54,9 @@ func (p *printer) print(peer members.Member, private conf.Key, configure func() 
 	if err != nil {
 		return err
 	}
+	if config.Obfuscation != (conf.Obfuscation{}) {
+		fmt.Fprintln(os.Stderr, "warning: the gateways use obfuscation, so stock WireGuard and its apps cannot connect")
+	}
 	text := config.Format()
 	if p.asQR {
 		text, err = qrText(text)
@@ -124,6 +127,9 @@ func addPeer(ctx context.Context, topic *store.Store, peer members.Member, priva
 			current, isAdded, err = topic.Put(ctx, peer)
 		}
 	}
+	if err == nil && !peer.Hybrid && current.CheckGateways(members.Member{Hybrid: true}) == nil {
+		fmt.Fprintln(os.Stderr, "warning: the gateways offer ML-KEM, but a peer uses it only if it is added with --hybrid")
+	}
 	return current.ConfigOf(peer, private), err
 }
 
@@ -161,23 +167,21 @@ func defineList(flags *flag.FlagSet) action {
 
 func defineRemove(flags *flag.FlagSet) action {
 	return defineCluster(flags).with(func(ctx context.Context, topic *store.Store, operands []string) error {
-		// An interrupted `add` can leave a second record with the name, which takes effect when the first is removed.
-		for isRemoved := false; ; isRemoved = true {
-			current, err := topic.Read(ctx)
-			if err != nil {
-				return err
-			}
-			member, found := current.Find(operands[0])
-			if isRemoved && (!found || member.IsGateway()) { // A running gateway registers again.
-				fmt.Println("removed", operands[0])
-				return nil
-			} else if !found {
-				return fmt.Errorf("no peer or gateway has the name %q; see `%s list`", operands[0], program)
-			}
+		current, err := topic.Read(ctx)
+		if err != nil {
+			return err
+		}
+		named := current.Named(operands[0])
+		if len(named) == 0 {
+			return fmt.Errorf("no peer or gateway has the name %q; see `%s list`", operands[0], program)
+		}
+		for _, member := range named {
 			if err := topic.Delete(ctx, member); err != nil {
 				return err
 			}
 		}
+		fmt.Println("removed", operands[0])
+		return nil
 	})
 }
 

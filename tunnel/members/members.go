@@ -119,9 +119,10 @@ type Record struct {
 
 // Table is the state of the topic up to the offset End.
 type Table struct {
-	Members []Member // in the order of their addresses
-	Ignored []error  // one for each invalid or conflicting record
-	End     int64
+	Members  []Member // in the order of their addresses
+	Ignored  []error  // one for each invalid or conflicting record
+	Shadowed []Member // the valid members that have lost a conflict, and take effect if the winner is removed
+	End      int64
 }
 
 // Fold computes the table from records in offset order. The result does not depend on compaction.
@@ -137,6 +138,7 @@ func Fold(records []Record, end int64) Table {
 	for _, record := range slices.SortedFunc(maps.Values(latest), byOffset) {
 		member, err := decode(record)
 		if err == nil && (taken[member.Name] || taken[member.Address] || taken[member.PublicKey]) {
+			table.Shadowed = append(table.Shadowed, member)
 			err = fmt.Errorf("an earlier record has the name, address or public key of %s", member.Name)
 		}
 		if err != nil {
@@ -172,6 +174,12 @@ func (t Table) Find(name string) (Member, bool) {
 		return Member{}, false
 	}
 	return t.Members[index], true
+}
+
+// Named returns all valid members with this name. The one in effect is last, so that removing them in order activates
+// none of the others.
+func (t Table) Named(name string) []Member {
+	return slices.DeleteFunc(slices.Concat(t.Shadowed, t.Members), func(each Member) bool { return each.Name != name })
 }
 
 // Has reports whether exactly this member is in effect.

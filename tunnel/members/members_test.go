@@ -35,6 +35,9 @@ func TestTheEarlierRecordWinsAConflict(t *testing.T) {
 	if !table.Has(first) || table.Has(sameName) || len(table.Members) != 1 || len(table.Ignored) != 2 {
 		t.Fatal(table)
 	}
+	if named := table.Named("a"); len(named) != 2 || !table.Has(named[1]) || len(table.Named("b")) != 1 {
+		t.Fatal("a shadowed member cannot be removed:", table)
+	}
 	if table = fold(put(first), tombstone(first)); len(table.Members)+len(table.Ignored) != 0 {
 		t.Fatal(table)
 	}

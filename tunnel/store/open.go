@@ -20,6 +20,9 @@ import (
 // AdminSocket is beside the owner socket of a node with a gateway, and reaches every node of the cluster.
 const AdminSocket = "tunnel-admin.sock"
 
+// ErrUnreachable means that no bootstrap address responds.
+var ErrUnreachable = errors.New("cannot connect")
+
 // Config says how to reach the cluster. Bootstrap is HOST:PORT,HOST:PORT, or unix:PATH for an owner socket.
 type Config struct {
 	Bootstrap string
@@ -65,7 +68,11 @@ func Open(ctx context.Context, config Config) (*Store, error) {
 	}
 	nodes, err := s.Nodes(ctx)
 	if err != nil {
-		err = fmt.Errorf("cannot connect to %s; check --bootstrap, and --profile or -X: %w", config.Bootstrap, err)
+		cause := errors.New("cannot authenticate")
+		if errors.As(err, new(net.Error)) {
+			cause = ErrUnreachable
+		}
+		err = fmt.Errorf("%w to %s; check --bootstrap, and --profile or -X: %w", cause, config.Bootstrap, err)
 	} else if len(nodes) > 1 && !reachesAll {
 		err = fmt.Errorf("%s reaches only one node; use the socket of a node with --wireguard", config.Bootstrap)
 	}

@@ -18,16 +18,18 @@ import (
 const (
 	Topic = "_dlog_tunnel"
 	// marker is a topic setting that nodes accept only when all of them restrict the topic to administrators.
-	marker        = "tunnel.peers"
-	fetchBytes    = 4 << 20
-	topicBytesMax = 256 << 20
-	retryInterval = 200 * time.Millisecond
+	marker            = "tunnel.peers"
+	replicationFactor = 3
+	fetchBytes        = 4 << 20
+	topicBytesMax     = 256 << 20
+	retryInterval     = 200 * time.Millisecond
 )
 
 var (
 	errMissing = fmt.Errorf("the topic %s does not exist; a node with --wireguard creates it", Topic)
-	errDenied  = errors.New("permission denied: managing the tunnel needs the alter privilege on the cluster")
-	errUnsafe  = fmt.Errorf("the topic %s lacks the setting %s=true or has several partitions, so its peers may be "+
+	errDenied  = errors.New("permission denied: managing the tunnel needs the alter privilege on the cluster; " +
+		"use an administrator's --profile, or --bootstrap unix:DATA_DIR/dlog.sock")
+	errUnsafe = fmt.Errorf("the topic %s lacks the setting %s=true or has several partitions, so its peers may be "+
 		"forged; run `dlog topic delete %[1]s`, wait until a gateway has created it again, and add the peers", Topic, marker)
 )
 
@@ -79,7 +81,7 @@ func (s *Store) checkMarker(ctx context.Context, leader int32) error {
 func (s *Store) ReadOrCreate(ctx context.Context) (current Snapshot, err error) {
 	// A node can learn of the new topic later than the controller.
 	for current, err = s.Read(ctx); err == errMissing; current, err = s.Read(ctx) {
-		if err := s.createTopic(ctx); err != nil {
+		if err := s.createTopic(ctx, replicationFactor); err != nil {
 			return current, err
 		}
 		time.Sleep(retryInterval / 4)
@@ -87,15 +89,24 @@ func (s *Store) ReadOrCreate(ctx context.Context) (current Snapshot, err error) 
 	return current, err
 }
 
-func (s *Store) createTopic(ctx context.Context) error {
-	request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: Topic, NumPartitions: 1, ReplicationFactor: -1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: kmsg.StringPtr("compact")},
-			{Name: marker, Value: kmsg.StringPtr("true")}}}}}
+// topicSettings keep broker defaults from blocking the removal of a peer, or from undoing it.
+var topicSettings = map[string]string{marker: "true", "cleanup.policy": "compact", "min.insync.replicas": "1",
+	"unclean.leader.election.enable": "false", "message.timestamp.type": "LogAppendTime",
+	"max.message.bytes": "1048588", "max.decompressed.message.bytes": "16777216"}
+
+// createTopic falls back to the default replication factor if the cluster is too small.
+func (s *Store) createTopic(ctx context.Context, replicas int16) error {
+	topic := kmsg.CreateTopicsRequestTopic{Topic: Topic, NumPartitions: 1, ReplicationFactor: replicas}
+	for name, value := range topicSettings {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	request := kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
 	response, err := request.RequestWith(ctx, s.client)
 	if err == nil && len(response.Topics) == 1 {
 		if err = kerr.ErrorForCode(response.Topics[0].ErrorCode); err == nil || err == kerr.TopicAlreadyExists {
 			return nil
+		} else if err == kerr.InvalidReplicationFactor && replicas > 0 {
+			return s.createTopic(ctx, -1)
 		} else if message := response.Topics[0].ErrorMessage; message != nil {
 			err = errors.New(*message)
 		}
@@ -150,8 +161,10 @@ func (s *Store) read(ctx context.Context, known Snapshot, wait time.Duration) (S
 		if err != nil {
 			return Snapshot{}, err
 		}
-		if part.ErrorCode == kerr.OffsetOutOfRange.Code && part.LogStartOffset > offset && offset == 0 {
-			offset = part.LogStartOffset
+		if part.ErrorCode == kerr.OffsetOutOfRange.Code && offset == 0 {
+			if offset, err = s.logStart(ctx); offset <= 0 {
+				return Snapshot{}, failure("cannot get the log start offset of the topic "+Topic, err)
+			}
 			continue
 		}
 		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: offset, Topic: Topic},
@@ -171,6 +184,20 @@ func (s *Store) read(ctx context.Context, known Snapshot, wait time.Duration) (S
 		offset = next
 	}
 	return Snapshot{}, fmt.Errorf("the topic %s has more than 256 MiB; check that it is compacted", Topic)
+}
+
+func (s *Store) logStart(ctx context.Context) (int64, error) {
+	const earliest = -2
+	request, partition := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
+	partition.Timestamp = earliest
+	request.Topics = []kmsg.ListOffsetsRequestTopic{
+		{Topic: Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
+	response, err := request.RequestWith(ctx, s.client)
+	if err != nil || len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return 0, err
+	}
+	found := response.Topics[0].Partitions[0]
+	return found.Offset, kerr.ErrorForCode(found.ErrorCode)
 }
 
 func (s *Store) fetch(ctx context.Context, topic kmsg.MetadataResponseTopic, offset int64, wait time.Duration) (
