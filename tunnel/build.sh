@@ -20,4 +20,5 @@ shopt -s nullglob nocaseglob
     ((${#texts[@]})) || { echo "build.sh: $name has no licence file in $directory" >&2; exit 1; }
     printf '\n==== %s\n\n' "$name"
     cat "${texts[@]}"
-done >"$output/dlog-tunnel.copyright"
+done >"$output/dlog-tunnel.copyright.new"
+mv "$output"/dlog-tunnel.copyright{.new,}

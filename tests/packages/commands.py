@@ -24,6 +24,7 @@ def run(*words, text: str = "", **more) -> str:
 
 
 def make_packages(folder: pathlib.Path, *kinds: str, **more) -> pathlib.Path:
+    run(ROOT / "tools/setup/tunnel.sh", BINARY.parent)
     run(ROOT / "dev", "package", "--fast", "--from", BINARY.parent, "--to", folder, *kinds, **more)
     return folder
 
