@@ -24,6 +24,7 @@ func defineCluster(flags *flag.FlagSet) *cluster {
 	c := &cluster{}
 	flags.StringVar(&c.bootstrap, "bootstrap", "",
 		"Kafka `ADDRESSES`, or unix:DATA_DIR/dlog.sock (default: the profile's, DLOG_BOOTSTRAP, or 127.0.0.1:9092)")
+	flags.StringVar(&c.bootstrap, "b", "", "short for --bootstrap `ADDRESSES`")
 	flags.StringVar(&c.profile, "profile", os.Getenv("DLOG_PROFILE"), "the `NAME` of a dlog profile; also DLOG_PROFILE")
 	override := func(text string) error {
 		c.overrides = append(c.overrides, text)

@@ -73,10 +73,7 @@ func defineConnect(flags *flag.FlagSet) action {
 			return err
 		}
 		defer c.link.Close()
-		if err := c.link.SetPeers(config.Peers); err != nil {
-			return err
-		}
-		if err := c.awaitGateway(ctx, config.Peers); err != nil || ctx.Err() != nil {
+		if err := c.awaitGateway(ctx, c.start(config.Peers)); err != nil || ctx.Err() != nil {
 			return err
 		}
 		for _, port := range ports {
@@ -110,6 +107,18 @@ func (c *client) listen(config conf.Config, next map[conf.Protocol]*uint) (ports
 		}
 	}
 	return ports, nil
+}
+
+// start skips a gateway whose name does not resolve, because the others may work.
+func (c *client) start(gateways []conf.Peer) (started []conf.Peer) {
+	for _, gateway := range gateways {
+		if err := c.link.SetPeers(append(started, gateway)); err != nil {
+			log.Print("warning: ", err)
+		} else {
+			started = append(started, gateway)
+		}
+	}
+	return started
 }
 
 // awaitGateway returns when one gateway works, or none does. It logs a diagnosis for each one that fails.
@@ -170,7 +179,7 @@ func (c *client) forward(accepted *net.TCPConn, service conf.Service) error {
 	}
 	session := c.link.Session(service.Address.Addr())
 	if session == nil {
-		return errors.New("the tunnel is closed until the key exchange succeeds")
+		return errors.New("the tunnel is closed, because its key exchange has failed or its Endpoint did not resolve")
 	}
 	dialing, cancel := context.WithTimeout(session, c.timeout)
 	defer cancel()

@@ -16,6 +16,7 @@ import (
 
 	"dlog/tunnel/conf"
 	"dlog/tunnel/local"
+	"dlog/tunnel/store"
 )
 
 type action func(ctx context.Context, operands []string) error
@@ -59,6 +60,8 @@ func main() {
 		fmt.Fprintln(os.Stderr, program+":", err)
 		if errors.As(err, new(usageError)) {
 			os.Exit(2)
+		} else if errors.Is(err, store.ErrUnreachable) {
+			os.Exit(3)
 		}
 		os.Exit(1)
 	}

@@ -52,6 +52,9 @@ func defineUp(flags *flag.FlagSet) action {
 			return err
 		}
 		log.Printf("the interface %s is up with the address %v", name, config.Address.Addr())
+		for _, peer := range config.Peers {
+			go tunnel.ReportHandshake(ctx, peer)
+		}
 		select {
 		case <-ctx.Done():
 			return nil

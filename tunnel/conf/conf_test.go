@@ -57,6 +57,7 @@ func TestEachPairOfAMeshAgreesAndItsFilesAreReadBack(t *testing.T) {
 func TestAnInvalidMeshIsRejected(t *testing.T) {
 	for members, reason := range map[string]string{
 		"a=h:1": "at least two", "a=h:1 a=h:2": "two members", "../a=h:1 b=h:2": "invalid member",
+		"a=h:1 b=h:4":     "UDP ports",
 		"a=h:65533 b=h:2": "cannot hop", "a=h b=h:2": "invalid endpoint", "a=h:1,10.0.0.0/8 b=h:2": "overlaps",
 		"a=10.1.0.5:1,10.1.0.0/16 b=h:2":            "contains the endpoint",
 		"a=h:1 b=h:1 c=h:1 d=h:1 e=h:1 f=h:1 g=h:1": "too small",
@@ -124,7 +125,7 @@ func TestObfuscatedMessagesCannotBeMistakenForEachOther(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	configs, _ := newMesh(f, true, "a=h:1", "b=h:3,10.2.0.0/16")
+	configs, _ := newMesh(f, true, "a=h:1", "b=h:6,10.2.0.0/16")
 	f.Add(configs[0].Format())
 	f.Fuzz(func(t *testing.T, text string) {
 		if config, err := Parse(text); err == nil {

@@ -49,6 +49,16 @@ type Options struct {
 	HopPorts               int
 }
 
+func (o Options) sharePorts(a, b Site) bool {
+	count := max(1, o.HopPorts)
+	if o.IsHybrid {
+		count++
+	}
+	hostA, portA, _ := SplitEndpoint(a.Endpoint)
+	hostB, portB, _ := SplitEndpoint(b.Endpoint)
+	return hostA == hostB && int(max(portA, portB)-min(portA, portB)) < count
+}
+
 // Mesh returns a configuration for each site, in which all others are peers. The sites get the network's addresses in
 // order, and each pair gets its own pre-shared key.
 func Mesh(sites []Site, network netip.Prefix, options Options, newKey func() Key) ([]Config, error) {
@@ -87,6 +97,9 @@ func Mesh(sites []Site, network netip.Prefix, options Options, newKey func() Key
 	}
 	for i := range sites {
 		for j := range i {
+			if options.sharePorts(sites[j], sites[i]) {
+				return nil, fmt.Errorf("the UDP ports of %s and %s overlap", sites[j].Name, sites[i].Name)
+			}
 			earlier, later, shared := peers[j], peers[i], newKey()
 			earlier.PresharedKey, later.PresharedKey = shared, shared
 			// Only one end sends keepalives, because handshakes that cross each other cost a retry.

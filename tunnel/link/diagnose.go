@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/netip"
 	"os"
@@ -104,6 +105,21 @@ func echo(ctx context.Context, socket net.Conn, timeout time.Duration, sizes ...
 		}
 	}
 	return largest
+}
+
+// ReportHandshake logs the first handshake with a peer, and warns once if it is overdue.
+func (l *Link) ReportHandshake(ctx context.Context, remote conf.Peer) {
+	warning := time.AfterFunc(conf.KeepaliveSeconds*time.Second, func() {
+		log.Printf("warning: no handshake with %v yet; check that it runs with a matching configuration, and that no "+
+			"firewall drops UDP to %s", remote.Address(), remote.Endpoint)
+	})
+	defer warning.Stop()
+	for ; ctx.Err() == nil; pause(ctx, time.Second) {
+		if hasHandshake(l.data, remote.PublicKey) {
+			log.Printf("the first handshake with %v has succeeded", remote.Address())
+			return
+		}
+	}
 }
 
 func (l *Link) examine(p *peer) symptoms {

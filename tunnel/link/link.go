@@ -103,7 +103,7 @@ func (l *Link) newDevice(packets tun.Device, bind conn.Bind, port uint16) (wireG
 		}
 	}}
 	if l.stack != nil {
-		// wireguard-go watches routes if it recognizes its own type of bind. That needs netlink, which dlog.service forbids.
+		// wireguard-go watches routes if it recognizes its own type of bind. That needs netlink, which a sandbox may forbid.
 		bind = struct{ conn.Bind }{bind}
 	}
 	created, err := newWireGuard(l.self, packets, bind, logger)
