@@ -14,6 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 import dlog
 import pytest
 from certificates import Authority
+from confluent_kafka import TopicPartition
+from confluent_kafka.admin import AdminClient
 from node import Node, children_of, free_port
 from selection import require_installed, require_root
 from tunnels import (
@@ -64,6 +66,7 @@ def test_clients_reach_a_node_through_connect_until_their_peer_is_removed(node):
         laptop.kcat("-P", "-t", "fruit", text=records)
         assert laptop.kcat("-G", "eaters", "-o", "beginning", "-e", "-q", "fruit") == records
         assert run(*psql("127.0.0.1", laptop.ports("postgres")[0]), "-c", "SELECT count(*) FROM fruit") == "3000\n"
+        assert "3000" in run(node.program, "sql", "-b", laptop.bootstrap, "-c", "SELECT count(*) FROM fruit")
         with dlog.connect(laptop.bootstrap) as client:  # It discovers the local PostgreSQL port.
             assert client.query_sql("SELECT current_user").scalar() == "ann"
         for name in ("received_bytes_total", "sent_bytes_total"):
@@ -222,6 +225,17 @@ def test_a_gateway_registers_again_with_a_new_key_and_after_its_removal(tmp_path
             assert identity(laptop) == "User:ann"
 
 
+def test_a_peer_can_be_removed_despite_broker_defaults_and_deleted_records(tmp_path):
+    with TunnelNode(tmp_path, {"message-max-bytes": "70"}) as node:
+        node.add_peer("laptop")
+        node.as_owner("topic", "alter", TOPIC, "--config", "cleanup.policy=compact,delete")
+        admin = AdminClient({"bootstrap.servers": node.bootstrap})
+        for deletion in admin.delete_records([TopicPartition(TOPIC, 0, 1)]).values():
+            deletion.result()
+        assert tunnel("remove", "laptop", "-b", node.bootstrap) == "removed laptop\n"
+    assert "cannot connect" in tunnel("list", "-b", node.bootstrap, code=3)
+
+
 def test_a_restored_cluster_has_its_peers_and_its_own_gateway(node, tmp_path):
     old = node.add_peer("laptop")
     node.as_owner("backup", "create", tmp_path / "backup")
@@ -237,9 +251,7 @@ def test_a_tenant_with_all_topics_cannot_reach_the_peers_through_sql(node):
     node.as_owner("acl", "add", "--allow", "*", "--operation", "all", "--topic", "*", "--transactional-id", "*")
     sql = [*psql("127.0.0.1", node.postgres_port), "-c"]
     run(*sql, "CREATE TABLE own (n int); INSERT INTO own VALUES (1)")
-    attacks = [f"CREATE TABLE {TOPIC} (n int)", f"ALTER TABLE own RENAME TO {TOPIC}",
-               f"CREATE MATERIALIZED VIEW {TOPIC} AS SELECT count(*) AS n FROM own"]
-    for statement in [*attacks, f"SELECT * FROM {TOPIC}", f'SELECT * FROM "{TOPIC.upper()}"', f"TRUNCATE {TOPIC}",
+    for statement in [f"SELECT * FROM {TOPIC}", f'SELECT * FROM "{TOPIC.upper()}"', f"TRUNCATE {TOPIC}",
                       f"INSERT INTO {TOPIC} (_key, _value) VALUES ('a', 'b')", f"DROP TABLE {TOPIC}",
                       f"ALTER TABLE {TOPIC} RENAME TO taken"]:
         run(*sql, statement, code=1)

@@ -170,5 +170,6 @@ def test_stock_wireguard_accepts_padding_and_a_peer_with_several_ports(networks,
     paris, rome = mesh(networks, tmp_path)
     paris.write_text(paris.read_text().replace("MTU =", "# DLog-Padding = 256\nHopPorts = 3\nMTU ="))
     rome.write_text(rome.read_text().replace(":51830", ":51832"))
-    with up(networks, 1, paris), networks.stock(2, rome):
+    with up(networks, 1, paris) as own, networks.stock(2, rome):
+        own.wait_for_log("the first handshake with 10.78.0.2")
         eventually(lambda: is_reachable(networks), "the tunnel opens")

@@ -18,7 +18,7 @@ def survive_faults(cluster: TunnelCluster, networks: Networks, bootstrap: str, s
     inside, first, written = networks.within(1), cluster.nodes[1], []
     kcat = [*inside, "kcat", "-b", bootstrap, "-m", PATIENCE_S, "-t", "fruit"]
     for topic in ("fruit", "load"):
-        first.as_owner("topic", "create", topic, "--partitions", 3)
+        first.as_owner("topic", "create", topic, "--partitions", 3, "--replication-factor", 3)
 
     def use_all_clients(phase: str) -> None:
         for partition in range(3):
@@ -47,6 +47,9 @@ def survive_faults(cluster: TunnelCluster, networks: Networks, bootstrap: str, s
         eventually(lambda: sorted(re.findall(r"^read (.*)", java.log, re.MULTILINE)), equals=wrote, interval_s=0.5)
     assert sorted(run(*kcat, "-C", "-e", "-q").split()) == sorted(written)
     assert min(networks.lost_packets(1)) > 0
+
+
+def remove_peer(cluster: TunnelCluster) -> None:
     survivors = [node for node in cluster.nodes.values() if node.is_running()]
     survivors[0].as_owner("tunnel", "remove", "laptop")
     for node in survivors:
@@ -67,20 +70,27 @@ def test_clients_survive_faults_through_stock_wireguard(tmp_path):
         hosts = [f"10.77.0.{number}" for number in cluster.nodes]
         survive_faults(cluster, networks, ",".join(f"{host}:9092" for host in hosts),
                        [psql(host, 5432) for host in hosts], rekey)
+        remove_peer(cluster)
 
 
 def test_clients_survive_faults_through_connect_with_all_options(tmp_path):
     settings = {"wireguard-hybrid": "true", "wireguard-key-lifetime-ms": "60000", "wireguard-obfuscation": "true",
-                "wireguard-hop-ports": "3"}
+                "wireguard-hop-ports": "3", "default-replication-factor": "1"}
     with (Networks() as networks, TunnelCluster(tmp_path, networks.hosts[0], settings=settings) as cluster,
           Connected(cluster.nodes[3].add_peer("laptop", "--hybrid"), within=networks.within(1)) as laptop):
         def rekey() -> None:
+            """Renews the pre-shared keys. tunnel/link/link_test.go forces a handshake with such a key."""
             before = {node: node.metric("dlog_tunnel_key_exchanges_total") for node in cluster.nodes.values()}
             for node, earlier in before.items():
                 node.wait_for_metric("key_exchanges_total", until=lambda count: count > max(earlier, 1))
 
         survive_faults(cluster, networks, laptop.bootstrap,
                        [psql("127.0.0.1", port) for port in laptop.ports("postgres")], rekey)
+        ports = sorted(zip((node.is_running() for node in cluster.nodes.values()), laptop.ports("postgres")))
+        hosts = ",".join(f"127.0.0.1:{port}" for _, port in ports)  # The stopped node is first.
+        select = [*networks.within(1), "psql", f"postgresql://ann@{hosts}/dlog?connect_timeout=5", "-XAtc", "SELECT 1"]
+        eventually(lambda: run(*select), equals="1\n", ignoring=AssertionError)
+        remove_peer(cluster)
 
 
 def test_show_adds_a_new_nodes_gateway_to_a_configuration(tmp_path):
@@ -91,7 +101,10 @@ def test_show_adds_a_new_nodes_gateway_to_a_configuration(tmp_path):
             eventually(lambda: "not-in-the-tunnel.invalid" in laptop.kcat("-L"))
             laptop.wait_for_log("dlog tunnel show")
         cluster.nodes[3].as_owner("tunnel", "show", "laptop", "--key-from", old, "--output", tmp_path / "new.conf")
-        with Connected(tmp_path / "new.conf") as laptop:
+        # One endpoint that does not resolve must not disable the others. An empty label fails without a DNS query.
+        old.write_text((tmp_path / "new.conf").read_text().replace("Endpoint = 127.0.0.1", "Endpoint = a..invalid", 1))
+        with Connected(old) as laptop:
+            laptop.wait_for_log("cannot resolve")
             assert run(*psql("127.0.0.1", laptop.ports("postgres")[2]), "-c", "SELECT current_user") == "ann\n"
 
 

@@ -189,7 +189,7 @@ GROUPS = {
                                 "tests/search", "-m", "full", workers=2),
     "more_applications": python_slice("dbt, dlt, SQLMesh, Gitea, Optuna, LangGraph and psqlODBC, beside PostgreSQL", 15,
                                       "tests/applications", "-m", "full", workers=2),
-    "more_tunnel": python_slice("dlog-tunnel with real nodes and stock WireGuard, and its builds for other systems", 10,
+    "more_tunnel": python_slice("dlog-tunnel with real nodes and stock WireGuard, and its builds for other systems", 15,
                                 "tests/tunnel", "-m", "full", workers=2),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
