@@ -88,7 +88,8 @@ Result<void> check_ml_dsa(const Note& note, std::string_view origin, const Trust
     DLOG_TRY_ASSIGN(const std::vector<NoteSigner> signers, verify(note, keys));
     if (!signers.empty()) return {};
     return untrusted("the checkpoint of " + printable(origin) +
-                     " has no signature by a trusted ML-DSA key; the key may have been rotated, or the node may lack proofs.ml.dsa");
+                     " has no signature by a trusted ML-DSA key; the key may have been rotated, or "
+                     "the node may lack proofs.ml.dsa");
 }
 
 }  // namespace
