@@ -109,7 +109,7 @@ def test_the_program_starts_itself_for_a_local_cluster(root, tmp_path):
     log, port = tmp_path / "cluster.log", free_port(beside=PORTS_OF_LOCAL)
     command = [*root.command, "cluster", "local", "--port", port, "--data-dir", "/data/cluster"]
     with started(log, *command, env=root.environment) as process:
-        wait_for_line(process, log, "3 nodes for clients")
+        wait_for_line(process, log, "3 nodes listening on")
         eventually(lambda: answers(port), "the first node listens")
         status = ["cluster", "status", "--wait", "--bootstrap", f"127.0.0.1:{port}"]
         eventually(lambda: len(re.findall(r"\d +up ", root.dlog(*status))), "all nodes are up", equals=3)
