@@ -48,7 +48,7 @@ def test_no_more_compilers_run_than_fit_in_memory(tmp_path, memory_gb, jobs):
 @pytest.fixture
 def setup_script(tmp_path):
     """A copy of setup.sh that needs one missing package for the build and another for the tests."""
-    for name in ("duckdb.sh", "nanoarrow.sh", "usearch.sh", "wasmtime.sh", "arrow.sh", "console.sh"):
+    for name in ("duckdb.sh", "nanoarrow.sh", "usearch.sh", "wasmtime.sh", "arrow.sh", "openssl.sh", "console.sh"):
         directory = script(tmp_path / "tools/setup" / name, "").parent
     shutil.copy(ROOT / "tools/progress.sh", directory.parent)
     shutil.copy(ROOT / "tools/setup/setup.sh", directory)
@@ -80,7 +80,7 @@ def test_an_interrupted_set_up_continues_and_upgrades_headers_before_the_build(s
 
 def test_the_level_fulltext_adds_only_its_library_to_the_build(setup_script, tmp_path):
     setup_script.with_name("apt.txt").write_text("")
-    for name in ("fulltext", "wasmtime", "arrow", "licences"):
+    for name in ("fulltext", "wasmtime", "arrow", "openssl", "licences"):
         script(setup_script.with_name(f"{name}.sh"), f"echo {name} >>{tmp_path}/ran")
     for level in ("build", "fulltext"):
         subprocess.run([setup_script, level], check=True)
