@@ -244,9 +244,8 @@ void scan_samples(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInput
 }  // namespace
 
 void add_metric_samples(duckdb::DatabaseInstance& database) {
-    const auto add = [&](const char* name, duckdb::vector<duckdb::LogicalType> arguments) {
-        duckdb::TableFunction function(name, std::move(arguments), scan_samples, bind_samples,
-                                       start_samples);
+    const auto add = [&](const char* name, const duckdb::vector<duckdb::LogicalType>& arguments) {
+        duckdb::TableFunction function(name, arguments, scan_samples, bind_samples, start_samples);
         function.projection_pushdown = true;
         function.pushdown_complex_filter = prefilter_samples;
         function.get_virtual_columns = hidden_sample_columns;

@@ -15,6 +15,7 @@ constexpr std::size_t kPathMemoryPart = 4;
 
 /// Shared by the sessions of an engine. DuckDB does not evict an entry without a size.
 struct PathPins::Budget : duckdb::ObjectCacheEntry {
+    // NOLINTNEXTLINE(readability-identifier-naming): DuckDB's
     static std::string ObjectType() { return "dlog_path_budget"; }
     std::string GetObjectType() override { return ObjectType(); }
     duckdb::optional_idx GetEstimatedCacheMemory() const override { return {}; }
