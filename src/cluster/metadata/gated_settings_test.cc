@@ -127,5 +127,17 @@ TEST_CASE("a column of type vector needs level 20") {
     }
 }
 
+TEST_CASE("packed samples need level 22, and WireGuard peers level 23") {
+    for (const std::int16_t level : {kNamespacesLevel, kPackedSamplesLevel, kTunnelLevel}) {
+        TestCluster cluster;
+        cluster.add_node(1, "", level);
+        const auto accepts = [&](const std::string& name, const std::string& value) {
+            return fault_of_new_settings(cluster.state, {}, {{name, value}}).empty();
+        };
+        CHECK(accepts("metrics.pack.after.ms", "1000") == (level >= kPackedSamplesLevel));
+        CHECK(accepts("tunnel.peers", "true") == (level >= kTunnelLevel));
+    }
+}
+
 }  // namespace
 }  // namespace dlog::metadata
