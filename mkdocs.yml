@@ -84,6 +84,7 @@ nav:
           - facts.md
       - Verify records:
           - proofs.md
+          - federation.md
       - Write applications:
           - python.md
           - tensors.md
@@ -142,6 +143,7 @@ nav:
           - formats/pipelines.md
           - formats/actors.md
           - formats/tunnel.md
+          - formats/federation.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
           - decisions/0002-loop.md
@@ -215,4 +217,5 @@ nav:
           - decisions/0070-sample-blocks.md
           - decisions/0071-packed-samples.md
           - decisions/0072-post-quantum-cryptography.md
+          - decisions/0073-federated-topics.md
   - FAQ: faq.md

@@ -121,6 +121,14 @@ dlog_module(mirror TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(repartition COLD)
 dlog_module(mapped TEST_LIBRARIES dlog_sim)
 
+# federation
+dlog_module(cometbft)
+dlog_module(bft)
+dlog_module(chain)
+dlog_module(member TEST_LIBRARIES dlog_chain_testing)
+dlog_module(dht COLD)
+dlog_module(federator COLD TEST_LIBRARIES dlog_chain_testing dlog_broker dlog_sim)
+
 # sql
 dlog_module(locking)
 dlog_module(contract)
@@ -219,6 +227,7 @@ add_custom_target(programs DEPENDS dlog dlog-engine dlog-schemas)
 add_custom_target(components DEPENDS dlog-functions)
 add_dependencies(programs components)
 include(${CMAKE_SOURCE_DIR}/cmake/arrow.cmake)
+include(${CMAKE_SOURCE_DIR}/cmake/libtorrent.cmake)
 
 # Planted bugs that the Raft tests and the simulator's checkers must detect.
 include(${CMAKE_SOURCE_DIR}/cmake/mutants.cmake)

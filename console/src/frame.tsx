@@ -41,6 +41,7 @@ const pages = new Map<string, Page>([
   ['logs', { name: 'Logs', load: () => import('./pages/logs') }],
   ['metrics', { name: 'Metrics', load: () => import('./pages/metrics') }],
   ['proofs', { name: 'Proofs', group: 'Security', load: () => import('./pages/proofs') }],
+  ['federations', { name: 'Federations', load: () => import('./pages/federations') }],
   ['audit', { name: 'Audit log', load: () => import('./pages/audit') }],
   ['access', { name: 'Access control', load: () => import('./pages/access') }],
 ]);

@@ -328,7 +328,7 @@ def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
     window.review("new")
     for page, text in {
         "Topics": "dlog topic create", "Groups": "--group billing", "Schemas": "dlog registry",
-        "Graphs": "CREATE GRAPH", "Actors": "dlog actor --help",
+        "Graphs": "CREATE GRAPH", "Actors": "dlog actor --help", "Federations": "dlog federation local",
         "Pipelines": "dlog trigger create", "Proofs": "verification=true", "Audit log": "dlog user add",
         "Access control": "No ACLs: all operations are allowed",
     }.items():

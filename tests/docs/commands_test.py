@@ -4,6 +4,7 @@ import functools
 import os
 import pathlib
 import re
+import subprocess
 
 import console
 import pytest
@@ -16,17 +17,19 @@ CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
 TIERS_PAGE = "docs/tiered-storage.md"
 POST_QUANTUM_PAGE = "docs/post-quantum.md"
+FEDERATION_PAGE = "docs/federation.md"
 KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
 # These pages need a super user, and the shared node's client is none once docs/security.md has added ACLs.
 EXTERNAL_PAGES = ("docs/external-tables.md", "docs/copy.md")
-PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE, KUBERNETES_PAGE, *EXTERNAL_PAGES)
+PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE, FEDERATION_PAGE, KUBERNETES_PAGE,
+                        *EXTERNAL_PAGES)
 
 # These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
 # view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
 DELAYED = re.compile(
     r"dlog (txn (list|describe)|view describe|trigger (list|logs)|topic describe|consume (transfers|citizen_changes))"
     r"|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
-    r"|dlog tier (status|recover \S+ --dry-run)"
+    r"|dlog tier (status|recover \S+ --dry-run)|dlog federation (status|prove)"
 )
 # The seconds after which a page ends a subscription. A busy machine may need more for the first rows.
 TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")
@@ -137,6 +140,20 @@ def test_the_post_quantum_commands_do_what_the_page_says(tmp_path):
     with Node(tmp_path / "node", settings, port=port) as node:
         addresses["127.0.0.1:9644"] = f"127.0.0.1:{node.http_port}"
         reader.follow(POST_QUANTUM_PAGE, slice(1, None))
+
+
+def test_the_commands_for_federated_topics_do_what_the_page_says(tmp_path):
+    offsets = tuple(kind + member for kind in range(0, 500, 100) for member in range(4))
+    port = free_port(beside=offsets)
+    addresses = {f"127.0.0.1:{9701 + offset}": f"127.0.0.1:{port + offset}" for offset in offsets if offset < 300}
+    command = [BINARY, "federation", "local", "trades", "--port", str(port)]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, text=True) as local:
+        try:
+            assert any(line.startswith("Write to trades.out") for line in local.stdout)
+            Reader(tmp_path, addresses | {"127.0.0.1:9092": f"127.0.0.1:{port}"}).follow(FEDERATION_PAGE)
+        finally:
+            local.terminate()
+    assert local.returncode == 0
 
 
 def test_readme_leads_to_every_page_with_commands():

@@ -80,8 +80,8 @@ def test_an_optional_component_is_installed_only_on_request(clone):
 
     assert run("topic", "list").stdout == "set up build\nbuilt\ndlog topic list\n"
     assert run("--with", "all", "top").stdout == (
-        "set up build\nset up functions\nset up clouds\nset up openssl\nset up fulltext\nset up tunnel\n"
-        "built\ndlog top\n")
+        "set up build\nset up functions\nset up clouds\nset up dht\nset up openssl\nset up fulltext\n"
+        "set up tunnel\nbuilt\ndlog top\n")
     assert run("--with", "fulltext", "top").stdout == "set up build\nset up fulltext\nbuilt\ndlog top\n"
     for words in ("serve -h --tier s3://b", "serve -h --tier=az://b", "backup list gs://b", "--with clouds top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up clouds\nbuilt\n")
@@ -91,8 +91,9 @@ def test_an_optional_component_is_installed_only_on_request(clone):
         assert run(*words.split()).stdout.startswith("set up build\nset up openssl\nbuilt\n")
     for words in ("tunnel list", "serve -h --wireguard a:1", "-h --wireguard=a:1", "--with tunnel top"):
         assert run(*words.split()).stdout.startswith("set up build\nset up tunnel\nbuilt\n")
+    assert "set up dht" in run("federation", "run", "--dht", "a:1").stdout
     assert "set up functions" in run("function", "deploy").stdout
-    assert "--with takes functions, clouds, fulltext, openssl, tunnel or all" in run("--with", "typo").stderr
+    assert "--with takes functions, clouds, dht, fulltext, openssl, tunnel or all" in run("--with", "typo").stderr
     with (clone.root / "build/release/dlog-engine.building").open("w") as marker:
         fcntl.flock(marker, fcntl.LOCK_EX)
         assert run("function", "deploy").stdout == "set up functions\ndlog function deploy\n"
@@ -106,6 +107,7 @@ def test_a_prebuilt_program_must_have_the_requested_component(clone):
     assert "the prebuilt program" in clone.run(program, "--with", "functions").stdout
     assert "lacks the component clouds" in clone.run(program, "--with", "clouds").stderr
     assert "lacks the component fulltext" in clone.run(program, "--with", "fulltext").stderr
+    assert "lacks the component dht" in clone.run(program, "--with", "dht").stderr
     assert "lacks the component tunnel" in clone.run(program, "--with", "tunnel").stderr
 
 

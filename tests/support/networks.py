@@ -9,22 +9,20 @@ def ip(*words: str) -> None:
     subprocess.run(["ip", *words], check=True, capture_output=True)
 
 
-class SeparateCluster(NodeCluster):
+class Networks:
     """Each node has a network namespace with two links: one to its clients, which stays, and one to the other nodes."""
 
-    def __init__(self, folder, count: int = 3, settings: dict[str, str] | None = None):
+    def __init__(self, count: int):
         # Another process may test with networks at the same time. Ports of these numbers are never given.
         self.tag = next(number for number in range(250) if is_reserved_here(number))
         self.count = count
-        self.close_networks()
+        Networks.close(self)
         for plane in ("clients", "peers"):
             ip("link", "add", self.bridge(plane), "type", "bridge")
             ip("link", "set", self.bridge(plane), "up")
         ip("address", "add", f"{self.address('clients', 254)}/24", "dev", self.bridge("clients"))
         for number in range(1, count + 1):
             self.connect(number)
-        own = {"cluster-secret-file": str(new_secret(folder)), "anonymous-access": "true"}
-        super().__init__(folder, count, own | (settings or {}), steady_leaders=False)
 
     def bridge(self, plane: str) -> str:
         return f"dlog{self.tag}-{plane}"
@@ -50,9 +48,6 @@ class SeparateCluster(NodeCluster):
             ip("-n", space, "address", "add", f"{self.address(plane, number)}/24", "dev", plane)
             ip("-n", space, "link", "set", plane, "up")
 
-    def peer_address(self, number: int) -> str:
-        return f"{self.address('peers', number)}:9190"
-
     def place(self, number: int) -> dict:
         return {"host": self.address("clients", number), "within": ["ip", "netns", "exec", self.namespace(number)]}
 
@@ -64,20 +59,33 @@ class SeparateCluster(NodeCluster):
     def join(self, number: int) -> None:
         ip("link", "set", self.link("peers", number), "up")
 
-    def one_way(self, verb: str, number: int, is_mute: bool) -> None:
-        """`add`: what the node sends to the others is dropped, or, if it is not mute, what they send to it."""
-        for other in set(self.nodes) - {number}:
-            sender, receiver = (number, other) if is_mute else (other, number)
-            ip("-n", self.namespace(sender), "route", verb, "blackhole", f"{self.address('peers', receiver)}/32")
+    def blackhole(self, verb: str, sender: int, receiver: int) -> None:
+        """`add` or `delete` a route that drops what one node sends to another."""
+        ip("-n", self.namespace(sender), "route", verb, "blackhole", f"{self.address('peers', receiver)}/32")
 
-    def close_networks(self) -> None:
+    def close(self) -> None:
         names = [["netns", "delete", self.namespace(number)] for number in range(1, self.count + 1)]
         names += [["link", "delete", self.bridge(plane)] for plane in ("clients", "peers")]
         for name in names:
             subprocess.run(["ip", *name], capture_output=True)
 
+
+class SeparateCluster(Networks, NodeCluster):
+    def __init__(self, folder, count: int = 3, settings: dict[str, str] | None = None):
+        Networks.__init__(self, count)
+        own = {"cluster-secret-file": str(new_secret(folder)), "anonymous-access": "true"}
+        NodeCluster.__init__(self, folder, count, own | (settings or {}), steady_leaders=False)
+
+    def peer_address(self, number: int) -> str:
+        return f"{self.address('peers', number)}:9190"
+
+    def one_way(self, verb: str, number: int, is_mute: bool) -> None:
+        """`add`: what the node sends to the others is dropped, or, if it is not mute, what they send to it."""
+        for other in set(self.nodes) - {number}:
+            self.blackhole(verb, *((number, other) if is_mute else (other, number)))
+
     def close(self) -> None:
         try:
-            super().close()
+            NodeCluster.close(self)
         finally:
-            self.close_networks()
+            Networks.close(self)

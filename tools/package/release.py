@@ -19,8 +19,8 @@ WASMTIME = "libwasmtime-51.so"
 FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
 OPENSSL = ROOT / ".cache/openssl"
-# The programs that a node starts.
-CHILDREN = ("dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
+# The programs that `dlog` starts.
+CHILDREN = ("dlog-dht", "dlog-engine", "dlog-functions", "dlog-objects", "dlog-schemas")
 COMPLETIONS = {
     "bash": "bash-completion/completions/dlog",
     "zsh": "zsh/vendor-completions/_dlog",

@@ -15,12 +15,13 @@
 # fulltext adds fulltext.sh (into .cache/fulltext) to build, for `./run --with fulltext`; package, full and bench
 # include it.
 # openssl adds openssl.sh (into .cache/openssl) to build, for `./run --with openssl`.
-# package and test include functions, clouds and openssl; all others include test; full includes all but bench, ml and
-# kubernetes.
+# dht adds its packages of apt.txt to build, for `./run --with dht`.
+# package and test include functions, clouds, dht and openssl; all others include test; full includes all but bench, ml
+# and kubernetes.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 setup=$root/tools/setup
-level=${1:?usage: setup.sh build|functions|clouds|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes}
+level=${1:?usage: setup.sh build|functions|clouds|dht|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
@@ -170,19 +171,20 @@ flock -n 8 || step "waiting for another setup" flock 8
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 case $level in
 build | functions | clouds | fulltext | openssl) install_apt build ;;
-package | test) install_apt build "$level" ;;
-ml | kubernetes) install_apt build test ;;
-sanitize | bench) install_apt build test "$level" ;;
-full) install_apt build package test sanitize full ;;
+dht) install_apt build dht ;;
+package | test) install_apt build dht "$level" ;;
+ml | kubernetes) install_apt build dht test ;;
+sanitize | bench) install_apt build dht test "$level" ;;
+full) install_apt build dht package test sanitize full ;;
 *) die "unknown level '$level'" ;;
 esac
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
 step "fetching USearch" "$setup/usearch.sh" "$root/.cache/usearch" || die "npm could not fetch USearch"
-if [[ ! $level =~ build|clouds|fulltext|openssl ]]; then
+if [[ ! $level =~ build|clouds|dht|fulltext|openssl ]]; then
     step "fetching wasmtime" "$setup/wasmtime.sh" "$root/.cache/wasmtime" || die "pip could not fetch wasmtime"
 fi
-if [[ ! $level =~ build|functions|fulltext|openssl ]]; then
+if [[ ! $level =~ build|functions|dht|fulltext|openssl ]]; then
     step "fetching Apache Arrow" "$setup/arrow.sh" "$root/.cache/arrow" || die "pip could not fetch pyarrow"
 fi
 if [[ $level =~ openssl|package|test|sanitize|full$|bench|ml|kubernetes ]]; then
@@ -195,7 +197,7 @@ fi
 if [[ $level =~ package|full$ ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
 fi
-[[ $level =~ build|functions|clouds|fulltext|openssl|package ]] && packages=build || packages=test
+[[ $level =~ build|functions|clouds|dht|fulltext|openssl|package ]] && packages=build || packages=test
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -57,6 +58,7 @@ class Identity {
     enum class Kind : std::uint8_t {
         kNode,    ///< Mutual TLS between nodes, with certificates from the same CA.
         kSecret,  ///< Both sides have the same pre-shared secret (cluster_secret.h).
+        kKey,     ///< Both sides have self-signed certificates that name their keys.
         kServer,  ///< The server side of a client listener.
         kClient,  ///< The client side of a connection to a server.
     };
@@ -69,6 +71,10 @@ class Identity {
     /// TLS 1.3 with pre-shared keys derived from the secrets (RFC 8446 §4.2.11). This side offers
     /// the first secret and accepts any of them. `secrets` must not be empty.
     [[nodiscard]] static IdentityPtr of_secrets(const std::vector<std::string>& secrets);
+    /// Mutual TLS 1.3 between peers that have no CA and are known by their Ed25519 keys. `seed` is
+    /// this side's 32-byte private key. Any peer that proves its key is accepted, and its subject
+    /// is "CN=" and that key in lowercase hexadecimal, which the caller must authorize.
+    [[nodiscard]] static IdentityPtr of_key(std::span<const std::uint8_t> seed);
 
     [[nodiscard]] ssl_ctx_st& context() const { return *context_; }
     [[nodiscard]] Kind kind() const { return kind_; }

@@ -1,34 +1,20 @@
 /// `dlog cluster local`: runs a test cluster on one machine, with the nodes as child processes.
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <netinet/in.h>
-#include <signal.h>
-#include <spawn.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
-#include <cstring>
 #include <expected>
 #include <filesystem>
-#include <map>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "cli/administration/cluster.h"
 #include "cli/exit_code.h"
+#include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "server/executable.h"
 #include "server/serve.h"
 #include "tls/cluster_secret.h"
-
-extern char** environ;
 
 namespace dlog::cli {
 
@@ -60,50 +46,36 @@ std::expected<LocalClusterPlan, std::string> local_cluster_plan(const Invocation
     return plan;
 }
 
-std::string local(int port) {
-    return "127.0.0.1:" + std::to_string(port);
-}
-
 std::string secret_file(const LocalClusterPlan& plan) {
     return plan.dir + "/secret";
 }
 
 /// Creates the cluster secret file, unless an earlier run created it.
 std::expected<void, std::string> make_secret(const LocalClusterPlan& plan) {
-    const std::string path = secret_file(plan);
     std::error_code error;
     std::filesystem::create_directories(plan.dir, error);
-    const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (file < 0 && errno == EEXIST) return {};
-    const std::string line = tls::make_cluster_secret() + "\n";
-    const bool is_written =
-        file >= 0 && ::write(file, line.data(), line.size()) == static_cast<ssize_t>(line.size());
-    const int reason = errno;
-    if (file >= 0) ::close(file);
-    if (is_written) return {};
-    ::unlink(path.c_str());
-    return std::unexpected("cannot write " + path + ": " + std::strerror(reason));
+    DLOG_TRY(create_secret_file(secret_file(plan), tls::make_cluster_secret() + "\n"));
+    return {};
 }
 
 std::vector<std::string> command_of(const LocalClusterPlan& plan, int node) {
     std::string members;
     for (int other = 1; other <= plan.nodes; ++other) {
         members += (members.empty() ? "" : ",") + std::to_string(other) + "=" +
-                   local(plan.port + kClusterPorts + other - 1);
+                   loopback(plan.port + kClusterPorts + other - 1);
     }
     const std::string number = std::to_string(node);
-    return {"dlog",
-            "serve",
+    return {"serve",
             "--node-id",
             number,
             "--data-dir",
             plan.dir + "/" + number,
             "--listen",
-            local(plan.port + node - 1),
+            loopback(plan.port + node - 1),
             "--http",
-            local(plan.port + kHttpPorts + node - 1),
+            loopback(plan.port + kHttpPorts + node - 1),
             "--postgres",
-            local(plan.port + kPostgresPorts + node - 1),
+            loopback(plan.port + kPostgresPorts + node - 1),
             "--cluster-nodes",
             members,
             "--cluster-secret-file",
@@ -120,21 +92,6 @@ std::vector<int> ports_of(const LocalClusterPlan& plan) {
     return ports;
 }
 
-bool is_free(int port) {
-    const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (probe < 0) return false;
-    // Ignore connections in TIME_WAIT.
-    const int yes = 1;
-    ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_port = htons(static_cast<std::uint16_t>(port));
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    const int bound = ::bind(probe, reinterpret_cast<const sockaddr*>(&address), sizeof(address));
-    ::close(probe);
-    return bound == 0;
-}
-
 /// Returns why the nodes cannot start, with a hint, or an empty string if they can. This is checked
 /// first because a cluster with a missing node waits forever to form.
 std::string fault_of(const LocalClusterPlan& plan) {
@@ -146,86 +103,15 @@ std::string fault_of(const LocalClusterPlan& plan) {
                " already\n  stop it first, or choose another directory with --data-dir";
     }
     const std::vector<int> ports = ports_of(plan);
-    const auto taken = std::ranges::find_if_not(ports, is_free);
+    const auto taken = std::ranges::find_if_not(ports, is_free_port);
     if (taken == ports.end()) return {};
     std::string fault = "port " + std::to_string(*taken) + " is in use, perhaps by another node";
     for (LocalClusterPlan other = plan; other.port + kPortStep <= kPortMax;) {
         other.port += kPortStep;
-        if (!std::ranges::all_of(ports_of(other), is_free)) continue;
+        if (!std::ranges::all_of(ports_of(other), is_free_port)) continue;
         return fault + "\n  use a free port range: --port " + std::to_string(other.port);
     }
     return fault + "\n  choose another port with --port";
-}
-
-/// The signals that this command waits for. They stay blocked, so that none is missed.
-sigset_t awaited_signals() {
-    sigset_t signals;
-    ::sigemptyset(&signals);
-    for (const int signal : {SIGINT, SIGTERM, SIGHUP, SIGCHLD}) ::sigaddset(&signals, signal);
-    return signals;
-}
-
-/// Starts each node in its own process group, so that Ctrl-C reaches only this command, which then
-/// stops the nodes.
-class Starter {
-  public:
-    Starter() {
-        sigset_t none;
-        ::sigemptyset(&none);
-        ::posix_spawnattr_init(&attributes_);
-        ::posix_spawnattr_setflags(&attributes_, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
-        ::posix_spawnattr_setpgroup(&attributes_, 0);
-        ::posix_spawnattr_setsigmask(&attributes_, &none);
-        // This command prints one summary for all nodes. Their logs go to standard error.
-        ::posix_spawn_file_actions_init(&actions_);
-        ::posix_spawn_file_actions_addopen(&actions_, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
-    }
-    Starter(const Starter&) = delete;
-    Starter& operator=(const Starter&) = delete;
-    ~Starter() {
-        ::posix_spawn_file_actions_destroy(&actions_);
-        ::posix_spawnattr_destroy(&attributes_);
-    }
-
-    /// Returns the process id, or errno if the node cannot be started.
-    std::expected<pid_t, int> start(std::vector<std::string> words) const {
-        std::vector<char*> arguments;
-        for (std::string& word : words) arguments.push_back(word.data());
-        arguments.push_back(nullptr);
-        pid_t pid = -1;
-        const int error = ::posix_spawn(&pid, server::own_program().c_str(), &actions_,
-                                        &attributes_, arguments.data(), environ);
-        if (error != 0) return std::unexpected(error);
-        return pid;
-    }
-
-  private:
-    posix_spawnattr_t attributes_;
-    posix_spawn_file_actions_t actions_;
-};
-
-/// Maps process ids to node ids.
-using NodeProcesses = std::map<pid_t, int>;
-
-void stop(const NodeProcesses& nodes) {
-    for (const auto& [pid, node] : nodes) ::kill(pid, SIGTERM);
-}
-
-/// Waits for all nodes to exit. The first signal stops them gracefully, the second immediately.
-void await_end(NodeProcesses& nodes, bool is_stopping) {
-    const sigset_t signals = awaited_signals();
-    while (!nodes.empty()) {
-        const int signal = ::sigwaitinfo(&signals, nullptr);
-        if (signal > 0 && signal != SIGCHLD) {
-            is_stopping = true;
-            stop(nodes);
-        }
-        for (pid_t pid = 0; (pid = ::waitpid(-1, nullptr, WNOHANG)) > 0;) {
-            const auto ended = nodes.extract(pid);
-            if (!ended || is_stopping) continue;
-            std::fprintf(stderr, "dlog: node %d exited\n", ended.mapped());
-        }
-    }
 }
 
 }  // namespace
@@ -240,25 +126,19 @@ int cluster_local(const Invocation& invocation) {
     if (!plan) return tell(kUsage, plan.error());
     if (const std::string fault = fault_of(*plan); !fault.empty()) return tell(kFailed, fault);
     if (const auto made = make_secret(*plan); !made) return tell(kFailed, made.error());
-    const sigset_t signals = awaited_signals();
-    ::sigprocmask(SIG_BLOCK, &signals, nullptr);
-    const Starter starter;
-    NodeProcesses nodes;
+    LocalProcesses nodes;
     std::string bootstrap;
     for (int node = 1; node <= plan->nodes; ++node) {
-        const auto pid = starter.start(command_of(*plan, node));
-        if (!pid) {
-            stop(nodes);
-            await_end(nodes, true);
-            return tell(kFailed, "node " + std::to_string(node) +
-                                     " cannot be started: " + std::strerror(pid.error()));
+        const auto started = nodes.start("node " + std::to_string(node), command_of(*plan, node));
+        if (!started) {
+            nodes.stop();
+            return tell(kFailed, started.error());
         }
-        nodes.emplace(*pid, node);
-        bootstrap += (bootstrap.empty() ? "" : ",") + local(plan->port + node - 1);
+        bootstrap += (bootstrap.empty() ? "" : ",") + loopback(plan->port + node - 1);
     }
-    std::fprintf(stderr, "dlog: %zu nodes listening on %s; Ctrl-C stops them\n", nodes.size(),
+    std::fprintf(stderr, "dlog: %d nodes listening on %s; Ctrl-C stops them\n", plan->nodes,
                  bootstrap.c_str());
-    await_end(nodes, false);
+    nodes.await_end();
     return kOk;
 }
 

@@ -281,7 +281,7 @@ Command tunnel_command() {
                        .documentation =
                            "A command, such as add, list, remove or connect, and its arguments.",
                        .is_repeated = true}},
-        .examples = {{"dlog tunnel add ann > ann.conf", "Let a new key authenticate as ann"},
+        .examples = {{"dlog tunnel add ann --output ann.conf", "Let a new key authenticate as ann"},
                      {"dlog tunnel connect ann.conf", "Offer the cluster on local ports"},
                      {"dlog tunnel remove ann", "Revoke the key, and end its connections"}},
     };

@@ -53,6 +53,8 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> record_commands();
 /// The command `mirror`.
 [[nodiscard]] std::vector<Command> mirror_commands();
+/// The command `federation`.
+[[nodiscard]] std::vector<Command> federation_commands();
 /// The command `registry`.
 [[nodiscard]] std::vector<Command> registry_commands();
 /// The command `kv`.

@@ -323,8 +323,8 @@ const std::vector<Command>& commands() {
              {administration_commands(), transaction_commands(), access_commands(),
               record_commands(), sql_commands(), view_commands(), registry_commands(),
               pipeline_commands(), actor_commands(), graph_commands(), key_value_commands(),
-              table_commands(), proof_commands(), backup_commands(), mirror_commands(),
-              tier_commands(), nodes}) {
+              table_commands(), proof_commands(), federation_commands(), backup_commands(),
+              mirror_commands(), tier_commands(), nodes}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

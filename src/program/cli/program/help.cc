@@ -25,6 +25,7 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
     {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
+    {"Federated topics", "federation"},
     {"Disaster recovery", "backup, mirror, tier"},
     {"Monitoring", "top, alerts, bench"},
     {"Client setup", "profile, completion"}};

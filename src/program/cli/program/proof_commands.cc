@@ -67,7 +67,11 @@ Command verify_command() {
                          "signed too. If you also give node keys, a "
                          "majority of those nodes must have countersigned.",
                      .is_repeated = true},
-                    keys_option()},
+                    keys_option(),
+                    {.name = "genesis",
+                     .value_name = "FILE",
+                     .documentation =
+                         "The trusted genesis file, for a federated topic's receipt."}},
         .examples = {{"dlog verify contract.pdf.receipt contract.pdf", "Verify a notarized file"}}};
 }
 

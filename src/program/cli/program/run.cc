@@ -33,6 +33,7 @@
 #include "cli/command.h"
 #include "cli/demo/demo.h"
 #include "cli/exit_code.h"
+#include "cli/federation/commands.h"
 #include "cli/files/log_check.h"
 #include "cli/files/log_dump.h"
 #include "cli/graphs/cypher.h"
@@ -165,6 +166,11 @@ int exec_tunnel(std::span<const std::string> words) {
     return tell(kFailed, "cannot run " + *program + ": " + std::strerror(errno));
 }
 
+int verify_receipt(const Invocation& invocation) {
+    return is_federated_verification(invocation) ? verify_federated(invocation)
+                                                 : verify(invocation);
+}
+
 struct CommandHandler {
     std::string_view command;
     int (*run)(const Invocation&);
@@ -272,7 +278,15 @@ constexpr CommandHandler kHandlers[] = {
     {"schema migrate", schema_migrate},
     {"prove", prove},
     {"notarize", notarize},
-    {"verify", verify},
+    {"verify", verify_receipt},
+    {"federation key", federation_key},
+    {"federation init", federation_init},
+    {"federation run", federation_run},
+    {"federation local", federation_local},
+    {"federation status", federation_status},
+    {"federation prove", federation_prove},
+    {"federation submit", federation_submit},
+    {"federation sign", federation_sign},
     {"audit", audit},
     {"kv get", kv_get},
     {"kv put", kv_put},

@@ -1,0 +1,20 @@
+/// The HTTP endpoint of a member or observer. It serves no records, and needs no authentication:
+/// headers are meant for outsiders, and a transaction carries its own signatures.
+///
+/// | POST /                   | CometBFT's JSON-RPC methods `commit` and `validators` |
+/// | GET /commit, /validators | the same, with the parameter `height`                 |
+/// | GET /status, /metrics    | `member/report.h`                                     |
+/// | GET /account?name=NAME   | the signers, balance and nonce of an account          |
+/// | POST /transaction        | submits a transaction, given as JSON                  |
+#pragma once
+
+#include "federator/archive.h"
+#include "federator/driver.h"
+#include "port/net.h"
+
+namespace dlog::federator {
+
+/// Returns once the driver is stopping and `listener` is closed.
+[[nodiscard]] Task<void> serve_rpc(Driver& driver, Archive& archive, port::Listener& listener);
+
+}  // namespace dlog::federator

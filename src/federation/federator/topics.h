@@ -1,0 +1,69 @@
+/// The topics of a federation in one member's cluster, and access to their only partition.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "chain/charter.h"
+#include "client/cluster.h"
+#include "client/copies.h"
+
+namespace dlog::federator {
+
+using client::Result;
+using port::Task;
+
+struct Topics {
+    std::string records;
+
+    [[nodiscard]] std::string outbox() const { return records + ".out"; }
+    [[nodiscard]] std::string rejected() const { return records + ".rejected"; }
+    [[nodiscard]] std::string ledger() const { return records + ".ledger"; }
+    /// Has the genesis at offset 0, and each block at its height.
+    [[nodiscard]] std::string blocks() const { return records + ".blocks"; }
+    [[nodiscard]] std::string journal() const { return records + ".journal"; }
+    [[nodiscard]] std::string status() const { return records + ".status"; }
+};
+
+/// An error that a retry cannot fix.
+[[nodiscard]] std::unexpected<client::Error> fatal(std::string detail);
+[[nodiscard]] bool is_fatal(const client::Error& error);
+
+/// The `mirror.source` that keeps producers out of all topics but the outbox.
+[[nodiscard]] std::string source_of(const std::string& chain_id);
+
+/// Creates the missing topics, except the outbox. A restore or a mirror's failover clears their
+/// `mirror.source`. Only with `is_restored` does this set it again, instead of failing.
+[[nodiscard]] Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
+                                               bool is_restored);
+/// Creates the outbox if it is missing.
+[[nodiscard]] Task<Result<void>> set_up_outbox(client::Cluster& cluster, Topics topics);
+
+/// Returns whole batches from the one with offset `from` on: about `bytes_max`, and at least one.
+[[nodiscard]] Task<Result<Buffer>> read_batches(client::Cluster& cluster, std::string topic,
+                                                Offset from, std::size_t bytes_max);
+/// Returns the batches of [from, to), which must be batch boundaries.
+[[nodiscard]] Task<Result<Buffer>> read_range(client::Cluster& cluster, std::string topic,
+                                              Offset from, Offset to);
+/// The values of the records in `batches` from offset `from` on. Fails at a gap.
+[[nodiscard]] Result<std::vector<Buffer>> values_in(const Buffer& batches, Offset from);
+/// One batch with these values, starting at offset 0.
+[[nodiscard]] Buffer batch_of(const std::vector<Buffer>& values, Timestamp time);
+
+/// Checks that the topic has exactly these batches at their offsets, as far as they are
+/// within `range`. Returns the batches beyond it.
+[[nodiscard]] Task<Result<Buffer>> compare(client::Cluster& cluster, std::string topic,
+                                           Buffer batches, client::CopyRange range);
+
+/// Appends at the given offsets. Batches that are already there are compared instead. Fails
+/// fatally if they differ, or if a topic ends before `from`. After other errors, call it again.
+[[nodiscard]] Task<Result<void>> append_exactly(client::Cluster& cluster,
+                                                std::vector<client::CopyAppend> appends);
+/// Appends whole batches wherever the topic ends. After an error they may be there or not.
+[[nodiscard]] Task<Result<void>> append_at_end(client::Cluster& cluster, std::string topic,
+                                               std::string source, Buffer batches);
+[[nodiscard]] Task<Result<client::CopyRange>> range_of(client::Cluster& cluster, std::string topic,
+                                                       std::string source);
+
+}  // namespace dlog::federator

@@ -1,0 +1,245 @@
+#include "member/peers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/hex.h"
+
+namespace dlog::member {
+
+using chain::Role;
+
+namespace {
+
+constexpr Duration kSilenceMax = seconds(15);
+/// Peers send a keepalive every second, so a link that is silent for this long may be half-open.
+constexpr Duration kStaleAfter = seconds(3);
+constexpr Duration kRedialPause = milliseconds(500);
+constexpr Duration kBanSpan = seconds(5);
+constexpr std::size_t kObserverAddressesMax = 64;
+constexpr std::size_t kSharedObserverAddresses = 4;
+
+}  // namespace
+
+Peers::Peers(Config config, chain::CharterPtr charter, NetworkEffects& effects, Random& random)
+    : config_(std::move(config)),
+      charter_(std::move(charter)),
+      effects_(effects),
+      random_(random) {}
+
+void Peers::set_charter(chain::CharterPtr charter) {
+    charter_ = std::move(charter);
+    std::vector<LinkId> revoked;
+    for (auto& [id, link] : links_) {
+        const Role before = std::exchange(link.role, charter_->role_of(link.key));
+        if (link.role == Role::kStranger && before != Role::kStranger) revoked.push_back(id);
+    }
+    for (const LinkId id : revoked) close(id, "the charter no longer admits this key");
+    std::erase_if(member_addresses_,
+                  [&](const auto& entry) { return charter_->name_of(entry.first).empty(); });
+}
+
+void Peers::connect(Instant now, LinkId id, const PublicKey& key, std::string dialed) {
+    if (std::ranges::count(config_.seeds, dialed) > 0) seed_keys_[dialed] = key;
+    const auto [at, is_new] =
+        links_.emplace(id, Link{key, std::move(dialed), charter_->role_of(key), false, now});
+    DLOG_ASSERT(is_new, id);
+    const Link& link = at->second;
+    if (key == config_.self) return close(id, {});
+    if (link.role == Role::kStranger && link.dialed.empty()) {
+        return close(id, "the key " + hex(key) + " is neither a member's nor an observer's");
+    }
+    if (banned_until_.contains(key)) return close(id, {});
+    send(id, Hello{.chain_id = config_.chain_id});
+}
+
+bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
+    Link& link = links_.at(id);
+    if (hello.protocol != kProtocolVersion || hello.chain_id != config_.chain_id) {
+        close(id, "the peers belong to different federations, or use different protocol versions");
+        return false;
+    }
+    if (is_duplicate(now, id)) {
+        close(id, {});
+        return false;
+    }
+    if (link.role != Role::kStranger) send(id, sample_addresses());
+    const auto is_inbound_observer = [](const Link& one) {
+        return one.role == Role::kObserver && one.dialed.empty();
+    };
+    if (is_inbound_observer(link) && select(is_inbound_observer).size() >= kInboundObserversMax) {
+        close(id, {});
+        return false;
+    }
+    link.has_said_hello = true;
+    return true;
+}
+
+/// Of two links between the same peers, both sides keep the one that the lower key has dialed.
+bool Peers::is_duplicate(Instant now, LinkId id) {
+    const Link& link = links_.at(id);
+    for (const LinkId other_id : select([&](const Link& other) { return other.key == link.key; })) {
+        const Link& other = links_.at(other_id);
+        const bool is_preferred = link.dialed.empty() != (config_.self < link.key);
+        if (!is_preferred && other.dialed.empty() != link.dialed.empty() &&
+            now < other.heard_at + kStaleAfter) {
+            return true;
+        }
+        close(other_id, {});
+    }
+    return false;
+}
+
+Addresses Peers::sample_addresses() {
+    Addresses sample;
+    if (config_.address) sample.addresses.push_back(*config_.address);
+    for (const auto& [key, address] : member_addresses_) sample.addresses.push_back(address);
+    shuffle(observer_addresses_, random_);
+    const std::size_t count = std::min(observer_addresses_.size(), kSharedObserverAddresses);
+    for (std::size_t i = 0; i < count; ++i) sample.addresses.push_back(observer_addresses_[i]);
+    return sample;
+}
+
+bool Peers::is_news(const SignedAddress& address) const {
+    const Role role = charter_->role_of(address.key);
+    if (address.key == config_.self || role == Role::kStranger) return false;
+    if (role == Role::kMember) {
+        const auto known = member_addresses_.find(address.key);
+        return known == member_addresses_.end() || known->second.sequence < address.sequence;
+    }
+    const auto known = std::ranges::find(observer_addresses_, address.key, &SignedAddress::key);
+    return known == observer_addresses_.end() || known->sequence < address.sequence;
+}
+
+void Peers::store(const SignedAddress& address) {
+    if (charter_->role_of(address.key) == Role::kMember) {
+        member_addresses_[address.key] = address;
+        const auto is_interested = [&](const Link& link) {
+            return link.is_member() && link.key != address.key;
+        };
+        for (const LinkId id : select(is_interested)) send(id, Addresses{{address}});
+        return;
+    }
+    std::erase_if(observer_addresses_, [&](const auto& known) { return known.key == address.key; });
+    if (observer_addresses_.size() < kObserverAddressesMax) {
+        observer_addresses_.push_back(address);
+    } else {
+        observer_addresses_[random_.below(kObserverAddressesMax)] = address;
+    }
+}
+
+void Peers::receive(Instant now, LinkId id, const Addresses& message) {
+    Link& link = links_.at(id);
+    for (const SignedAddress& address : message.addresses) {
+        if (link.budget.is_exhausted(now)) break;
+        // Anyone may connect to a public federation, and must not be able to flood the sample.
+        const bool is_spare = charter_->role_of(address.key) == Role::kObserver &&
+                              address.key != link.key && link.dialed.empty();
+        if (is_spare || !is_news(address)) continue;
+        link.budget.spend(now, 1);
+        if (!address.is_valid(config_.chain_id)) return ban(now, id, "an invalid signed address");
+        store(address);
+    }
+}
+
+void Peers::discover(const SignedAddress& address) {
+    if (is_news(address) && address.is_valid(config_.chain_id)) store(address);
+}
+
+void Peers::tick(Instant now) {
+    std::vector<LinkId> silent;
+    for (const auto& [id, link] : links_) {
+        const Duration patience = link.has_said_hello ? kSilenceMax : kStaleAfter;
+        if (now > link.heard_at + patience) silent.push_back(id);
+    }
+    for (const LinkId id : silent) close(id, "the link was silent for too long");
+    const auto has_expired = [&](const auto& entry) { return entry.second <= now; };
+    std::erase_if(redial_after_, has_expired);
+    std::erase_if(banned_until_, has_expired);
+    if (charter_->role_of(config_.self) == Role::kMember) {
+        dial_members(now);
+    } else {
+        dial_as_observer(now);
+    }
+}
+
+void Peers::dial_members(Instant now) {
+    bool is_complete = true;
+    for (const auto& [name, member] : charter_->members) {
+        if (member.key == config_.self || find(member.key) != nullptr) continue;
+        is_complete = false;
+        dial(now, address_of(member));
+        dial(now, member.address);
+    }
+    if (!is_complete || links_.empty()) dial_seeds(now);
+}
+
+void Peers::dial_as_observer(Instant now) {
+    const std::size_t outbound =
+        select([](const Link& link) { return !link.dialed.empty(); }).size();
+    if (outbound >= kObserverDials || !redial_after_.empty()) return;
+    if (outbound == 0) dial_seeds(now);
+    std::vector<std::string> candidates;
+    for (const auto& [name, member] : charter_->members) {
+        if (find(member.key) == nullptr) candidates.push_back(address_of(member));
+    }
+    for (const SignedAddress& observer : observer_addresses_) {
+        if (find(observer.key) == nullptr) candidates.push_back(observer.address);
+    }
+    std::erase(candidates, "");
+    if (!candidates.empty()) dial(now, candidates[random_.below(candidates.size())]);
+}
+
+void Peers::dial_seeds(Instant now) {
+    for (const std::string& seed : config_.seeds) {
+        const auto key = seed_keys_.find(seed);
+        const bool is_linked = key != seed_keys_.end() &&
+                               (key->second == config_.self || find(key->second) != nullptr);
+        if (!is_linked) dial(now, seed);
+    }
+}
+
+void Peers::dial(Instant now, const std::string& address) {
+    const auto is_open = [&](const auto& entry) { return entry.second.dialed == address; };
+    if (address.empty() || std::ranges::any_of(links_, is_open)) return;
+    if (redial_after_.emplace(address, now + kRedialPause).second)
+        effects_.dials.push_back(address);
+}
+
+void Peers::send(LinkId id, const Message& message) {
+    effects_.sends.push_back({id, encode_message(message)});
+}
+
+void Peers::close(LinkId id, std::string reason) {
+    if (links_.erase(id) == 0) return;
+    if (!reason.empty()) send(id, Goodbye{reason});
+    effects_.closes.push_back({id, std::move(reason)});
+}
+
+void Peers::ban(Instant now, LinkId id, std::string reason) {
+    const Link* const link = find(id);
+    if (link == nullptr) return;
+    banned_until_[link->key] = now + kBanSpan;
+    close(id, "protocol violation: " + std::move(reason));
+}
+
+Link* Peers::find(LinkId id) {
+    const auto found = links_.find(id);
+    return found == links_.end() ? nullptr : &found->second;
+}
+
+const Link* Peers::find(const PublicKey& key) const {
+    for (const auto& [id, link] : links_) {
+        if (link.has_said_hello && link.key == key) return &link;
+    }
+    return nullptr;
+}
+
+std::string Peers::address_of(const chain::MemberTerms& member) const {
+    if (member.key == config_.self && config_.address) return config_.address->address;
+    const auto known = member_addresses_.find(member.key);
+    return known == member_addresses_.end() ? member.address : known->second.address;
+}
+
+}  // namespace dlog::member

@@ -1,0 +1,137 @@
+/// The links of a member or observer: admission, the exchange of addresses, and whom to dial.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "member/budget.h"
+#include "member/messages.h"
+
+namespace dlog::member {
+
+/// Never reused within a process.
+using LinkId = std::uint64_t;
+
+/// A connection whose peer has proved that it has `key`.
+struct Link {
+    PublicKey key = {};
+    std::string dialed = {};  ///< The address of an outbound link, otherwise empty.
+    /// A stranger is a dialed peer that the charter does not know yet. It may only send blocks.
+    chain::Role role = chain::Role::kStranger;
+    bool has_said_hello = false;
+    Instant heard_at = {};
+    Budget budget = {};
+
+    /// The last block that the peer claims to have, and when it may next be asked for blocks.
+    Height stored = 0;
+    Instant sync_after = {};
+    /// Until when a pull is outstanding.
+    Instant pull_until = {};
+    /// Consensus messages for the next few heights, and their size.
+    std::multimap<Height, std::pair<Message, std::size_t>> early = {};
+
+    [[nodiscard]] bool is_member() const { return has_said_hello && role == chain::Role::kMember; }
+    [[nodiscard]] bool may_send_blocks() const {
+        return role == chain::Role::kMember || !dialed.empty();
+    }
+};
+
+struct NetworkEffects {
+    struct Send {
+        LinkId link = 0;
+        Buffer message;
+    };
+    struct Close {
+        LinkId link = 0;
+        std::string reason;  ///< Empty if it is routine.
+    };
+
+    std::vector<Send> sends;
+    /// Each follows the sends to its link. The link is already forgotten.
+    std::vector<Close> closes;
+    /// Addresses to connect to. A failure need not be reported.
+    std::vector<std::string> dials;
+};
+
+class Peers {
+  public:
+    /// An observer dials this many peers, and a peer accepts this many observers.
+    static constexpr std::size_t kObserverDials = 4;
+    static constexpr std::size_t kInboundObserversMax = 32;
+
+    struct Config {
+        PublicKey self = {};
+        std::string chain_id;
+        /// Unset if this peer accepts no connections.
+        std::optional<SignedAddress> address;
+        std::vector<std::string> seeds;
+    };
+
+    /// `effects` and `random` must outlive the object.
+    Peers(Config config, chain::CharterPtr charter, NetworkEffects& effects, Random& random);
+
+    /// Closes the links of peers that the charter no longer admits.
+    void set_charter(chain::CharterPtr charter);
+
+    void connect(Instant now, LinkId id, const PublicKey& key, std::string dialed);
+    void disconnect(LinkId id) { links_.erase(id); }
+    /// Completes the admission of a link. Returns false if that has closed it.
+    [[nodiscard]] bool greet(Instant now, LinkId id, const Hello& hello);
+    void receive(Instant now, LinkId id, const Addresses& message);
+    /// Stores a member's address from another source, such as the DHT.
+    void discover(const SignedAddress& address);
+    /// Closes silent links, and dials.
+    void tick(Instant now);
+
+    void send(LinkId id, const Message& message);
+    void close(LinkId id, std::string reason);
+    /// Closes the link of a peer that has violated the protocol, and rejects its key for a while.
+    void ban(Instant now, LinkId id, std::string reason);
+
+    [[nodiscard]] Link* find(LinkId id);
+    [[nodiscard]] const Link* find(const PublicKey& key) const;
+    [[nodiscard]] auto& links(this auto& self) { return self.links_; }
+    /// The links for which `predicate` holds.
+    [[nodiscard]] std::vector<LinkId> select(auto predicate) const {
+        std::vector<LinkId> ids;
+        for (const auto& [id, link] : links_) {
+            if (link.has_said_hello && predicate(link)) ids.push_back(id);
+        }
+        return ids;
+    }
+    [[nodiscard]] const std::optional<SignedAddress>& own_address() const {
+        return config_.address;
+    }
+    /// The member's signed address if one is known, otherwise that of the charter.
+    [[nodiscard]] std::string address_of(const chain::MemberTerms& member) const;
+
+  private:
+    [[nodiscard]] bool is_duplicate(Instant now, LinkId id);
+    [[nodiscard]] Addresses sample_addresses();
+    [[nodiscard]] bool is_news(const SignedAddress& address) const;
+    void store(const SignedAddress& address);
+    void dial_members(Instant now);
+    void dial_as_observer(Instant now);
+    void dial_seeds(Instant now);
+    void dial(Instant now, const std::string& address);
+
+    const Config config_;
+    chain::CharterPtr charter_;
+    NetworkEffects& effects_;
+    Random& random_;
+    std::map<LinkId, Link> links_;
+    std::map<PublicKey, SignedAddress> member_addresses_;
+    std::vector<SignedAddress> observer_addresses_;
+    /// The key at each seed address that has been reached.
+    std::map<std::string, PublicKey> seed_keys_;
+    std::map<std::string, Instant> redial_after_;
+    std::map<PublicKey, Instant> banned_until_;
+};
+
+}  // namespace dlog::member
