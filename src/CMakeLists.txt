@@ -9,7 +9,8 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/snapshots/push.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/partition/tiered_log.cc
-        copies/tiermanager/store_job.cc system/reactor/net_test.cc)
+        copies/tiermanager/store_job.cc federation/bft/machine.cc federation/bft/tally.cc
+        federation/cometbft/validators.cc federation/member/member.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
 endforeach()
 
@@ -229,7 +230,7 @@ add_dependencies(programs components)
 include(${CMAKE_SOURCE_DIR}/cmake/arrow.cmake)
 include(${CMAKE_SOURCE_DIR}/cmake/libtorrent.cmake)
 
-# Planted bugs that the Raft tests and the simulator's checkers must detect.
+# Planted bugs that the Raft tests, the federation's tests and the simulator's checkers must detect.
 include(${CMAKE_SOURCE_DIR}/cmake/mutants.cmake)
 dlog_mutant(terms consensus/raft/group_leader.cc "reached.term != ballot_.term || " "")
 dlog_mutant(fence consensus/raft/group_leader.cc "of_set(configuration.outgoing)) : until"
@@ -260,3 +261,17 @@ foreach(canary terms fence quorum)
         $<TARGET_OBJECTS:dlog_doctest_main>)
     target_link_libraries(test_consensus_${canary} PRIVATE mutant_${canary} dlog_consensus)
 endforeach()
+
+# dlog_federation_canary(MODULE NAME FILE OLD NEW): the program test_MODULE_NAME, which is test_MODULE with a mutant.
+function(dlog_federation_canary module name)
+    dlog_mutant(${module}_${name} "${ARGV2}" "${ARGV3}" "${ARGV4}")
+    add_executable(test_${module}_${name} $<TARGET_OBJECTS:test_${module}> $<TARGET_OBJECTS:dlog_doctest_main>)
+    get_target_property(libraries test_${module} LINK_LIBRARIES)
+    target_link_libraries(test_${module}_${name} PRIVATE mutant_${module}_${name} ${libraries})
+endfunction()
+dlog_federation_canary(bft lock bft/machine.cc "locked_round_ <= proposal->valid_round" "true")
+dlog_federation_canary(bft restart bft/machine.cc "vote.round == round_) {" "false) {")
+dlog_federation_canary(bft certificate bft/tally.cc "!has_quorum_ && is_quorum_for" "false && is_quorum_for")
+dlog_federation_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power()" "2 * power >= total_power()")
+dlog_federation_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
+dlog_federation_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")

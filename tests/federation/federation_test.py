@@ -110,7 +110,7 @@ def test_a_member_restored_from_a_backup_abstains_and_loses_no_new_record(tmp_pa
         firm = federation[3]
         firm.write("a")
         federation.agreed(1)
-        dlog(firm.node, "backup", tmp_path / "backup")
+        dlog(firm.node, "backup", "create", tmp_path / "backup")
         firm.write("b", "c")
         federation.agreed(3)
         firm.stop()

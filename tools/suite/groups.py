@@ -49,6 +49,7 @@ END_TO_END = {
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28)}
 FIRST_CANARY = "flush"
+FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
@@ -79,7 +80,8 @@ def other_seeds() -> Outcome:
 
 def other_canaries() -> Outcome:
     raft = programs.in_parallel(programs.raft_canary, ("terms", "fence", "quorum"))
-    return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), raft)
+    federation = programs.in_parallel(programs.federation_canary, FEDERATION_CANARIES)
+    return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), raft + federation)
 
 
 def new_seeds() -> Outcome:
@@ -195,8 +197,9 @@ GROUPS = {
                                 "tests/tunnel", "-m", "full", workers=2),
     "more_federation": python_slice("federated topics with CometBFT's light client, partitions and more kills", 10,
                                     "tests/federation", "-m", "full", workers=2, setup="test"),
-    "long_federation": unit_slice("simulated federations with faulty members, on new seeds", 5, "release", "member",
-                                  files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9), DLOG_SEEDS="20"),
+    "long_federation": unit_slice("simulated federations with faulty members on new seeds, and 1,000 observers", 5, "release", "member",
+                                  files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9), DLOG_SEEDS="10",
+                                  DLOG_OBSERVERS="1000"),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
                                                       python=ML_PYTHON), setup="ml"),

@@ -282,6 +282,15 @@ def raft_canary(name: str) -> Outcome:
     return Outcome(failures=[f"the Raft canary '{name}' was not caught"])
 
 
+def federation_canary(name: str) -> Outcome:
+    """A planted bug in a federation's consensus must violate a property that its simulations check."""
+    code, output = execute([BUILD / f"release/src/test_{name}", "--test-case=simulation*,*restored*", "--abort-after=1"], 600)
+    if code != 0 and "violates" in output:
+        return Outcome(1)
+    show(output)
+    return Outcome(failures=[f"the federation's canary '{name}' was not caught"])
+
+
 def canaries() -> list[str]:
     """The planted bugs that the program offers, from its usage line."""
     usage = execute([BUILD / "release/src/sim_seeds", "--help"], 20)[1]

@@ -14,7 +14,7 @@ interface Member {
   address: string | null;
   connected: boolean;
   power: number;
-  signed_last_block: boolean | null;
+  in_last_commit: boolean | null;
   prevote: string | null;
   precommit: string | null;
   balance: number;
@@ -98,7 +98,7 @@ const memberColumns = (status: Status): Column<Member>[] => [
     cell: (row) => <State is={row.connected ? 'ok' : 'bad'}>{row.connected ? 'connected' : 'disconnected'}</State>,
   },
   text('Power', (row) => `${count(row.power)} (${share(row.power, status)})`),
-  text('Last block', (row) => (row.signed_last_block ? 'signed' : '')),
+  text('Last commit', (row) => (row.in_last_commit ? 'signed' : '')),
   { ...text('Prevote', (row) => vote(row.prevote)), isData: true, isMinor: true },
   { ...text('Precommit', (row) => vote(row.precommit)), isData: true, isMinor: true },
   { ...figure('Balance', (row) => row.balance), isMinor: true },

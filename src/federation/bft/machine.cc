@@ -122,6 +122,16 @@ Round Machine::skipped_round() const {
     return highest;
 }
 
+/// True if more than two thirds of the power have voted in this round's tally, or in a later round.
+bool Machine::has_any_quorum(const Tally& tally) const {
+    std::int64_t power = 0;
+    for (ValidatorIndex i = 0; i < latest_rounds_.size(); ++i) {
+        if (latest_rounds_[i] > round_ || tally.find(i) != nullptr)
+            power += config_.validators[i].power;
+    }
+    return config_.validators.is_quorum(power);
+}
+
 void Machine::enter_round(Instant now, Round round, Effects& effects) {  // Line 11
     DLOG_ASSERT(round > round_, round, round_);
     round_ = round;
@@ -159,7 +169,7 @@ bool Machine::advance(Instant now, Effects& effects) {
     if (step_ == Step::kPropose && try_prevote(now, effects)) return true;
     if (step_ == Step::kPrevote && try_precommit(now, effects)) return true;
     const Tally& precommits = rounds_[round_].precommits;
-    if (precommits.has_any_quorum() && round_deadline_ == kNever) {  // Line 47
+    if (round_deadline_ == kNever && has_any_quorum(precommits)) {  // Line 47
         round_deadline_ = vote_deadline(now);
     }
     if (now < round_deadline_ && !precommits.has_quorum_for(std::nullopt)) return false;
@@ -193,7 +203,7 @@ bool Machine::try_precommit(Instant now, Effects& effects) {
         cast(VoteType::kPrecommit, block, effects);
         return true;
     }
-    if (prevotes.has_any_quorum() && step_deadline_ == kNever) {  // Line 34
+    if (step_deadline_ == kNever && has_any_quorum(prevotes)) {  // Line 34
         step_deadline_ = vote_deadline(now);
     }
     if (now < step_deadline_ && !prevotes.has_quorum_for(std::nullopt)) return false;

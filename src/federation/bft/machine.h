@@ -13,6 +13,8 @@
 /// - Lines 36 and 49 need the block, but not its proposal, as in CometBFT.
 /// - The valid value is that of the highest round with a quorum of prevotes, even a past round.
 /// - A quorum of precommits for nil ends the round without a timeout.
+/// - Lines 34 and 47 also count validators that are in a later round. One that restarts there has
+///   lost the votes that took it there, so the others could otherwise wait for it forever.
 /// - Line 55 counts validators in any later round, and only the latest round of each is stored.
 #pragma once
 
@@ -124,6 +126,7 @@ class Machine {
 
     void add_votes(std::span<const Vote> votes, Effects& effects);
     [[nodiscard]] Round skipped_round() const;
+    [[nodiscard]] bool has_any_quorum(const Tally& tally) const;
     void enter_round(Instant now, Round round, Effects& effects);
     void begin_proposing(Instant now, Effects& effects);
     /// Applies one rule. Returns false if none applies.

@@ -30,8 +30,7 @@ ValidatorSet with_powers(const std::vector<std::int64_t>& powers) {
 
 /// Validator 3 of four, which first proposes in round 3.
 struct Scenario {
-    explicit Scenario(std::span<const Vote> signed_votes = {})
-        : machine({with_powers({1, 1, 1, 1}), 0, 3}, signed_votes) {
+    Scenario() : machine({with_powers({1, 1, 1, 1}), 0, 3}) {
         for (const Hash& value : {kA, kB}) step(Available{value});
         step(Start{});
     }
@@ -63,7 +62,8 @@ TEST_CASE("a quorum of precommits decides a block only once it is available (lin
     CHECK(s.machine.decided_round() == 0);
 }
 
-TEST_CASE("a locked validator rejects a new block (line 23), but follows a later quorum (line 29)") {
+TEST_CASE(
+    "a locked validator rejects a new block (line 23), but follows a later quorum (line 29)") {
     Scenario s;
     s.lock_on_a_and_enter_round_1();
     CHECK(s.step(Proposed{1, kNoRound, kB}).casts.at(0).value == std::nullopt);
@@ -76,7 +76,8 @@ TEST_CASE("a proposer proposes its valid value again (line 15)") {
     Scenario s;
     s.lock_on_a_and_enter_round_1();
     const auto proposed = s.vote(kPrevote, 3, {}, {0, 1}).propose;
-    CHECK(std::tuple(proposed->round, proposed->valid_round, proposed->value) == std::tuple(3, 0, kA));
+    CHECK(std::tuple(proposed->round, proposed->valid_round, proposed->value) ==
+          std::tuple(3, 0, kA));
 }
 
 TEST_CASE("one validator's votes in future rounds neither move the round nor use memory") {
@@ -87,6 +88,15 @@ TEST_CASE("one validator's votes in future rounds neither move the round nor use
     CHECK(s.machine.rounds().size() == 1);
     s.vote(kPrevote, 7, kA, {1});
     CHECK(s.machine.round() == 7);
+}
+
+TEST_CASE("a validator in a later round counts towards the timeouts of this one") {
+    Scenario s;
+    s.vote(kPrecommit, 0, {}, {1, 3});
+    s.vote(kPrevote, 1, {}, {2});
+    s.now = s.now + milliseconds(250);
+    s.step(Tick{});
+    CHECK(s.machine.round() == 1);
 }
 
 TEST_CASE("a quorum overrides a conflicting vote that came first, and exposes its signer") {
@@ -106,12 +116,13 @@ class AdversarialRun {
   public:
     explicit AdversarialRun(std::uint64_t seed) : random_(seed) {
         std::vector<std::int64_t> powers(random_.chance(3, 4) ? 4 : 4 + random_.below(4), 1);
-        if (random_.chance(1, 4)) std::ranges::generate(powers, [&] { return random_.between(2, 3); });
+        if (random_.chance(1, 4))
+            std::ranges::generate(powers, [&] { return random_.between(2, 3); });
         validators_ = with_powers(powers);
         first_proposer_ = static_cast<ValidatorIndex>(random_.below(powers.size()));
         std::int64_t faulty_power = 0;
         for (ValidatorIndex i = 0; i < powers.size(); ++i) {
-            if (!validators_.includes_correct(faulty_power + powers[i])) {
+            if (3 * (faulty_power + powers[i]) < validators_.total_power()) {
                 faulty_power += powers[i];
                 faulty_.push_back(i);
             } else {
@@ -151,16 +162,20 @@ class AdversarialRun {
         const Effects effects = one.machine->step(now_, input);
         std::vector<Vote> cast;
         for (const auto& [type, round, value] : effects.casts) {
-            const auto is_same_step = [&](const Vote& v) { return v.round == round && v.type == type; };
+            const auto is_same_step = [&](const Vote& v) {
+                return v.round == round && v.type == type;
+            };
             if (std::ranges::any_of(one.votes, is_same_step)) violation_ = "one vote per step";
             one.votes.push_back(cast.emplace_back(Vote{type, 1, round, value, one.index}));
-            if (type == kPrecommit && value) one.lock = one.machine->rounds().at(round).prevotes.certificate();
+            if (type == kPrecommit && value)
+                one.lock = one.machine->rounds().at(round).prevotes.certificate();
         }
         if (const auto& propose = effects.propose) {
             if (propose->round <= one.proposed_round) violation_ = "one proposal per round";
             one.proposed_round = propose->round;
             const Hash fresh = {3, one.index, static_cast<std::uint8_t>(propose->round)};
-            proposals_[propose->round] = {propose->round, propose->valid_round, propose->value.value_or(fresh)};
+            proposals_[propose->round] = {propose->round, propose->valid_round,
+                                          propose->value.value_or(fresh)};
             give(one, proposals_[propose->round]);
         }
         for (const Vote& vote : cast) feed(one, Voted{{&vote, 1}});
@@ -222,7 +237,8 @@ class AdversarialRun {
     }
 
     [[nodiscard]] bool have_all_decided() const {
-        return std::ranges::all_of(correct_, [](const Correct& one) { return one.machine->decided_round().has_value(); });
+        return std::ranges::all_of(
+            correct_, [](const Correct& one) { return one.machine->decided_round().has_value(); });
     }
 
     Random random_;

@@ -32,9 +32,6 @@ void Tally::add(const ValidatorSet& validators, std::span<const Vote> votes,
         }
     }
     DLOG_ASSERT(votes_.size() <= validators.size(), votes_.size());
-    std::int64_t power = 0;
-    for (const Vote& vote : votes_) power += validators[vote.validator].power;
-    has_any_quorum_ = validators.is_quorum(power);
     for (const Vote& vote : votes) {
         if (has_quorum_ || !is_quorum_for(validators, votes_, vote.value)) continue;
         has_quorum_ = true;

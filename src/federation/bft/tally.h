@@ -39,8 +39,6 @@ class Tally {
     /// Sorted by validator.
     [[nodiscard]] const std::vector<Vote>& votes() const { return votes_; }
     [[nodiscard]] const Vote* find(ValidatorIndex validator) const;
-    /// True if more than two thirds of the power have voted, for any values.
-    [[nodiscard]] bool has_any_quorum() const { return has_any_quorum_; }
     [[nodiscard]] bool has_quorum_for(const Choice& choice) const;
     /// The block that has a quorum, if any.
     [[nodiscard]] Choice block() const { return has_quorum_ ? quorum_ : std::nullopt; }
@@ -49,7 +47,6 @@ class Tally {
 
   private:
     std::vector<Vote> votes_;
-    bool has_any_quorum_ = false;
     bool has_quorum_ = false;
     Choice quorum_;
 };

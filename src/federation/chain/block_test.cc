@@ -32,19 +32,22 @@ struct Chain {
           state(std::make_shared<State>(genesis)) {}
 
     /// Returns the error, or an empty string.
-    std::string add(std::vector<Run> runs, std::vector<Transaction> transactions = {}, std::int64_t after_ms = 1) {
+    std::string add(std::vector<Run> runs, std::vector<Transaction> transactions = {},
+                    std::int64_t after_ms = 1) {
         Body body{{}, std::move(transactions)};
         std::vector<Buffer> batches;
         for (const Run& run : runs) {
             body.runs.push_back(run.head);
             batches.push_back(run.batches);
         }
-        const Origin origin{state->time_ms + after_ms, cometbft::address_of(state->validators[0].key)};
+        const Origin origin{state->time_ms + after_ms,
+                            cometbft::address_of(state->validators[0].key)};
         const auto built = build_block(state, origin, body, batches, scratch);
         if (!built) return built.error();
         const Executed& executed = *blocks.emplace_back(*built);
         CHECK(validate_block(state, executed.block, batches, scratch).has_value());
-        const State replayed = replay_block(decode_state(encode_state(*state)).value(), executed.block).value();
+        const State replayed =
+            replay_block(decode_state(encode_state(*state)).value(), executed.block).value();
         CHECK(hash_of(encode_state(replayed)) == hash_of(encode_state(*executed.after)));
         state = executed.after;
         for (const std::string& row : values_of(executed.ledger)) {
@@ -60,11 +63,12 @@ struct Chain {
         REQUIRE(add({sign_run(*state, member, make_run(state->charter, values))}) == "");
     }
 
-    [[nodiscard]] Transaction make(const std::string& account, Words words, std::vector<int> signers,
-                                   Buffer data = {}) const {
+    [[nodiscard]] Transaction make(const std::string& account, Words words,
+                                   std::vector<int> signers, Buffer data = {}) const {
         const Action* const action = find_action(words[0]);
         const std::int64_t nonce = action->uses_nonce() ? state->accounts.at(account).nonce : 0;
-        Transaction made{state->chain_id, account, nonce, words[0], {words.begin() + 1, words.end()}, data};
+        Transaction made{
+            state->chain_id, account, nonce, words[0], {words.begin() + 1, words.end()}, data};
         for (const int signer : signers) made.sign(key_of(signer));
         return made;
     }
@@ -75,18 +79,25 @@ struct Chain {
         const std::string id = std::to_string(state->next_motion);
         changes.insert(changes.begin(), "propose");
         REQUIRE(act(voters[0], changes) == "");
-        for (std::size_t i = 1; i < voters.size(); ++i) REQUIRE(act(voters[i], {"vote", id, "yes"}) == "");
+        for (std::size_t i = 1; i < voters.size(); ++i)
+            REQUIRE(act(voters[i], {"vote", id, "yes"}) == "");
     }
 
-    [[nodiscard]] std::int64_t power(int member) const { return state->validators.power_of(key_of(member).public_key()); }
-    [[nodiscard]] std::int64_t balance(const std::string& name) const { return state->accounts.at(name).balance; }
+    [[nodiscard]] std::int64_t power(int member) const {
+        return state->validators.power_of(key_of(member).public_key());
+    }
+    [[nodiscard]] std::int64_t balance(const std::string& name) const {
+        return state->accounts.at(name).balance;
+    }
     [[nodiscard]] StoredBlock stored(Height height, const std::vector<int>& signers) const {
         const Executed& executed = *blocks.at(static_cast<std::size_t>(height - 1));
         return StoredBlock::of(executed, make_commit(executed, signers));
     }
     [[nodiscard]] RecordProof prove(Height height, std::int64_t offset) const {
         const Executed& executed = *blocks.at(static_cast<std::size_t>(height - 1));
-        return RecordProof::make(executed.records.view(), Offset(executed.before->end_offset), Offset(offset)).value();
+        return RecordProof::make(executed.records.view(), Offset(executed.before->end_offset),
+                                 Offset(offset))
+            .value();
     }
 
     State genesis;
@@ -96,7 +107,8 @@ struct Chain {
     record::ReaderScratch scratch;
 };
 
-Buffer evidence_of(const State& state, int member, Height height, cometbft::Round second_round = 0) {
+Buffer evidence_of(const State& state, int member, Height height,
+                   cometbft::Round second_round = 0) {
     Evidence evidence{{cometbft::VoteType::kPrevote, height, 0, Hash{1}},
                       {cometbft::VoteType::kPrevote, height, second_round}};
     for (cometbft::Vote* const vote : {&evidence.first, &evidence.second}) {
@@ -143,7 +155,8 @@ TEST_CASE("a run counts once, in order, and only after the run that it names") {
     second.head.previous = rival.head.id();
     CHECK(chain.add({second}).contains("does not follow"));
     const Executed& executed = *chain.blocks.back();
-    CHECK(values_of(extract_runs(executed.block, executed.records.view()).value().at(0)) == Words{"a", "b"});
+    CHECK(values_of(extract_runs(executed.block, executed.records.view()).value().at(0)) ==
+          Words{"a", "b"});
     CHECK(!extract_runs(executed.block, make_batch({"a", "x"}).view()));
 }
 
@@ -163,11 +176,16 @@ TEST_CASE("a member's run is checked as a stranger's bytes") {
     CHECK(error_of(make_batch({"bad"}), keep).contains("violates the rule"));
     CHECK(error_of(make_batch({"abc"}, 5), keep).contains("canonical"));
     CHECK(error_of(make_batch({"abc"}).slice(0, 65), keep).contains("invalid record batch"));
-    CHECK(error_of(make_batch({"abc"}), [](RunHead& head) { ++head.record_count; }).contains("misstates"));
-    CHECK(error_of(make_batch({"abc"}), [](RunHead& head) { ++head.digest[0]; }).contains("digest"));
+    CHECK(error_of(make_batch({"abc"}), [](RunHead& head) {
+              ++head.record_count;
+          }).contains("misstates"));
+    CHECK(
+        error_of(make_batch({"abc"}), [](RunHead& head) { ++head.digest[0]; }).contains("digest"));
     record::BatchBuilder bomb({.compression = codec::Compression::kZstd, .level = {}});
     bomb.append(Timestamp{1}, {}, as_bytes(std::string(50 << 20, 'x')));
-    CHECK(error_of(bomb.build().value(), [](RunHead& head) { head.size = kRunSizeMax; }).contains("invalid record batch"));
+    CHECK(error_of(bomb.build().value(), [](RunHead& head) {
+              head.size = kRunSizeMax;
+          }).contains("invalid record batch"));
     Run forged = sign_run(*chain.state, 0, make_run(chain.state->charter, {"abc"}));
     forged.head.member = "m1";
     CHECK(!verify_run(forged, *chain.state->charter, chain.state->chain_id, chain.scratch));
@@ -184,7 +202,8 @@ TEST_CASE("an outbox's batch is divided around rejected records and at the limit
         RunBuilder builder(chain.state->charter, chain.scratch);
         REQUIRE(builder.add(batch.view(), from).has_value());
         const Run run = sign_run(*chain.state, 0, builder.finish());
-        CHECK(verify_run(run, *chain.state->charter, chain.state->chain_id, chain.scratch).has_value());
+        CHECK(verify_run(run, *chain.state->charter, chain.state->chain_id, chain.scratch)
+                  .has_value());
         for (const std::string& value : values_of(run.batches)) forwarded.push_back(value);
         for (const auto& one : builder.rejected()) rejected.push_back(one.offset.value);
         from = Offset(run.head.outbox.next_offset);
@@ -198,7 +217,9 @@ TEST_CASE("a transaction needs m of n signatures, and cannot be replayed") {
     Chain chain(Settings{{"rule", "raw != b'bad'"}});
     REQUIRE(chain.act(0, {"open", "desk", "2", key_text(10), key_text(11), key_text(12)}) == "");
     REQUIRE(chain.act(0, {"transfer", "m0/desk", "50"}) == "");
-    const auto pay = [&](std::vector<int> signers) { return chain.make("m0/desk", {"transfer", "m1", "20"}, signers); };
+    const auto pay = [&](std::vector<int> signers) {
+        return chain.make("m0/desk", {"transfer", "m1", "20"}, signers);
+    };
     CHECK(chain.add({}, {pay({10})}).contains("requires 2 signatures"));
     CHECK(chain.add({}, {pay({10, 0})}).contains("may not sign"));
     Transaction altered = pay({10, 11});
@@ -208,10 +229,14 @@ TEST_CASE("a transaction needs m of n signatures, and cannot be replayed") {
     CHECK(chain.add({}, {valid}) == "");
     CHECK(chain.add({}, {valid}).contains("nonce"));
     CHECK(chain.balance("m1") == 1020);
-    CHECK(chain.add({}, {chain.make("m0/desk", {"transfer", "m1", "31"}, {10, 11})}).contains("only 30"));
-    CHECK(chain.add({}, {chain.make("m0/desk", {"transfer", "m1", "-1"}, {10, 11})}).contains("integer from 1"));
-    CHECK(chain.add({}, {chain.make("m0/desk", {"propose", "public=true"}, {10, 11})}).contains("member's account"));
-    CHECK(chain.add({}, {chain.make("m0/desk", {"append", "bad"}, {10, 11})}).contains("violates the rule"));
+    CHECK(chain.add({}, {chain.make("m0/desk", {"transfer", "m1", "31"}, {10, 11})})
+              .contains("only 30"));
+    CHECK(chain.add({}, {chain.make("m0/desk", {"transfer", "m1", "-1"}, {10, 11})})
+              .contains("integer from 1"));
+    CHECK(chain.add({}, {chain.make("m0/desk", {"propose", "public=true"}, {10, 11})})
+              .contains("member's account"));
+    CHECK(chain.add({}, {chain.make("m0/desk", {"append", "bad"}, {10, 11})})
+              .contains("violates the rule"));
     CHECK(chain.add({}, {chain.make("m0/desk", {"append", "good"}, {10, 11})}) == "");
     CHECK(values_of(chain.blocks.back()->records) == Words{"good"});
     REQUIRE(chain.act(1, {"signers", "1", key_text(13)}) == "");
@@ -219,7 +244,9 @@ TEST_CASE("a transaction needs m of n signatures, and cannot be replayed") {
 }
 
 TEST_CASE("a proposal needs more than two thirds of the weight, and waits out its time lock") {
-    Chain chain({{"member.m0.weight", "3"}, {"governance.delay.ms", "1000"}, {"governance.period.ms", "5000"}});
+    Chain chain({{"member.m0.weight", "3"},
+                 {"governance.delay.ms", "1000"},
+                 {"governance.period.ms", "5000"}});
     chain.pass({"member.m4.key=" + key_text(4), "member.m3="}, {0, 1});
     chain.wait(2000);
     CHECK(!chain.state->motions.at(1).effective_ms);
@@ -231,10 +258,11 @@ TEST_CASE("a proposal needs more than two thirds of the weight, and waits out it
     CHECK(chain.power(4) == 0);
     const Run stale = sign_run(*chain.state, 1, make_run(chain.state->charter, {"a"}));
     chain.wait(1);
-    CHECK(std::tuple(chain.power(4), chain.power(3), chain.balance("m4")) == std::tuple(1, 0, 1000));
+    CHECK(std::tuple(chain.power(4), chain.power(3), chain.balance("m4")) ==
+          std::tuple(1, 0, 1000));
     CHECK(chain.add({stale}).contains("another charter"));
     CHECK(chain.act(3, {"propose", "public=true"}).contains("member's account"));
-    CHECK(chain.act(0, {"propose", "consensus=pbft"}).contains("cannot be changed"));
+    CHECK(chain.act(0, {"propose", "consensus=work"}).contains("cannot be changed"));
     CHECK(chain.act(0, {"propose", "member="}).contains("1 to 64 members"));
     chain.pass({"public=true"}, {0});
     chain.wait(5000);
@@ -246,7 +274,8 @@ TEST_CASE("stake is voting power, unbonds slowly, and is slashed for conflicting
     REQUIRE(chain.act(0, {"bond", "400"}) == "");
     REQUIRE(chain.act(1, {"unbond", "60"}) == "");
     REQUIRE(chain.act(2, {"unbond", "30"}) == "");
-    CHECK(std::tuple(chain.power(0), chain.power(1), chain.balance("m1")) == std::tuple(500, 40, 1000));
+    CHECK(std::tuple(chain.power(0), chain.power(1), chain.balance("m1")) ==
+          std::tuple(500, 40, 1000));
     const auto report = [&](const std::string& name, Buffer data) {
         return chain.add({}, {chain.make(name, {"evidence"}, {}, data)});
     };
@@ -255,15 +284,20 @@ TEST_CASE("stake is voting power, unbonds slowly, and is slashed for conflicting
     CHECK(report("m1", evidence_of(*chain.state, 1, 1)) == "");
     CHECK(report("m1", evidence_of(*chain.state, 1, 2)).contains("already punished"));
     chain.wait(1000);
-    CHECK(std::tuple(chain.power(1), chain.balance("m1"), chain.balance("m2")) == std::tuple(0, 1000, 1030));
+    CHECK(std::tuple(chain.power(1), chain.balance("m1"), chain.balance("m2")) ==
+          std::tuple(0, 1000, 1030));
     CHECK(chain.state->convictions.at(0).slashed == 100);
     int turns = 0;
-    for (State state = *chain.state; state.height < 1000; ++state.height) turns += first_proposer(state) == 0;
+    for (State state = *chain.state; state.height < 1000; ++state.height)
+        turns += first_proposer(state) == 0;
     CHECK(turns == doctest::Approx(1000.0 * 500 / 670).epsilon(0.02));
 }
 
 TEST_CASE("work earns voting power, and the difficulty follows the hash rate") {
-    Chain chain({{"consensus", "work"}, {"work.window", "16"}, {"work.difficulty", "16"}, {"work.interval.ms", "100"}});
+    Chain chain({{"consensus", "work"},
+                 {"work.window", "16"},
+                 {"work.difficulty", "16"},
+                 {"work.interval.ms", "100"}});
     CHECK(chain.power(3) == 4);
     const auto mine = [&](int member, std::int64_t after_ms) {
         const Puzzle puzzle(chain.state->work, key_of(member).public_key());
@@ -271,12 +305,17 @@ TEST_CASE("work earns voting power, and the difficulty follows the hash rate") {
         for (; !puzzle.is_solved_by(nonce); ++nonce) {
             if (nonce == 0) CHECK(chain.act(member, {"work", "0"}).contains("does not solve"));
         }
-        REQUIRE(chain.add({}, {chain.make(member_name(member), {"work", std::to_string(nonce)}, {member})}, after_ms) == "");
+        REQUIRE(
+            chain.add({},
+                      {chain.make(member_name(member), {"work", std::to_string(nonce)}, {member})},
+                      after_ms) == "");
     };
     for (int i = 0; i < 17; ++i) mine(i % 2, 50);
-    CHECK(std::tuple(chain.state->work.difficulty, chain.power(0), chain.power(3)) == std::tuple(32, 8, 0));
+    CHECK(std::tuple(chain.state->work.difficulty, chain.power(0), chain.power(3)) ==
+          std::tuple(32, 8, 0));
     for (int i = 0; i < 16; ++i) mine(3, 100'000);
-    CHECK(std::tuple(chain.state->work.difficulty, chain.power(3), chain.balance("m3")) == std::tuple(8, 16, 1016));
+    CHECK(std::tuple(chain.state->work.difficulty, chain.power(3), chain.balance("m3")) ==
+          std::tuple(8, 16, 1016));
 }
 
 TEST_CASE("a storage challenge pays once, and only for the challenged record") {
@@ -286,14 +325,17 @@ TEST_CASE("a storage challenge pays once, and only for the challenged record") {
     struct Nodes final : proof::NodeSource {
         explicit Nodes(const Chain& of) : chain(of) {}
         std::optional<Hash> find(proof::NodeId node) const override {
-            return chain.stored(static_cast<Height>((node.index + 1) << node.level), {}).history_node(node.level);
+            return chain.stored(static_cast<Height>((node.index + 1) << node.level), {})
+                .history_node(node.level);
         }
         const Chain& chain;
     };
     const auto show = [&](int member, std::int64_t offset) {
         const auto index = static_cast<std::uint64_t>(offset / 3);
-        const auto path = proof::make_proof(proof::Hashing::kBlake3, Nodes(chain), {index, index + 1}, 11);
-        const StorageProof shown{chain.prove(offset / 3 + 1, offset), chain.blocks[index]->block.header.app_hash, index, *path};
+        const auto path =
+            proof::make_proof(proof::Hashing::kBlake3, Nodes(chain), {index, index + 1}, 11);
+        const StorageProof shown{chain.prove(offset / 3 + 1, offset),
+                                 chain.blocks[index]->block.header.app_hash, index, *path};
         return chain.act(member, {"storage"}, encode(shown));
     };
     for (int member = 0; member < 4; ++member) {
@@ -316,9 +358,12 @@ TEST_CASE("a reader pays for each downloaded MiB once, and for no more than the 
 
 TEST_CASE("a receipt leads from the genesis through changes of the validators to a record") {
     Chain chain(Settings{{"governance.delay.ms", "0"}});
-    chain.pass({"member.m0=", "member.m1=", "member.m4.key=" + key_text(4), "member.m5.key=" + key_text(5)}, {0, 1, 2});
+    chain.pass({"member.m0=", "member.m1=", "member.m4.key=" + key_text(4),
+                "member.m5.key=" + key_text(5)},
+               {0, 1, 2});
     chain.write(4, {"a", "b", "c"});
-    const Receipt receipt{{chain.stored(3, {0, 1, 2}).light, chain.stored(4, {2, 4, 5}).light}, chain.prove(4, 1)};
+    const Receipt receipt{{chain.stored(3, {0, 1, 2}).light, chain.stored(4, {2, 4, 5}).light},
+                          chain.prove(4, 1)};
     const auto error_of = [&](auto change) {
         Receipt changed = Receipt::parse(receipt.to_text()).value();
         change(changed);
@@ -326,10 +371,18 @@ TEST_CASE("a receipt leads from the genesis through changes of the validators to
         return proven ? std::string(as_text(*proven->content.record.value)) : proven.error();
     };
     CHECK(error_of([](Receipt&) {}) == "b");
-    CHECK(error_of([](Receipt& r) { r.blocks.erase(r.blocks.begin()); }).contains("trusted validators"));
-    CHECK(error_of([](Receipt& r) { r.blocks[1].commit.signatures.pop_back(); }).contains("two thirds"));
-    CHECK(error_of([](Receipt& r) { r.blocks[1].commit.signatures[1] = r.blocks[1].commit.signatures[0]; }).contains("malformed"));
-    CHECK(error_of([](Receipt& r) { r.blocks[0].next_validators.reset(); }).contains("next validators"));
+    CHECK(error_of([](Receipt& r) {
+              r.blocks.erase(r.blocks.begin());
+          }).contains("trusted validators"));
+    CHECK(error_of([](Receipt& r) {
+              r.blocks[1].commit.signatures.pop_back();
+          }).contains("two thirds"));
+    CHECK(error_of([](Receipt& r) {
+              r.blocks[1].commit.signatures[1] = r.blocks[1].commit.signatures[0];
+          }).contains("malformed"));
+    CHECK(error_of([](Receipt& r) {
+              r.blocks[0].next_validators.reset();
+          }).contains("next validators"));
     CHECK(!verify_receipt(receipt, Chain(Settings{{"nonce", "2"}}).genesis));
     const Buffer bytes = encode(receipt);
     for (std::size_t at = 0; at < bytes.size(); ++at) {

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kMechanismNames[] = {"tendermint", "pbft", "stake", "work"};
 constexpr std::size_t kSettingsMax = 1024;
-constexpr std::size_t kValueBytesMax = 4096;
+constexpr std::size_t kValueBytesMax = 2048;
 constexpr std::int64_t kYearMs = 366 * 86'400'000LL;
 constexpr std::int64_t kGrantMax = 1'000'000'000'000;
 constexpr std::int64_t kRewardMax = 1'000'000;
@@ -91,7 +91,7 @@ Result<void> set_participant(Charter& charter, Role role, std::string_view path,
 Result<void> set_setting(Charter& charter, std::string_view name, const std::string& value) {
     if (value.empty() || value.size() > kValueBytesMax || printable(value) != value ||
         trim(value) != value) {
-        return unexpected("the value must be one line of 1 to 4096 bytes");
+        return unexpected("the value must be one line of 1 to 2048 bytes");
     }
     if (name.starts_with("member.")) {
         return set_participant(charter, Role::kMember, name.substr(name.find('.') + 1), value);

@@ -14,6 +14,8 @@ namespace dlog::chain {
 namespace {
 
 constexpr std::int64_t kMotionsPerMemberMax = 4;
+/// Members read a proposal in the status, which is written every second.
+constexpr std::size_t kMotionBytesMax = 4 << 10;
 /// Keeps the state within the limits of `Decoder`, because the accounts of former members stay.
 constexpr std::size_t kMembersEverMax = 128;
 
@@ -84,6 +86,8 @@ Result<void> propose(Execution& execution, const Transaction& transaction) {
         return unexpected("a member may have at most " +
                           plural(kMotionsPerMemberMax, "open proposal"));
     }
+    if (transaction.command().size() > kMotionBytesMax)
+        return unexpected("a proposal has at most 4 KiB");
     Motion motion{.proposer = transaction.account,
                   .changes = {},
                   .votes = {{transaction.account, true}},

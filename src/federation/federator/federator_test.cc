@@ -15,6 +15,7 @@
 #include "chain/testing_federation.h"
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
+#include "node/broker_config.h"
 #include "sim/run_task.h"
 #include "sim/world.h"
 
@@ -25,14 +26,17 @@ namespace {
 using Values = std::vector<std::string>;
 
 client::ClusterConfig cluster_of(int firm) {
-    return {.bootstrap = {{"n" + std::to_string(firm), 9092}}, .connection = {}, .request_timeout = seconds(5)};
+    return {.bootstrap = {{"n" + std::to_string(firm), 9092}},
+            .connection = {},
+            .request_timeout = seconds(5)};
 }
 
 struct MemberProgram final : sim::Program {
     MemberProgram(sim::Host& host, int firm, chain::CharterPtr genesis)
         : cluster(host.ports(), cluster_of(firm)),
           federator(host.ports(), cluster,
-                    {.member = {chain::testing::key_of(firm), std::move(genesis)}, .listen = {"0.0.0.0", 1}}) {
+                    {.member = {chain::testing::key_of(firm), std::move(genesis)},
+                     .listen = {"0.0.0.0", 1}}) {
         host.ports().spawn.spawn(run(this));
     }
 
@@ -48,7 +52,9 @@ struct MemberProgram final : sim::Program {
 
 struct Firms {
     explicit Firms(std::uint64_t seed, chain::Settings settings = {})
-        : genesis(chain::testing::make_genesis(4, std::move(settings))), world(seed), user(world.add_host("user")) {
+        : genesis(chain::testing::make_genesis(4, std::move(settings))),
+          world(seed),
+          user(world.add_host("user")) {
         for (int firm = 0; firm < 4; ++firm) {
             const std::string name = "n" + std::to_string(firm);
             node::NodeConfig config;
@@ -56,37 +62,48 @@ struct Firms {
             config.data_dir = "data";
             REQUIRE(node::apply_settings(config).has_value());
             nodes.push_back(&world.add_host(name));
-            nodes.back()->boot([config](sim::Host& host) { return std::make_unique<broker::testing::NodeProgram>(host, config); });
+            nodes.back()->boot([config](sim::Host& host) {
+                return std::make_unique<broker::testing::NodeProgram>(host, config);
+            });
             members.push_back(&start(chain::testing::member_name(firm), firm));
             clients.emplace_back(user.ports(), cluster_of(firm));
         }
-        REQUIRE(world.run_until([&] { return std::ranges::all_of(members, is_running); }, seconds(60)));
+        REQUIRE(
+            world.run_until([&] { return std::ranges::all_of(members, is_running); }, seconds(60)));
     }
     ~Firms() {
         for (sim::Host* const host : all_members) world.kill(*host);
     }
 
-    static MemberProgram& program(sim::Host* host) { return static_cast<MemberProgram&>(*host->program()); }
+    static MemberProgram& program(sim::Host* host) {
+        return static_cast<MemberProgram&>(*host->program());
+    }
     static bool is_running(sim::Host* host) { return program(host).federator.driver() != nullptr; }
 
     sim::Host& start(std::string name, int firm) {
         sim::Host& host = *all_members.emplace_back(&world.add_host(std::move(name)));
-        host.boot([this, firm](sim::Host& booted) { return std::make_unique<MemberProgram>(booted, firm, genesis); });
+        host.boot([this, firm](sim::Host& booted) {
+            return std::make_unique<MemberProgram>(booted, firm, genesis);
+        });
         return host;
     }
 
     template <class T>
     T run(Task<T> task) {
         std::optional<T> result;
-        const auto keep = [](Task<T> inner, std::optional<T>* to) -> Task<void> { to->emplace(co_await std::move(inner)); };
+        const auto keep = [](Task<T> inner, std::optional<T>* to) -> Task<void> {
+            to->emplace(co_await std::move(inner));
+        };
         REQUIRE(sim::run_task(world, user.ports(), keep(std::move(task), &result)));
         return *std::move(result);
     }
 
     void write(std::size_t firm) {
         const std::string value = std::to_string(firm) + '/' + std::to_string(written[firm].size());
-        const client::ProducerRecord record{.topic = "t.out", .key = {}, .value = as_bytes(value), .headers = {}};
-        REQUIRE(run(client::write_single(clients[firm], {.may_create_topics = false}, record)).has_value());
+        const client::ProducerRecord record{
+            .topic = "t.out", .key = {}, .value = as_bytes(value), .headers = {}};
+        REQUIRE(run(client::write_single(clients[firm], {.may_create_topics = false}, record))
+                    .has_value());
         written[firm].push_back(value);
     }
 
@@ -95,16 +112,21 @@ struct Firms {
         std::int64_t total = 0;
         for (const Values& values : written) total += std::ssize(values);
         const auto has_all = [&](sim::Host* host) {
-            return is_running(host) && program(host).federator.driver()->member().stored_state()->end_offset >= total;
+            return is_running(host) &&
+                   program(host).federator.driver()->member().stored_state()->end_offset >= total;
         };
-        REQUIRE_MESSAGE(world.run_until([&] { return std::ranges::all_of(members, has_all); }, seconds(300)), world.last_lines(60));
+        REQUIRE_MESSAGE(
+            world.run_until([&] { return std::ranges::all_of(members, has_all); }, seconds(300)),
+            world.last_lines(60));
         const auto read = [&](client::Cluster& cluster) {
-            return chain::testing::values_of(run(read_range(cluster, "t", Offset{0}, Offset(total))).value());
+            return chain::testing::values_of(
+                run(read_range(cluster, "t", Offset{0}, Offset(total))).value());
         };
         const Values agreed = read(clients[0]);
         for (client::Cluster& cluster : clients) CHECK(read(cluster) == agreed);
         std::vector<Values> by_origin(4);
-        for (const std::string& value : agreed) by_origin.at(static_cast<std::size_t>(value[0] - '0')).push_back(value);
+        for (const std::string& value : agreed)
+            by_origin.at(static_cast<std::size_t>(value[0] - '0')).push_back(value);
         CHECK(by_origin == written);
     }
 
@@ -146,9 +168,11 @@ TEST_CASE("records arrive once and in order while nodes and members lose power")
         firms.world.heal();
         firms.converge();
         firms.world.run_for(seconds(30));
-        const chain::State& state = *Firms::program(firms.members[0]).federator.driver()->member().state();
+        const chain::State& state =
+            *Firms::program(firms.members[0]).federator.driver()->member().state();
         CHECK(state.convictions.empty());
-        for (const auto& [name, account] : state.accounts) CHECK_MESSAGE(account.balance > 1000, name, " proved no storage");
+        for (const auto& [name, account] : state.accounts)
+            CHECK_MESSAGE(account.balance > 1000, name, " proved no storage");
         Archive archive(firms.clients[1], {"t"});
         CHECK(firms.run(archive.prove(Offset(state.end_offset / 2))).has_value());
     }
@@ -159,13 +183,15 @@ TEST_CASE("a second process of a member fences the first, which exits before it 
     firms.write(0);
     firms.converge();
     sim::Host* const first = std::exchange(firms.members[3], &firms.start("standby", 3));
-    REQUIRE(firms.world.run_until([&] { return Firms::is_running(firms.members[3]); }, seconds(60)));
+    REQUIRE(
+        firms.world.run_until([&] { return Firms::is_running(firms.members[3]); }, seconds(60)));
     for (int i = 0; i < 20; ++i) firms.write(3);
     firms.converge();
     firms.world.run_for(seconds(60));
     CHECK(Firms::program(first).outcome.contains("another process has taken over"));
     CHECK(Firms::program(firms.members[3]).outcome == "");
-    CHECK(Firms::program(firms.members[0]).federator.driver()->member().state()->convictions.empty());
+    CHECK(
+        Firms::program(firms.members[0]).federator.driver()->member().state()->convictions.empty());
     Firms::program(firms.members[3]).federator.stop();
     firms.world.run_for(seconds(5));
     CHECK(Firms::program(firms.members[3]).outcome == "stopped");
@@ -177,9 +203,15 @@ TEST_CASE("a member whose topics were deleted downloads them again") {
     firms.converge();
     firms.world.kill(*firms.members[2]);
     Values deleted;
-    SUBCASE("the records") { deleted = {"t"}; }
-    SUBCASE("the blocks") { deleted = {"t.blocks"}; }
-    SUBCASE("everything") { deleted = {"t", "t.blocks", "t.ledger", "t.journal"}; }
+    SUBCASE("the records") {
+        deleted = {"t"};
+    }
+    SUBCASE("the blocks") {
+        deleted = {"t.blocks"};
+    }
+    SUBCASE("everything") {
+        deleted = {"t", "t.blocks", "t.ledger", "t.journal"};
+    }
     REQUIRE(firms.run(client::delete_topics(firms.clients[2], deleted, kNever)).has_value());
     firms.clients[2].forget_topic("t");
     firms.world.restart(*firms.members[2]);

@@ -106,7 +106,7 @@ std::string member_json(const Member& member, const std::string& name) {
                         {"address", name_json(member.peers().address_of(terms))},
                         {"connected", json_bool(is_connected)},
                         {"power", to_string(state.validators.power_of(terms.key))},
-                        {"signed_last_block", signed_json(member, terms.key)},
+                        {"in_last_commit", signed_json(member, terms.key)},
                         {"prevote", vote_json(member, terms.key, cometbft::VoteType::kPrevote)},
                         {"precommit", vote_json(member, terms.key, cometbft::VoteType::kPrecommit)},
                         {"outbox_offset", to_string(own.outbox.next_offset)},

@@ -20,7 +20,8 @@ Network::Network(std::uint64_t seed, chain::CharterPtr genesis)
 }
 
 Process& Network::add(int key, std::vector<std::string> seeds) {
-    return processes.emplace_back(Process{key, member_name(key) + ":1", Fault::kNone, std::move(seeds)});
+    return processes.emplace_back(
+        Process{key, member_name(key) + ":1", Fault::kNone, std::move(seeds)});
 }
 
 Now Network::clock_of(const Process& process) const {
@@ -31,10 +32,12 @@ Now Network::clock_of(const Process& process) const {
 void Network::start(Process& process, JournalTrust trust) {
     DLOG_ASSERT(process.member == nullptr);
     Journal journal;
-    for (const Buffer& entry : process.disk.journal) journal.apply(chain::decode<JournalEntry>(entry).value());
+    for (const Buffer& entry : process.disk.journal)
+        journal.apply(chain::decode<JournalEntry>(entry).value());
     const auto& blocks = process.disk.blocks;
     process.member = std::make_unique<Member>(
-        clock_of(process), Config{key_of(process.key), genesis_, process.address, process.seeds, trust, random.next()},
+        clock_of(process),
+        Config{key_of(process.key), genesis_, process.address, process.seeds, trust, random.next()},
         blocks.empty() ? first_state_ : blocks.back().executed->after, std::move(journal));
     step(process, Tick());
 }
@@ -68,8 +71,10 @@ void Network::write(Process& process) {
 std::string Network::submit(Process& process, std::vector<std::string> words) {
     const chain::State& state = *process.member->state();
     const std::string account = member_name(process.key);
-    const std::int64_t nonce = chain::find_action(words[0])->uses_nonce() ? state.accounts.at(account).nonce : 0;
-    chain::Transaction transaction{state.chain_id, account, nonce, words[0], {words.begin() + 1, words.end()}};
+    const std::int64_t nonce =
+        chain::find_action(words[0])->uses_nonce() ? state.accounts.at(account).nonce : 0;
+    chain::Transaction transaction{
+        state.chain_id, account, nonce, words[0], {words.begin() + 1, words.end()}};
     transaction.sign(key_of(process.key));
     return step(process, Submit{transaction}).rejection.value_or("");
 }
@@ -77,7 +82,8 @@ std::string Network::submit(Process& process, std::vector<std::string> words) {
 void Network::inject(Process& from, Process& to, Buffer bytes) {
     for (const auto& [link, end] : ends_) {
         const auto other = ends_.find(end.other);
-        if (end.process == &from && other != ends_.end() && other->second.process == &to) transmit(link, bytes);
+        if (end.process == &from && other != ends_.end() && other->second.process == &to)
+            transmit(link, bytes);
     }
 }
 
@@ -113,7 +119,8 @@ bool Network::has_converged() {
     }
     return std::ranges::all_of(correct, [&](const Process* process) {
         const std::vector<std::string>& agreed = by_origin[process->address];
-        if (std::ranges::mismatch(agreed, process->outbox).in1 != agreed.end()) violation = "exactly once";
+        if (std::ranges::mismatch(agreed, process->outbox).in1 != agreed.end())
+            violation = "exactly once";
         return agreed == process->outbox;
     });
 }
@@ -136,13 +143,15 @@ Effects Network::step(Process& process, const Input& input) {
         const auto end = ends_.find(link);
         const auto other = end == ends_.end() ? end : ends_.find(end->second.other);
         if (reason.contains("violation")) process.warnings.push_back(reason);
-        if (reason.contains("violation") && other != ends_.end() && other->second.process->fault == Fault::kNone) {
+        if (reason.contains("violation") && other != ends_.end() &&
+            other->second.process->fault == Fault::kNone) {
             violation = "a correct peer is never banned: " + reason;
         }
         close(link);
     }
     for (const std::string& address : effects.dials) dial(process, address);
-    for (const Effects::Warning& warning : effects.warnings) process.warnings.emplace_back(warning.message);
+    for (const Effects::Warning& warning : effects.warnings)
+        process.warnings.emplace_back(warning.message);
     if (effects.serve) serve(process, *effects.serve);
     if (const Instant deadline = process.member->deadline(); deadline < process.tick_at) {
         at(process.tick_at = deadline, process, [this, &process, deadline] {
@@ -159,20 +168,23 @@ void Network::forward(Process& process) {
     const Member& member = *process.member;
     if (process.outbox.empty() || !member.wants_run()) return;
     if (std::exchange(process.outbox_epoch, member.outbox_epoch()) != member.outbox_epoch()) {
-        process.forwarded = static_cast<std::size_t>(member.state()->members.at(member.name()).outbox.next_offset);
+        process.forwarded =
+            static_cast<std::size_t>(member.state()->members.at(member.name()).outbox.next_offset);
     }
     if (process.forwarded >= process.outbox.size()) return;
     const auto first = process.outbox.begin() + static_cast<std::int64_t>(process.forwarded);
     const auto last = first + random.between(1, process.outbox.end() - first);
     process.forwarded += static_cast<std::size_t>(last - first);
-    step(process, Forward{process.outbox_epoch, chain::testing::make_run(member.state()->charter, {first, last},
-                                                                       first - process.outbox.begin())});
+    step(process, Forward{process.outbox_epoch,
+                          chain::testing::make_run(member.state()->charter, {first, last},
+                                                   first - process.outbox.begin())});
 }
 
 void Network::persist(Process& process) {
     const Write write = std::move(process.writes.front());
     process.writes.pop_front();
-    if (!process.writes.empty()) at(now_ + process.write_latency, process, [this, &process] { persist(process); });
+    if (!process.writes.empty())
+        at(now_ + process.write_latency, process, [this, &process] { persist(process); });
     if (write.is_checkpoint) process.disk.journal.clear();
     if (!write.decision) {
         process.disk.journal.push_back(write.entry);
@@ -180,7 +192,8 @@ void Network::persist(Process& process) {
         const chain::State& state = *write.decision->executed->after;
         process.disk.blocks.push_back(*write.decision);
         if (state.height != process.height()) violation = "consecutive heights";
-        if (decided_.try_emplace(state.height, state.last_block).first->second != state.last_block) {
+        if (decided_.try_emplace(state.height, state.last_block).first->second !=
+            state.last_block) {
             violation = "agreement";
         }
     }
@@ -190,7 +203,8 @@ void Network::persist(Process& process) {
 void Network::dial(Process& process, const std::string& address) {
     std::vector<Process*> targets;
     for (Process& other : processes) {
-        if (other.address == address && other.member != nullptr && !cuts_.contains({&process, &other})) {
+        if (other.address == address && other.member != nullptr &&
+            !cuts_.contains({&process, &other})) {
             targets.push_back(&other);
         }
     }
@@ -230,14 +244,17 @@ void Network::transmit(LinkId link, Buffer bytes) {
         at(now_ + seconds(2), sender, [this, &sender, link] { step(sender, Disconnected{link}); });
         return close(link);
     }
-    if (filter && !filter(sender, receiver, chain::decode<Message>(bytes).value_or(Message()))) return;
+    if (filter && !filter(sender, receiver, chain::decode<Message>(bytes).value_or(Message())))
+        return;
     trace = chain::hash_of(trace, now_.ns, link, bytes);
     Instant& arrival = from->second.last_arrival;
     arrival = std::max(arrival, now_ + nanoseconds(random.between(0, latency_max.ns)));
     at(arrival, receiver, [this, &receiver, id = to->first, bytes] {
         if (receiver.fault == Fault::kReplay) receiver.overheard.push_back(bytes);
-        if (receiver.fault == Fault::kWithhold && bytes.data()[0] == Message(chain::Run()).index()) return;
-        if (bytes.size() <= receiver.member->message_bytes_max(id)) step(receiver, Received{id, bytes});
+        if (receiver.fault == Fault::kWithhold && bytes.data()[0] == Message(chain::Run()).index())
+            return;
+        if (bytes.size() <= receiver.member->message_bytes_max(id))
+            step(receiver, Received{id, bytes});
     });
 }
 
@@ -245,7 +262,8 @@ void Network::send(Process& process, LinkId link, Buffer bytes) {
     const Message message = chain::decode<Message>(bytes).value();
     const bool is_hello = std::holds_alternative<Hello>(message);
     if (process.fault == Fault::kNone) check_signatures(process, message);
-    if (process.fault == Fault::kEquivocate && (link / 2) % 2 == 0) return equivocate(process, link, message);
+    if (process.fault == Fault::kEquivocate && (link / 2) % 2 == 0)
+        return equivocate(process, link, message);
     if (process.fault == Fault::kWithhold && !is_hello && random.chance(1, 8)) return;
     transmit(link, std::move(bytes));
     if (process.fault == Fault::kReplay && !process.overheard.empty()) {
@@ -261,7 +279,8 @@ void Network::check_signatures(const Process& process, const Message& message) {
     };
     const PublicKey& key = process.member->config().key.public_key();
     if (const auto* const proposal = std::get_if<cometbft::Proposal>(&message)) {
-        if (cometbft::verifies(key, as_bytes(proposal->signed_bytes(first_state_->chain_id)), proposal->signature)) {
+        if (cometbft::verifies(key, as_bytes(proposal->signed_bytes(first_state_->chain_id)),
+                               proposal->signature)) {
             note(proposal->height, proposal->round, 0, proposal->value);
         }
     } else if (const auto* const votes = std::get_if<Votes>(&message)) {
@@ -271,7 +290,8 @@ void Network::check_signatures(const Process& process, const Message& message) {
                                     : blocks.empty()       ? *first_state_
                                                            : *blocks.back().executed->after;
         for (const cometbft::Vote& vote : votes->votes) {
-            if (state.height + 1 != vote.height || vote.validator != state.validators.find(key)) continue;
+            if (state.height + 1 != vote.height || vote.validator != state.validators.find(key))
+                continue;
             note(vote.height, vote.round, std::to_underlying(vote.type), vote.value);
         }
     }
@@ -284,14 +304,18 @@ void Network::equivocate(Process& process, LinkId link, Message message) {
     if (auto* const votes = std::get_if<Votes>(&message)) {
         for (cometbft::Vote& vote : votes->votes) {
             if (!vote.is_signed_by(key.public_key(), chain_id)) continue;
-            vote.value = vote.value && random.chance(1, 2) ? std::nullopt : std::optional(chain::hash_of(vote.value));
+            vote.value = vote.value && random.chance(1, 2)
+                             ? std::nullopt
+                             : std::optional(chain::hash_of(vote.value));
             vote.signature = key.sign(as_bytes(vote.signed_bytes(chain_id)));
         }
     } else if (std::holds_alternative<cometbft::Proposal>(message)) {
         process.overheard = {encode_message(message)};
         return;
-    } else if (auto* const block = std::get_if<chain::Block>(&message); block && !process.overheard.empty()) {
-        auto proposal = std::get<cometbft::Proposal>(chain::decode<Message>(process.overheard[0]).value());
+    } else if (auto* const block = std::get_if<chain::Block>(&message);
+               block && !process.overheard.empty()) {
+        auto proposal =
+            std::get<cometbft::Proposal>(chain::decode<Message>(process.overheard[0]).value());
         if (block->header.proposer == cometbft::address_of(key.public_key())) {
             ++block->header.time_ms;
             proposal.value = block->header.hash();
@@ -304,7 +328,8 @@ void Network::equivocate(Process& process, LinkId link, Message message) {
 
 void Network::serve(Process& process, const Effects::Serve& blocks) {
     for (Height height = blocks.from; height <= blocks.to && height < blocks.from + 16; ++height) {
-        const auto& [executed, commit] = process.disk.blocks.at(static_cast<std::size_t>(height - 1));
+        const auto& [executed, commit] =
+            process.disk.blocks.at(static_cast<std::size_t>(height - 1));
         const auto runs = chain::extract_runs(executed->block, executed->records.view());
         send(process, blocks.link, encode_message(Decided{executed->block, commit, runs.value()}));
     }

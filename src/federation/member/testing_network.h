@@ -78,7 +78,8 @@ class Network {
     void inject(Process& from, Process& to, Buffer bytes);
 
     void run_for(Duration span);
-    [[nodiscard]] bool run_until(const std::function<bool()>& is_done, Duration limit = seconds(300));
+    [[nodiscard]] bool run_until(const std::function<bool()>& is_done,
+                                 Duration limit = seconds(300));
     /// True if each correct process has each correct member's outbox, once and in order.
     [[nodiscard]] bool has_converged();
 

@@ -56,8 +56,8 @@ std::string section(const StatusJson& objects, const std::string& subject,
 
 std::string federation_text(const StatusJson& status) {
     const auto cell = [&](const char* field) { return printable(cell_of(status.at(field))); };
-    std::vector<std::string> columns = {"name",          "power",  "connected", "signed_last_block",
-                                        "outbox_offset", "balance"};
+    std::vector<std::string> columns = {"name",           "power",         "connected",
+                                        "in_last_commit", "outbox_offset", "balance"};
     if (status.at("consensus") == "stake") columns.insert(columns.end(), {"bonded", "unbonding"});
     columns.emplace_back("address");
     return table_text({{"federation", cell("federation")},
