@@ -94,8 +94,9 @@ class CometBft(contextlib.ExitStack):
                 assert count == 1, name
             config.write_text(text)
             process = self.enter_context(subprocess.Popen(
-                [*program, "start", "--home", home, "--proxy_app", "persistent_kvstore", "--p2p.persistent_peers", peers,
-                 "--p2p.laddr", f"tcp://127.0.0.1:{peer_port}", "--rpc.laddr", f"tcp://127.0.0.1:{port}"],
+                [*program, "start", "--home", home, "--proxy_app", "persistent_kvstore",
+                 "--p2p.persistent_peers", peers, "--p2p.laddr", f"tcp://127.0.0.1:{peer_port}",
+                 "--rpc.laddr", f"tcp://127.0.0.1:{port}"],
                 stdout=subprocess.DEVNULL))
             self.callback(process.kill)
             self.pids.append(process.pid)
@@ -107,7 +108,8 @@ class CometBft(contextlib.ExitStack):
     @staticmethod
     def call(port: int, method: str, **parameters: str) -> dict:
         with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S)) as connection:
-            connection.request("POST", "/", json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}))
+            request = {"jsonrpc": "2.0", "id": 1, "method": method, "params": parameters}
+            connection.request("POST", "/", json.dumps(request))
             return json.load(connection.getresponse())
 
     def send(self, port: int, method: str, size: int) -> None:
@@ -158,14 +160,15 @@ def compare(sizes: list[int], megabytes: int) -> None:
         size = megabytes * 4 // members
         ours, theirs = measure(Dlog, members, size), measure(CometBft, members, size)
         for name in ours:
-            print(f"| {members} | {size} | {name} | {ours[name]:.1f} | {theirs[name]:.1f} | {ours[name] / theirs[name]:.2f} |",
-                  flush=True)
+            print(f"| {members} | {size} | {name} | {ours[name]:.1f} | {theirs[name]:.1f} "
+                  f"| {ours[name] / theirs[name]:.2f} |", flush=True)
 
 
 def track_memory(blocks: int) -> None:
     """Four members decide blocks as fast as they can, while a producer writes to one."""
     print("\n| height | seconds | member, MB | node, MB |\n| ---: | ---: | ---: | ---: |")
-    with tempfile.TemporaryDirectory() as folder, Federation(pathlib.Path(folder), 4, {"block.idle.ms": 1}) as federation:
+    settings = {"block.idle.ms": 1}
+    with tempfile.TemporaryDirectory() as folder, Federation(pathlib.Path(folder), 4, settings) as federation:
         firm, start = federation[0], time.monotonic()
         producer = confluent_kafka.Producer({"bootstrap.servers": firm.node.bootstrap})
         for height in (blocks // 100, blocks // 10, blocks // 2, blocks):

@@ -102,7 +102,8 @@ def test_members_are_replaced_by_votes_and_a_receipt_still_verifies_from_the_gen
 
         rewards = f"""SELECT DISTINCT kind, account, sign(amount) FROM "{TOPIC}.ledger"
                       WHERE kind IN ('storage', 'bandwidth') AND account <> 'm0' ORDER BY ALL"""
-        eventually(lambda: new.sql(rewards), equals=["bandwidth,m1,1", "bandwidth,new,-1", "storage,m1,1", "storage,new,1"])
+        expected = ["bandwidth,m1,1", "bandwidth,new,-1", "storage,m1,1", "storage,new,1"]
+        eventually(lambda: new.sql(rewards), equals=expected)
 
 
 def test_a_member_restored_from_a_backup_abstains_and_loses_no_new_record(tmp_path):
@@ -184,12 +185,14 @@ def test_the_unmodified_light_client_of_cometbft_follows_a_topic_through_changes
         height = primary.status()["height"] - 1
         for mode in ([], ["--sequential"]):
             address = f"127.0.0.1:{free_port()}"
-            words = ["light", federation.id, "-p", f"http://{primary.rpc}", "-w", f"http://{witness.rpc}", "--height", "1",
-                     "--hash", trusted, "--laddr", f"tcp://{address}", "--home-dir", tmp_path / f"light{mode}", *mode]
+            words = ["light", federation.id, "-p", f"http://{primary.rpc}", "-w", f"http://{witness.rpc}", *mode,
+                     "--height", "1", "--hash", trusted, "--laddr", f"tcp://{address}",
+                     "--home-dir", tmp_path / f"light{len(mode)}"]
             with subprocess.Popen([*program, *words, "--home", tmp_path / "home"], stdin=subprocess.DEVNULL) as light:
                 try:
-                    verified = eventually(lambda: json.load(urllib.request.urlopen(f"http://{address}/commit?height={height}")),
-                                          ignoring=OSError)["result"]["signed_header"]
+                    response = eventually(lambda: urllib.request.urlopen(f"http://{address}/commit?height={height}"),
+                                          ignoring=OSError)
+                    verified = json.load(response)["result"]["signed_header"]
                 finally:
                     light.kill()
             served = primary.get(f"/commit?height={height}")["result"]["signed_header"]

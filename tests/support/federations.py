@@ -28,7 +28,8 @@ def new_key(path: pathlib.Path) -> str:
 class Firm:
     """`place` has the arguments `host` and `within` of its node. `peer_host` is where its member listens."""
 
-    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None, peer_host: str = "127.0.0.1", **place):
+    def __init__(self, folder: pathlib.Path, settings: dict[str, str] | None = None, peer_host: str = "127.0.0.1",
+                 **place):
         self.folder, self.name = folder, folder.name
         self.node = Node(folder, {"cores": "1"} | (settings or {}), **place)
         self.key_file, self.genesis = folder / "member.key", folder.parent / f"{TOPIC}.genesis"

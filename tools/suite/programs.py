@@ -284,7 +284,8 @@ def raft_canary(name: str) -> Outcome:
 
 def federation_canary(name: str) -> Outcome:
     """A planted bug in a federation's consensus must violate a property that its simulations check."""
-    code, output = execute([BUILD / f"release/src/test_{name}", "--test-case=simulation*,*restored*", "--abort-after=1"], 600)
+    program = BUILD / f"release/src/test_{name}"
+    code, output = execute([program, "--test-case=simulation*,*restored*", "--abort-after=1"], 600)
     if code != 0 and "violates" in output:
         return Outcome(1)
     show(output)

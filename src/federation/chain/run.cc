@@ -21,7 +21,7 @@ std::unexpected<std::string> invalid_batch(record::Error error) {
     return unexpected("invalid record batch: " + std::string(record::error_text(error)));
 }
 
-std::int64_t size_of(const record::Record& record) {
+std::int64_t record_size(const record::Record& record) {
     return kRecordOverhead + std::ssize(record.key.value_or(ByteView())) +
            std::ssize(record.value.value_or(ByteView())) + std::ssize(record.headers.bytes());
 }
@@ -36,7 +36,7 @@ struct BatchInspector final : record::RecordObserver {
     explicit BatchInspector(const Charter& rules) : charter(rules) {}
 
     void seen(std::int32_t /*index*/, const record::Record& record) override {
-        size += size_of(record);
+        size += record_size(record);
         if (violation.empty() && size <= kRunSizeMax) violation = find_violation(charter, record);
     }
 
@@ -184,15 +184,15 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
         if (!has_record) return invalid_batch(has_record.error());
         if (!*has_record) break;
         if (record.offset < from) continue;
-        std::string reason = kHeaderSize + size_of(record) > kRunSizeMax
+        std::string reason = kHeaderSize + record_size(record) > kRunSizeMax
                                  ? "the record is larger than 4 MiB"
                                  : find_violation(*charter_, record);
-        is_full = reason.empty() ? head_.size + size + size_of(record) > kRunSizeMax
+        is_full = reason.empty() ? head_.size + size + record_size(record) > kRunSizeMax
                                  : rejected_.size() == kRejectedMax;
         if (is_full) break;
         if (reason.empty()) {
             builder.append(record.timestamp, record.key, record.value, headers_of(record.headers));
-            size += size_of(record);
+            size += record_size(record);
         } else {
             DLOG_TRY(reject(record, std::move(reason)));
         }

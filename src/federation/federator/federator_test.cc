@@ -11,11 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "broker/testing_node.h"
+#include "broker/testing_nodes.h"
 #include "chain/testing_federation.h"
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
-#include "node/broker_config.h"
 #include "sim/run_task.h"
 #include "sim/world.h"
 
