@@ -54,6 +54,7 @@ def test_nothing_is_lost_when_nodes_and_members_are_killed_at_random(tmp_path):
     with Federation(tmp_path) as federation, load(federation):
         for _ in range(15):
             victims = random.sample(federation.firms, random.choice([1, 1, 2, 4]))
+            print("killing", [firm.name for firm in victims])
             for firm in victims:
                 firm.node.kill()
                 if random.random() < 0.6:

@@ -2,11 +2,13 @@
 
 import base64
 import concurrent.futures
+import itertools
 import json
 import signal
 import socket
 import ssl
 import subprocess
+import threading
 import urllib.error
 import urllib.request
 
@@ -14,24 +16,26 @@ import confluent_kafka
 import pytest
 from dlog_command import dlog, dlog_at
 from federations import TOPIC, Federation, Firm, cometbft, new_key
-from node import BINARY, free_port
+from node import BINARY, free_port, suspend
 from selection import one_by_default, require_installed
 from waiting import PATIENCE_S, eventually
 
 QUICK = {"block.idle.ms": 300, "governance.delay.ms": 0, "clock.drift.ms": 2000}
 
 
-def produce(firm: Firm, count: int, **settings: object) -> None:
-    """Commits the values NAME/0, NAME/1 and so on in transactions, between aborted ones."""
+def produce(firm: Firm, stop: threading.Event, **settings: object) -> int:
+    """Commits the values NAME/0, NAME/1 and so on in transactions, between aborted ones. Returns their number."""
     producer = confluent_kafka.Producer({"bootstrap.servers": firm.node.bootstrap, "transactional.id": "t", **settings})
     producer.init_transactions(PATIENCE_S)
-    for first in range(0, count, 50):
+    for first in itertools.count(0, 50):
         for is_committed in (False, True):
             producer.begin_transaction()
             for number in range(first, first + 50):
                 producer.produce(f"{TOPIC}.out", f"{firm.name}/{number}" if is_committed else "aborted")
             producer.flush(PATIENCE_S)
             (producer.commit_transaction if is_committed else producer.abort_transaction)(PATIENCE_S)
+        if stop.wait(0.02):
+            return first + 50
 
 
 def verify(federation: Federation, receipt, code: int = 0) -> str:
@@ -42,24 +46,26 @@ def verify(federation: Federation, receipt, code: int = 0) -> str:
 def test_committed_records_arrive_everywhere_once_and_in_order_while_members_are_killed(tmp_path, consensus):
     settings = QUICK | {"consensus": consensus, "work.difficulty": 20_000, "work.interval.ms": 200}
     with Federation(tmp_path, settings=settings) as federation, concurrent.futures.ThreadPoolExecutor() as pool:
-        codecs = ["none", "lz4", "zstd", "gzip"]
-        writers = [pool.submit(produce, firm, 500, **{"compression.type": codec})
+        codecs, stop = ["none", "lz4", "zstd", "gzip"], threading.Event()
+        writers = [pool.submit(produce, firm, stop, **{"compression.type": codec})
                    for firm, codec in zip(federation.firms, codecs)]
-        for firm in federation.firms:
-            height = firm.status()["height"]
-            eventually(lambda: firm.status()["height"] > height + 1)
-            firm.stop(signal.SIGKILL)
-            firm.start()
-        for writer in writers:
-            writer.result()
-        records = federation.agreed(2000)
-        for firm in federation.firms:
-            assert [one for one in records if one.startswith(firm.name)] == [f"{firm.name}/{n}" for n in range(500)]
+        try:
+            for firm in federation.firms:
+                end_offset = firm.status()["end_offset"]
+                eventually(lambda: firm.status()["end_offset"] > end_offset)
+                firm.stop(signal.SIGKILL)
+                firm.start()
+        finally:
+            stop.set()
+        counts = [writer.result() for writer in writers]
+        records = federation.agreed(sum(counts))
+        for firm, count in zip(federation.firms, counts):
+            assert [one for one in records if one.startswith(firm.name)] == [f"{firm.name}/{n}" for n in range(count)]
             assert firm.status()["evidence"] == [] and "journal lacks" not in firm.log
         origins = f"""SELECT count(*) FROM {TOPIC} t JOIN "{TOPIC}.ledger" l
                       ON t._offset >= first_offset AND t._offset < first_offset + records
                       WHERE starts_with(CAST(t._value AS VARCHAR), account)"""
-        assert federation[3].sql(origins) == ["2000"]
+        assert federation[3].sql(origins) == [str(len(records))]
         assert "POLICY_VIOLATION" in dlog(federation[0].node, "produce", TOPIC, text="direct\n", code=1)
         if consensus == "work":
             eventually(lambda: federation[0].status()["difficulty"] != 20_000, "the difficulty is adjusted")
@@ -93,11 +99,11 @@ def test_members_are_replaced_by_votes_and_a_receipt_still_verifies_from_the_gen
         assert "NOT proven: the record is not in the block" in verify(federation, receipt, code=1)
         assert "no block" in dlog(new.node, "federation", "prove", f"{TOPIC}@26", code=1)
 
-        eventually(lambda: "rule" in dlog(new.node, "topic", "describe", f"{TOPIC}.out"))
         assert "violates" in dlog(new.node, "produce", f"{TOPIC}.out", text="bad\n", code=1)
-        # The other members enforce the rule too, so removing it here gains nothing.
+        new.stop()
         dlog(new.node, "topic", "alter", f"{TOPIC}.out", "--config", "rule=true")
         new.write("bad", "good")
+        new.start(*join)
         assert federation.agreed(27)[-1] == "good" and new.read(f"{TOPIC}.rejected") == ["bad"]
 
         rewards = f"""SELECT DISTINCT kind, account, sign(amount) FROM "{TOPIC}.ledger"
@@ -122,10 +128,10 @@ def test_a_member_restored_from_a_backup_abstains_and_loses_no_new_record(tmp_pa
         firm.write("d", "e", "f")
         assert "start with --restored" in firm.start_error()
         firm.start("--restored")
-        eventually(lambda: "--outbox-from" in " ".join(firm.status()["problems"]))
+        eventually(lambda: "--outbox-from 3:OFFSET" in " ".join(firm.status()["problems"]))
         assert "abstains" in firm.log and federation.agreed(3) == list("abc")
         firm.stop()
-        firm.start("--outbox-from", 1)
+        firm.start("--outbox-from", "3:1")
         assert federation.agreed(6) == list("abcdef")
         eventually(lambda: firm.status()["state"], equals="voting")
         federation[0].stop(signal.SIGKILL)
@@ -134,6 +140,23 @@ def test_a_member_restored_from_a_backup_abstains_and_loses_no_new_record(tmp_pa
         eventually(lambda: "is `dlog federation run` running" in subprocess.run(
             [BINARY, "federation", "status", TOPIC, "-b", federation[0].node.bootstrap], capture_output=True, text=True
         ).stderr, interval_s=0.5)
+
+
+def test_a_member_waits_for_its_cluster_and_stops_cleanly_meanwhile(tmp_path):
+    with Federation(tmp_path, 1, starts=False) as federation:
+        firm = federation[0]
+        firm.node.stop()
+        firm.launch()
+        eventually(lambda: "waiting for the cluster" in firm.log)
+        firm.node.start()
+        eventually(firm.status, ignoring=OSError)
+        firm.stop()
+        # The stop finds a request of the recovery in flight.
+        suspend(firm.node.pid)
+        firm.launch()
+        eventually(lambda: socket.create_connection(tuple(firm.address.split(":"))), ignoring=OSError).close()
+        firm.stop()
+        firm.node.process.send_signal(signal.SIGCONT)
 
 
 def test_members_find_each_other_in_a_private_dht(tmp_path):
@@ -179,7 +202,7 @@ def test_the_unmodified_light_client_of_cometbft_follows_a_topic_through_changes
         federation.agreed(1)
         trusted = primary.get("/commit?height=1")["result"]["signed_header"]["commit"]["block_id"]["hash"]
         federation[3].submit("bond", 900)
-        federation[2].submit("unbond", 100)
+        federation[2].submit("unbond", 100_000)
         federation[2].write("second")
         federation.agreed(2)
         height = primary.status()["height"] - 1

@@ -42,10 +42,13 @@ class Firm:
                  "--listen", self.address, "--rpc", self.rpc, *more]
         return [*self.node.within, *map(str, words)]
 
-    def start(self, *more: object) -> None:
+    def launch(self, *more: object) -> None:
         with (self.folder / "member.log").open("ab") as log:
             self.process = subprocess.Popen(self.command(*more), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             env=node_environment())
+
+    def start(self, *more: object) -> None:
+        self.launch(*more)
 
         def is_ready() -> object:
             assert self.process.poll() is None, self.log

@@ -56,6 +56,7 @@ interface Status {
   members: Member[];
   proposals: Proposal[];
   evidence: Evidence[];
+  settings: Record<string, string>;
 }
 
 /// A member reports every second.
@@ -159,6 +160,7 @@ function Details({ status, nowMs }: { status: Status; nowMs: number }) {
           </div>
         ))}
       </dl>
+      {status.settings?.rule && <p class="data wraps">Rule: {status.settings.rule}</p>}
       <h2>Members</h2>
       <Table label="Members" rows={status.members} columns={memberColumns(status)} />
       <h2>Proposals</h2>

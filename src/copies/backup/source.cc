@@ -9,6 +9,7 @@
 #include "client/partition_text.h"
 #include "port/clock.h"
 #include "protocol/messages/read_commit_index.h"
+#include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 
 namespace dlog::backup {
@@ -45,7 +46,8 @@ Task<Result<void>> replace_mirror_ranges(client::Cluster& cluster,
         const auto found = described.find(topic.definition.name);
         if (found != described.end() && found->second.own.contains(client::kMirrorSourceSetting)) {
             mirrors.push_back(topic);
-            ranges->mirrors.insert(topic.definition.id);
+            const auto source = transfer::value_in(found->second.own, client::kMirrorSourceSetting);
+            if (!transfer::is_federated(source)) ranges->mirrors.insert(topic.definition.id);
         }
     }
     if (mirrors.empty()) co_return {};

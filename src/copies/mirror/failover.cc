@@ -21,6 +21,7 @@
 #include "port/spawn.h"
 #include "schema/pipeline.h"
 #include "schema/pipeline_copy.h"
+#include "transfer/copied_settings.h"
 #include "transfer/pipeline_copies.h"
 #include "transfer/requests.h"
 #include "transfer/results.h"
@@ -200,7 +201,8 @@ port::Task<Result<void>> Failover::choose_topics() {
             not_copied_.insert(pair.name);
         } else if (relation != Relation::kCopied && relation != Relation::kNew) {
             problems.push_back(pair.name + ": " + std::string(problem_of(relation)));
-        } else if (!pair.source.mirror_source.empty() && !is_fenced(pair)) {
+        } else if (!pair.source.mirror_source.empty() && !is_fenced(pair) &&
+                   !transfer::is_federated(pair.source.mirror_source)) {
             problems.push_back(pair.name + ": the source topic is itself a copy of " +
                                pair.source.mirror_source);
         }

@@ -107,6 +107,7 @@ class Machine {
 
     [[nodiscard]] bool has_started() const { return has_started_; }
     [[nodiscard]] Round round() const { return round_; }
+    [[nodiscard]] Round proposed_round() const { return proposed_round_; }
     /// When the next Tick is due.
     [[nodiscard]] Instant deadline() const;
     [[nodiscard]] ValidatorIndex proposer_of(Round round) const;

@@ -27,7 +27,7 @@ constexpr Action kActions[] = {
     {"work", "NONCE", 1, 1, kMemberKey, false, submit_work},
     {"storage", "", 0, 0, kMemberKey, true, prove_storage},
     {"bandwidth", "MEMBER FROM_MIB TO_MIB", 3, 3, kMemberKey, false, pay_bandwidth},
-    {"evidence", "", 0, 0, kNobody, true, convict}};
+    {"evidence", "", 0, 0, kNobody, true, apply_evidence}};
 
 Result<void> check_form(const Action& action, const Transaction& transaction) {
     const std::vector<std::string>& arguments = transaction.arguments;
@@ -124,7 +124,7 @@ Result<void> apply(Execution& execution, const Transaction& transaction) {
 void end_block(Execution& execution) {
     State& state = execution.state;
     release_stake(execution);
-    enact_motions(execution);
+    enact_proposals(execution);
     // Without any validator no block could ever repair the federation, so the last ones stay.
     if (auto validators = elect(state)) state.validators = *std::move(validators);
     state.ledger_end += std::ssize(execution.ledger);

@@ -72,15 +72,15 @@ inline constexpr std::int64_t kSupplyMax = 1'000'000'000'000'000'000;
 [[nodiscard]] Result<void> propose(Execution& execution, const Transaction& transaction);
 [[nodiscard]] Result<void> vote(Execution& execution, const Transaction& transaction);
 /// The voting power that supports the proposal.
-[[nodiscard]] std::int64_t support_of(const State& state, const Motion& motion);
-void enact_motions(Execution& execution);
+[[nodiscard]] std::int64_t support_of(const State& state, const CharterProposal& proposal);
+void enact_proposals(Execution& execution);
 /// Creates the accounts of the charter's new members, and follows the changes of members' keys.
 void enroll_members(Execution& execution);
 
 // stake.cc
 [[nodiscard]] Result<void> bond(Execution& execution, const Transaction& transaction);
 [[nodiscard]] Result<void> unbond(Execution& execution, const Transaction& transaction);
-[[nodiscard]] Result<void> convict(Execution& execution, const Transaction& transaction);
+[[nodiscard]] Result<void> apply_evidence(Execution& execution, const Transaction& transaction);
 void release_stake(Execution& execution);
 
 // incentives.cc

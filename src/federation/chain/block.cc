@@ -14,9 +14,6 @@ namespace dlog::chain {
 
 namespace {
 
-/// The end of the year 9999, where CometBFT's times end.
-constexpr std::int64_t kTimeMsMax = 253'402'300'799'999;
-
 Result<void> apply_run(Execution& execution, const RunHead& run) {
     State& state = execution.state;
     if (run.charter != state.charter->hash || !state.charter->members.contains(run.member)) {
@@ -90,9 +87,11 @@ Buffer appended_batch(const Body& body, std::int64_t time_ms) {
     return finish_batch(builder);
 }
 
-Buffer ledger_batch(const Execution& execution) {
+Buffer ledger_batch(const Execution& execution, Offset first) {
     const Timestamp time{execution.state.time_ms};
-    record::BatchBuilder builder({});
+    record::BatchSpec spec;
+    spec.base_offset = first;
+    record::BatchBuilder builder(spec);
     for (const LedgerEntry& entry : execution.ledger) {
         const bool has_records = entry.record_count > 0;
         const std::string row = json_object(
@@ -163,8 +162,7 @@ Result<ExecutedPtr> build_block(StatePtr state, Origin origin, Body body,
                     leaves::hash_batches(records.view(), first, hasher, scratch));
     proof::Frontier tree(proof::Hashing::kBlake3);
     tree.append(hashed.leaves);
-    Buffer ledger = ledger_batch(execution);
-    assign_offsets(ledger, Offset(state->ledger_end));
+    Buffer ledger = ledger_batch(execution, Offset(state->ledger_end));
     cometbft::Header header = seal(*state, execution, body, tree.root());
     return std::make_shared<const Executed>(
         Executed{.block = {std::move(header), std::move(body)},
@@ -184,12 +182,13 @@ Result<ExecutedPtr> validate_block(StatePtr state, const Block& block,
     return executed;
 }
 
-Result<State> replay_block(const State& state, const Block& block) {
+Result<Replayed> replay_block(const State& state, const Block& block) {
     const cometbft::Header& header = block.header;
     DLOG_TRY_ASSIGN(Execution execution,
                     execute(state, {header.time_ms, header.proposer}, block.body));
     if (seal(state, execution, block.body, header.app_hash) != header) return wrong_header(block);
-    return std::move(execution.state);
+    Buffer ledger = ledger_batch(execution, Offset(state.ledger_end));
+    return Replayed{std::move(execution.state), std::move(ledger)};
 }
 
 Result<std::vector<Buffer>> extract_runs(const Block& block, ByteView records) {

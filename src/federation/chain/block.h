@@ -78,8 +78,13 @@ struct Origin {
                                                  std::span<const Buffer> batches,
                                                  record::ReaderScratch& scratch);
 
-/// Returns the state after a block that was validated earlier, without reading its records.
-[[nodiscard]] Result<State> replay_block(const State& state, const Block& block);
+struct Replayed {
+    State state;
+    Buffer ledger;
+};
+
+/// Executes a block that was validated earlier, without reading its records.
+[[nodiscard]] Result<Replayed> replay_block(const State& state, const Block& block);
 
 /// Gives consecutive offsets from `first` on to whole batches, and returns the end offset.
 Offset assign_offsets(Buffer& batches, Offset first);

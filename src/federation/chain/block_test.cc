@@ -47,7 +47,7 @@ struct Chain {
         const Executed& executed = *blocks.emplace_back(*built);
         CHECK(validate_block(state, executed.block, batches, scratch).has_value());
         const State replayed =
-            replay_block(decode_state(encode_state(*state)).value(), executed.block).value();
+            replay_block(decode_state(encode_state(*state)).value(), executed.block).value().state;
         CHECK(hash_of(encode_state(replayed)) == hash_of(encode_state(*executed.after)));
         state = executed.after;
         for (const std::string& row : values_of(executed.ledger)) {
@@ -76,7 +76,7 @@ struct Chain {
         return add({}, {make(member_name(member), std::move(words), {member}, std::move(data))});
     }
     void pass(Words changes, std::vector<int> voters) {
-        const std::string id = std::to_string(state->next_motion);
+        const std::string id = std::to_string(state->next_proposal);
         changes.insert(changes.begin(), "propose");
         REQUIRE(act(voters[0], changes) == "");
         for (std::size_t i = 1; i < voters.size(); ++i)
@@ -213,6 +213,33 @@ TEST_CASE("an outbox's batch is divided around rejected records and at the limit
     CHECK(runs == 2);
 }
 
+TEST_CASE("records that clients cannot read are rejected, and a rejected record stays rejected") {
+    Chain chain;
+    record::BatchBuilder outbox({});
+    const std::vector<record::RecordHeader> many(2'000'000, {ByteView(), std::nullopt});
+    const record::RecordHeader binary[] = {{as_bytes("\xff"), std::nullopt}};
+    outbox.append(Timestamp{1}, {}, as_bytes("many"), many);
+    outbox.append(Timestamp{1}, {}, as_bytes("binary"), binary);
+    outbox.append(Timestamp{INT64_MAX / 2}, {}, as_bytes("late"));
+    outbox.append(Timestamp{1}, {}, as_bytes("bad"));
+    const Buffer batch = outbox.build().value();
+    RunBuilder first(make_genesis(4, {{"rule", "raw != b'bad'"}}), chain.scratch);
+    REQUIRE(first.add(batch.view(), Offset{0}).value());
+    Words kept;
+    RunBuilder::Skipped skipped;
+    for (const auto& one : first.rejected()) {
+        kept.push_back(values_of(one.batch).at(0));
+        record::Record record;
+        REQUIRE(record::BatchReader::open(one.batch.view(), chain.scratch)->next(record).value());
+        skipped.insert(RunBuilder::origin_of(record).value());
+    }
+    CHECK(kept == Words{"", "binary", "late", "bad"});
+    RunBuilder second(chain.state->charter, chain.scratch, skipped);
+    REQUIRE(second.add(batch.view(), Offset{0}).value());
+    CHECK(second.rejected().empty());
+    CHECK((second.finish().head.record_count == 0 && second.finish().head.outbox.next_offset == 4));
+}
+
 TEST_CASE("a transaction needs m of n signatures, and cannot be replayed") {
     Chain chain(Settings{{"rule", "raw != b'bad'"}});
     REQUIRE(chain.act(0, {"open", "desk", "2", key_text(10), key_text(11), key_text(12)}) == "");
@@ -249,7 +276,7 @@ TEST_CASE("a proposal needs more than two thirds of the weight, and waits out it
                  {"governance.period.ms", "5000"}});
     chain.pass({"member.m4.key=" + key_text(4), "member.m3="}, {0, 1});
     chain.wait(2000);
-    CHECK(!chain.state->motions.at(1).effective_ms);
+    CHECK(!chain.state->proposals.at(1).effective_ms);
     REQUIRE(chain.act(2, {"vote", "1", "yes"}) == "");
     chain.wait(900);
     REQUIRE(chain.act(2, {"vote", "1", "no"}) == "");
@@ -266,11 +293,13 @@ TEST_CASE("a proposal needs more than two thirds of the weight, and waits out it
     CHECK(chain.act(0, {"propose", "member="}).contains("1 to 64 members"));
     chain.pass({"public=true"}, {0});
     chain.wait(5000);
-    CHECK((chain.state->motions.empty() && !chain.state->charter->is_public));
+    CHECK((chain.state->proposals.empty() && !chain.state->charter->is_public));
 }
 
 TEST_CASE("stake is voting power, unbonds slowly, and is slashed for conflicting votes") {
-    Chain chain({{"consensus", "stake"}, {"stake.unbonding.ms", "1000"}});
+    Settings settings = {{"consensus", "stake"}, {"stake.unbonding.ms", "1000"}};
+    for (int i = 0; i < 4; ++i) settings["member." + member_name(i) + ".stake"] = "100";
+    Chain chain(settings);
     REQUIRE(chain.act(0, {"bond", "400"}) == "");
     REQUIRE(chain.act(1, {"unbond", "60"}) == "");
     REQUIRE(chain.act(2, {"unbond", "30"}) == "");
@@ -286,7 +315,7 @@ TEST_CASE("stake is voting power, unbonds slowly, and is slashed for conflicting
     chain.wait(1000);
     CHECK(std::tuple(chain.power(1), chain.balance("m1"), chain.balance("m2")) ==
           std::tuple(0, 1000, 1030));
-    CHECK(chain.state->convictions.at(0).slashed == 100);
+    CHECK(chain.state->misbehaviors.at(0).slashed == 100);
     int turns = 0;
     for (State state = *chain.state; state.height < 1000; ++state.height)
         turns += first_proposer(state) == 0;

@@ -34,7 +34,8 @@ struct MemberTerms {
     std::int64_t weight = 1;
     /// Granted once, when the member is first added.
     std::int64_t balance = 1000;
-    std::int64_t stake = 100;
+    /// Far more than the balance, so that bonding that cannot win a member a third of the power.
+    std::int64_t stake = 100'000;
 };
 
 enum class Role : std::uint8_t { kStranger, kObserver, kMember };

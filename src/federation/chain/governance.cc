@@ -13,13 +13,13 @@ namespace dlog::chain {
 
 namespace {
 
-constexpr std::int64_t kMotionsPerMemberMax = 4;
+constexpr std::int64_t kProposalsPerMemberMax = 4;
 /// Members read a proposal in the status, which is written every second.
-constexpr std::size_t kMotionBytesMax = 4 << 10;
+constexpr std::size_t kProposalBytesMax = 4 << 10;
 /// Keeps the state within the limits of `Decoder`, because the accounts of former members stay.
 constexpr std::size_t kMembersEverMax = 128;
 
-std::string motion_name(std::int64_t id) {
+std::string proposal_name(std::int64_t id) {
     return "proposal " + std::to_string(id);
 }
 
@@ -54,24 +54,24 @@ Result<Execution> amend(Execution execution, const Settings& changes) {
 }
 
 /// Returns true if the proposal has ended.
-bool advance_motion(Execution& execution, std::int64_t id) {
+bool advance_proposal(Execution& execution, std::int64_t id) {
     State& state = execution.state;
-    Motion& motion = state.motions.at(id);
-    const std::string proposer = motion.proposer;
+    CharterProposal& proposal = state.proposals.at(id);
+    const std::string proposer = proposal.proposer;
     const auto note = [&](const std::string& event) {
-        execution.post({"proposal", proposer, 0, motion_name(id) + ' ' + event});
+        execution.post({"proposal", proposer, 0, proposal_name(id) + ' ' + event});
     };
-    if (!state.validators.is_quorum(support_of(state, motion))) {
-        if (std::exchange(motion.effective_ms, std::nullopt)) note("has lost its majority");
-        if (state.time_ms >= motion.expires_ms) note("has expired");
-        return state.time_ms >= motion.expires_ms;
+    if (!state.validators.is_quorum(support_of(state, proposal))) {
+        if (std::exchange(proposal.effective_ms, std::nullopt)) note("has lost its majority");
+        if (state.time_ms >= proposal.expires_ms) note("has expired");
+        return state.time_ms >= proposal.expires_ms;
     }
-    if (!motion.effective_ms) {
-        motion.effective_ms = state.time_ms + state.charter->governance_delay_ms;
-        note("has passed, and is locked until " + utc_text(Timestamp{*motion.effective_ms}));
+    if (!proposal.effective_ms) {
+        proposal.effective_ms = state.time_ms + state.charter->governance_delay_ms;
+        note("has passed, and is locked until " + utc_text(Timestamp{*proposal.effective_ms}));
     }
-    if (state.time_ms < *motion.effective_ms) return false;
-    auto amended = amend(execution, motion.changes);
+    if (state.time_ms < *proposal.effective_ms) return false;
+    auto amended = amend(execution, proposal.changes);
     if (amended) execution = *std::move(amended);
     note(amended ? "is in effect" : "has failed: " + amended.error());
     return true;
@@ -82,60 +82,60 @@ bool advance_motion(Execution& execution, std::int64_t id) {
 Result<void> propose(Execution& execution, const Transaction& transaction) {
     State& state = execution.state;
     const auto is_own = [&](const auto& one) { return one.second.proposer == transaction.account; };
-    if (std::ranges::count_if(state.motions, is_own) >= kMotionsPerMemberMax) {
+    if (std::ranges::count_if(state.proposals, is_own) >= kProposalsPerMemberMax) {
         return unexpected("a member may have at most " +
-                          plural(kMotionsPerMemberMax, "open proposal"));
+                          plural(kProposalsPerMemberMax, "open proposal"));
     }
-    if (transaction.command().size() > kMotionBytesMax)
+    if (transaction.command().size() > kProposalBytesMax)
         return unexpected("a proposal has at most 4 KiB");
-    Motion motion{.proposer = transaction.account,
-                  .changes = {},
-                  .votes = {{transaction.account, true}},
-                  .expires_ms = state.time_ms + state.charter->governance_period_ms};
+    CharterProposal proposal{.proposer = transaction.account,
+                             .changes = {},
+                             .votes = {{transaction.account, true}},
+                             .expires_ms = state.time_ms + state.charter->governance_period_ms};
     for (const std::string& change : transaction.arguments) {
         const std::size_t equals = change.find('=');
         if (equals == change.npos ||
-            !motion.changes.emplace(change.substr(0, equals), change.substr(equals + 1)).second) {
+            !proposal.changes.emplace(change.substr(0, equals), change.substr(equals + 1)).second) {
             return unexpected("each change must be SETTING=VALUE, for a different setting");
         }
     }
-    DLOG_TRY(amend({state}, motion.changes));
-    const std::int64_t id = state.next_motion++;
-    state.motions[id] = std::move(motion);
+    DLOG_TRY(amend({state}, proposal.changes));
+    const std::int64_t id = state.next_proposal++;
+    state.proposals[id] = std::move(proposal);
     execution.post(
-        {"proposal", transaction.account, 0, motion_name(id) + ": " + transaction.command()});
+        {"proposal", transaction.account, 0, proposal_name(id) + ": " + transaction.command()});
     return {};
 }
 
 Result<void> vote(Execution& execution, const Transaction& transaction) {
     DLOG_TRY_ASSIGN(const std::int64_t id,
                     parse_integer("the proposal", transaction.arguments[0], 1, INT64_MAX));
-    const auto motion = execution.state.motions.find(id);
-    if (motion == execution.state.motions.end())
-        return unexpected(motion_name(id) + " is not open");
+    const auto proposal = execution.state.proposals.find(id);
+    if (proposal == execution.state.proposals.end())
+        return unexpected(proposal_name(id) + " is not open");
     const std::string& choice = transaction.arguments[1];
     if (choice != "yes" && choice != "no") return unexpected("a vote is yes or no");
-    motion->second.votes[transaction.account] = choice == "yes";
-    execution.post({"vote", transaction.account, 0, motion_name(id) + ": " + choice});
+    proposal->second.votes[transaction.account] = choice == "yes";
+    execution.post({"vote", transaction.account, 0, proposal_name(id) + ": " + choice});
     return {};
 }
 
-std::int64_t support_of(const State& state, const Motion& motion) {
+std::int64_t support_of(const State& state, const CharterProposal& proposal) {
     std::int64_t power = 0;
     for (const auto& [name, terms] : state.charter->members) {
-        const auto cast = motion.votes.find(name);
-        if (cast != motion.votes.end() && cast->second)
+        const auto cast = proposal.votes.find(name);
+        if (cast != proposal.votes.end() && cast->second)
             power += state.validators.power_of(terms.key);
     }
     return power;
 }
 
-void enact_motions(Execution& execution) {
+void enact_proposals(Execution& execution) {
     const Hash charter = execution.state.charter->hash;
     std::vector<std::int64_t> ids;
-    for (const auto& [id, motion] : execution.state.motions) ids.push_back(id);
+    for (const auto& [id, proposal] : execution.state.proposals) ids.push_back(id);
     for (const std::int64_t id : ids) {
-        if (advance_motion(execution, id)) execution.state.motions.erase(id);
+        if (advance_proposal(execution, id)) execution.state.proposals.erase(id);
         // The other proposals wait for the validators of the new charter.
         if (execution.state.charter->hash != charter) return;
     }

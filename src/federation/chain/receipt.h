@@ -94,7 +94,7 @@ struct Receipt {
 
     [[nodiscard]] std::string to_text() const;
     /// True if `text` starts like the result of `to_text`.
-    [[nodiscard]] static bool is_one(std::string_view text);
+    [[nodiscard]] static bool has_header(std::string_view text);
     [[nodiscard]] static Result<Receipt> parse(std::string_view text);
 };
 

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "codec/crc32c.h"
-#include "leaves/record_fields.h"
-#include "proof/leaf.h"
 #include "record/builder.h"
 #include "record/copy.h"
 #include "record/validate.h"
@@ -15,7 +16,11 @@ namespace dlog::chain {
 
 namespace {
 
+/// The limits on the rejected records of one run, and on each one whose contents are kept.
 constexpr std::size_t kRejectedMax = 1000;
+constexpr std::size_t kRejectedBytesMax = 8 << 20;
+constexpr std::int64_t kKeptRecordSizeMax = 32 << 20;
+constexpr std::size_t kHalfHashBytes = sizeof(Hash) / 2;
 
 std::unexpected<std::string> invalid_batch(record::Error error) {
     return unexpected("invalid record batch: " + std::string(record::error_text(error)));
@@ -23,7 +28,8 @@ std::unexpected<std::string> invalid_batch(record::Error error) {
 
 std::int64_t record_size(const record::Record& record) {
     return kRecordOverhead + std::ssize(record.key.value_or(ByteView())) +
-           std::ssize(record.value.value_or(ByteView())) + std::ssize(record.headers.bytes());
+           std::ssize(record.value.value_or(ByteView())) + std::ssize(record.headers.bytes()) +
+           kHeaderOverhead * record.headers.count();
 }
 
 std::vector<record::RecordHeader> headers_of(record::RecordHeaders headers) {
@@ -88,7 +94,7 @@ Result<OutboxPosition> position_after(ByteView batch, record::ReaderScratch& scr
     for (std::int32_t left = reader->header().record_count; left > 0; --left) {
         if (const auto read = reader->next(record); !read) return invalid_batch(read.error());
     }
-    return OutboxPosition{record.offset.value + 1, leaf_of(record)};
+    return OutboxPosition{record.offset.value + 1, fingerprint_of(record)};
 }
 
 }  // namespace
@@ -103,11 +109,30 @@ Buffer RunHead::signed_bytes(const std::string& chain_id) const {
     return encode(std::string("dlog run"), chain_id, content);
 }
 
-Hash leaf_of(const record::Record& record) {
-    return proof::leaf_of(leaves::fields_of(record, false, leaves::header_fields(record.headers)));
+Hash fingerprint_of(const record::Record& record) {
+    const auto digest_of = [](std::optional<ByteView> bytes) {
+        return proof::blake3(bytes.value_or(ByteView()));
+    };
+    Hash fingerprint = hash_of(record.offset.value, record.timestamp.ms, digest_of(record.key));
+    const Hash rest = hash_of(digest_of(record.value), digest_of(record.headers.bytes()));
+    std::copy_n(rest.begin(), kHalfHashBytes, fingerprint.begin() + kHalfHashBytes);
+    return fingerprint;
+}
+
+bool has_fingerprint(const record::Record& record, const Hash& fingerprint) {
+    const Hash own = fingerprint_of(record);
+    return std::equal(own.begin(), record.value ? own.end() : own.begin() + kHalfHashBytes,
+                      fingerprint.begin());
 }
 
 std::string find_violation(const Charter& charter, const record::Record& record) {
+    // Some clients fail on such records, and an agreed record can never be removed.
+    if (record.timestamp < kNoTimestamp || record.timestamp.ms > kTimeMsMax) {
+        return "the record's timestamp is not between the years 1970 and 9999";
+    }
+    for (record::RecordHeaders headers = record.headers; headers.count() > 0;) {
+        if (!is_utf8(as_text(headers.next().key))) return "a header's name is not UTF-8";
+    }
     if (!charter.rule) return {};
     std::uint64_t steps = 0;
     const auto holds = charter.rule->test(record, 0, steps);
@@ -159,7 +184,9 @@ Result<void> verify_run(const Run& run, const Charter& charter, const std::strin
 Result<bool> RunBuilder::add(ByteView batch, Offset from) {
     const auto header = record::read_batch_header(batch);
     if (!header) return invalid_batch(header.error());
-    if (header->base_offset < from) return add_records(batch, from);
+    const auto skipped = skipped_.lower_bound(header->base_offset);
+    const bool has_skipped = skipped != skipped_.end() && skipped->first < header->next_offset();
+    if (header->base_offset < from || has_skipped) return add_records(batch, from);
     Buffer copy = canonical_copy(batch, *header);
     const auto size = inspect(copy.view(), *charter_, scratch_);
     if (!size || *size > kRunSizeMax) return add_records(batch, from);
@@ -184,11 +211,17 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
         if (!has_record) return invalid_batch(has_record.error());
         if (!*has_record) break;
         if (record.offset < from) continue;
+        const auto skipped = skipped_.find(record.offset);
+        if (skipped != skipped_.end() && has_fingerprint(record, skipped->second)) {
+            head_.outbox = {record.offset.value + 1, fingerprint_of(record)};
+            continue;
+        }
         std::string reason = kHeaderSize + record_size(record) > kRunSizeMax
                                  ? "the record is larger than 4 MiB"
                                  : find_violation(*charter_, record);
-        is_full = reason.empty() ? head_.size + size + record_size(record) > kRunSizeMax
-                                 : rejected_.size() == kRejectedMax;
+        is_full = reason.empty()
+                      ? head_.size + size + record_size(record) > kRunSizeMax
+                      : rejected_.size() == kRejectedMax || rejected_bytes_ > kRejectedBytesMax;
         if (is_full) break;
         if (reason.empty()) {
             builder.append(record.timestamp, record.key, record.value, headers_of(record.headers));
@@ -196,7 +229,7 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
         } else {
             DLOG_TRY(reject(record, std::move(reason)));
         }
-        head_.outbox = {record.offset.value + 1, leaf_of(record)};
+        head_.outbox = {record.offset.value + 1, fingerprint_of(record)};
     }
     if (builder.record_count() == 0) return !is_full;
     head_.record_count += builder.record_count();
@@ -211,16 +244,34 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
 }
 
 Result<void> RunBuilder::reject(const record::Record& record, std::string reason) {
+    // The topic must accept the batch, or this record would block the outbox forever.
+    const bool is_kept = record_size(record) <= kKeptRecordSizeMax;
+    if (!is_kept) reason += ", and too large to keep";
+    const record::Record kept = is_kept ? record : record::Record();
     const std::string offset = std::to_string(record.offset.value);
-    std::vector<record::RecordHeader> headers = headers_of(record.headers);
-    headers.push_back({as_bytes("dlog-offset"), as_bytes(offset)});
+    const std::string fingerprint = hex(fingerprint_of(record));
+    std::vector<record::RecordHeader> headers = headers_of(kept.headers);
     headers.push_back({as_bytes("dlog-error"), as_bytes(reason)});
+    headers.push_back({as_bytes("dlog-offset"), as_bytes(offset)});
+    headers.push_back({as_bytes("dlog-fingerprint"), as_bytes(fingerprint)});
     record::BatchBuilder builder({.compression = codec::Compression::kZstd, .level = {}});
-    builder.append(record.timestamp, record.key, record.value, headers);
+    builder.append(record.timestamp, kept.key, kept.value, headers);
     auto batch = builder.build();
     if (!batch) return invalid_batch(batch.error());
+    rejected_bytes_ += batch->size();
     rejected_.push_back({record.offset, std::move(reason), *std::move(batch)});
     return {};
+}
+
+std::optional<std::pair<Offset, Hash>> RunBuilder::origin_of(const record::Record& rejected) {
+    const std::vector<record::RecordHeader> headers = headers_of(rejected.headers);
+    if (headers.size() < 2) return std::nullopt;
+    const auto offset =
+        parse_as<std::int64_t>(as_text(headers.end()[-2].value.value_or(ByteView())));
+    const auto fingerprint =
+        cometbft::from_hex<Hash>(as_text(headers.back().value.value_or(ByteView())));
+    if (!offset || !fingerprint) return std::nullopt;
+    return std::pair(Offset(*offset), *fingerprint);
 }
 
 Run RunBuilder::finish() const {

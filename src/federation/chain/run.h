@@ -2,10 +2,13 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "base/buffer.h"
@@ -17,13 +20,16 @@ namespace dlog::chain {
 
 /// Limits a run's size, which bounds both its bytes and the work of validating it.
 inline constexpr std::int64_t kRunSizeMax = 4 << 20;
-/// A record's size is that of its decompressed contents plus this overhead.
+/// A record's size is that of its decompressed contents plus these overheads.
 inline constexpr std::int64_t kRecordOverhead = 64;
+inline constexpr std::int64_t kHeaderOverhead = 32;
+/// The end of the year 9999, where CometBFT's and SQL's times end.
+inline constexpr std::int64_t kTimeMsMax = 253'402'300'799'999;
 
 /// How far a member has forwarded its outbox. Only that member interprets it.
 struct OutboxPosition {
     std::int64_t next_offset = 0;
-    /// The Merkle leaf of the record before `next_offset`, by which the member detects that its
+    /// The `fingerprint_of` the record before `next_offset`, by which the member detects that its
     /// outbox was restored or recreated.
     Hash last_record = {};
 
@@ -67,7 +73,7 @@ struct Run {
 [[nodiscard]] Result<void> verify_run(const Run& run, const Charter& charter,
                                       const std::string& chain_id, record::ReaderScratch& scratch);
 
-/// Returns why the charter's rule rejects the record, or an empty string.
+/// Returns why the charter's rule or the format rejects the record, or an empty string.
 [[nodiscard]] std::string find_violation(const Charter& charter, const record::Record& record);
 
 /// Concatenates buffers.
@@ -80,11 +86,18 @@ class RunBuilder {
     struct Rejected {
         Offset offset;
         std::string reason;
-        Buffer batch;  ///< The record, with headers that give its offset and the reason.
+        Buffer batch;  ///< The record, with headers for its origin and the reason.
     };
 
-    RunBuilder(CharterPtr charter, record::ReaderScratch& scratch)
-        : charter_(std::move(charter)), scratch_(scratch) {}
+    /// The fingerprints of records that were rejected earlier, by offset.
+    using Skipped = std::map<Offset, Hash>;
+
+    /// `skipped` records are neither added nor rejected again, whatever the rule is now.
+    RunBuilder(CharterPtr charter, record::ReaderScratch& scratch, Skipped skipped = {})
+        : charter_(std::move(charter)), scratch_(scratch), skipped_(std::move(skipped)) {}
+    /// Returns the offset and fingerprint in a record of `Rejected::batch`.
+    [[nodiscard]] static std::optional<std::pair<Offset, Hash>> origin_of(
+        const record::Record& rejected);
 
     /// Adds the records from offset `from` on of one whole, committed data batch. Returns false if
     /// the run is full before the batch ends.
@@ -103,12 +116,16 @@ class RunBuilder {
 
     CharterPtr charter_;
     record::ReaderScratch& scratch_;
+    const Skipped skipped_;
     RunHead head_;
     std::vector<Buffer> batches_;
     std::vector<Rejected> rejected_;
+    std::size_t rejected_bytes_ = 0;
 };
 
-/// The Merkle leaf of a record.
-[[nodiscard]] Hash leaf_of(const record::Record& record);
+/// The first half covers a record's offset, timestamp and key, and the second half the rest.
+[[nodiscard]] Hash fingerprint_of(const record::Record& record);
+/// Also true if the record has lost its value, as it does when its key is forgotten.
+[[nodiscard]] bool has_fingerprint(const record::Record& record, const Hash& fingerprint);
 
 }  // namespace dlog::chain

@@ -12,7 +12,7 @@ namespace dlog::chain {
 namespace {
 
 constexpr std::size_t kUnbondingsMax = 8;
-constexpr std::size_t kConvictionsKept = 16;
+constexpr std::size_t kMisbehaviorsKept = 16;
 
 Result<std::int64_t> staked_amount(const State& state, const Transaction& transaction) {
     if (state.charter->mechanism != Mechanism::kStake) {
@@ -70,7 +70,7 @@ void release_stake(Execution& execution) {
     }
 }
 
-Result<void> convict(Execution& execution, const Transaction& transaction) {
+Result<void> apply_evidence(Execution& execution, const Transaction& transaction) {
     State& state = execution.state;
     const auto found = state.members.find(transaction.account);
     const auto evidence = decode<Evidence>(transaction.data);
@@ -79,20 +79,20 @@ Result<void> convict(Execution& execution, const Transaction& transaction) {
     }
     MemberState& member = found->second;
     const cometbft::Vote& first = evidence->first;
-    if (first.height <= member.convicted_height || first.height > state.height) {
+    if (first.height <= member.evidence_height || first.height > state.height) {
         return unexpected("the evidence is from a future height, or is already punished");
     }
     if (!first.is_signed_by(member.key, state.chain_id) ||
         !evidence->second.is_signed_by(member.key, state.chain_id)) {
         return unexpected("the evidence is not signed by " + transaction.account);
     }
-    member.convicted_height = state.height;
+    member.evidence_height = state.height;
     std::int64_t slashed = std::exchange(member.bonded, 0);
     for (const auto& [time_ms, amount] : std::exchange(member.unbonding, {})) slashed += amount;
-    if (state.convictions.size() == kConvictionsKept) {
-        state.convictions.erase(state.convictions.begin());
+    if (state.misbehaviors.size() == kMisbehaviorsKept) {
+        state.misbehaviors.erase(state.misbehaviors.begin());
     }
-    state.convictions.push_back({transaction.account, state.height, slashed, *evidence});
+    state.misbehaviors.push_back({transaction.account, state.height, slashed, *evidence});
     execution.post({"evidence", transaction.account, 0,
                     "conflicting votes at height " + std::to_string(first.height) + ", round " +
                         std::to_string(first.round) + "; slashed " + std::to_string(slashed)});

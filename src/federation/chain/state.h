@@ -44,20 +44,20 @@ struct MemberState {
     /// Amounts by the time of their release, in ms.
     std::map<std::int64_t, std::int64_t> unbonding = {};
     /// Votes up to this height are no longer accepted as evidence.
-    Height convicted_height = 0;
+    Height evidence_height = 0;
     std::int64_t paid_mebibytes = 0;
     /// The time of the last storage challenge that the member has passed, in ms.
     std::int64_t proved_challenge_ms = 0;
 
     auto fields(this auto& self) {
         return std::tie(self.key, self.next_sequence, self.last_run, self.outbox, self.bonded,
-                        self.unbonding, self.convicted_height, self.paid_mebibytes,
+                        self.unbonding, self.evidence_height, self.paid_mebibytes,
                         self.proved_challenge_ms);
     }
 };
 
 /// A proposed change of the charter.
-struct Motion {
+struct CharterProposal {
     std::string proposer;
     Settings changes;  ///< An empty value removes the setting.
     std::map<std::string, bool> votes = {};
@@ -108,7 +108,7 @@ struct Evidence {
     auto fields(this auto& self) { return std::tie(self.first, self.second); }
 };
 
-struct Conviction {
+struct Misbehavior {
     std::string member;
     Height height = 0;  ///< The block that has the evidence.
     std::int64_t slashed = 0;
@@ -140,19 +140,19 @@ struct State {
     std::int64_t supply = 0;
     std::map<std::string, Account> accounts = {};
     std::map<std::string, MemberState> members = {};
-    std::map<std::int64_t, Motion> motions = {};
-    std::int64_t next_motion = 1;
+    std::map<std::int64_t, CharterProposal> proposals = {};
+    std::int64_t next_proposal = 1;
     WorkState work = {};
     Challenge challenge = {};
     /// The latest ones. The ledger has all.
-    std::vector<Conviction> convictions = {};
+    std::vector<Misbehavior> misbehaviors = {};
 
     /// All but the charter and the history, which `encode_state` adds.
     auto fields(this auto& self) {
         return std::tie(self.chain_id, self.height, self.last_block, self.time_ms, self.proposer,
                         self.validators, self.end_offset, self.ledger_end, self.total_size,
-                        self.supply, self.accounts, self.members, self.motions, self.next_motion,
-                        self.work, self.challenge, self.convictions);
+                        self.supply, self.accounts, self.members, self.proposals,
+                        self.next_proposal, self.work, self.challenge, self.misbehaviors);
     }
 };
 

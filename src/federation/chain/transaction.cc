@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/ascii.h"
 #include "base/hex.h"
 #include "base/joined.h"
 #include "base/json.h"
@@ -43,7 +44,18 @@ Result<void> Transaction::verify(const std::vector<PublicKey>& keys, std::int64_
 }
 
 std::string Transaction::command() const {
-    return action + (arguments.empty() ? "" : " ") + joined(arguments, " ");
+    const auto is_plain = [](char c) {
+        return is_alphanumeric(c) || std::string_view("=./:_-").contains(c);
+    };
+    std::string text = action;
+    for (const std::string& argument : arguments) {
+        const std::string_view quote =
+            !argument.empty() && std::ranges::all_of(argument, is_plain) ? "" : "'";
+        text.append(" ").append(quote);
+        for (const char c : argument) text += c == '\'' ? std::string("'\\''") : std::string(1, c);
+        text += quote;
+    }
+    return text;
 }
 
 std::string Transaction::to_json() const {

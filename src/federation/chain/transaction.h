@@ -34,7 +34,7 @@ struct Transaction {
     /// Checks that at least `threshold` of `keys` have signed, and that nobody else has.
     [[nodiscard]] Result<void> verify(const std::vector<PublicKey>& keys,
                                       std::int64_t threshold) const;
-    /// The action and its arguments, such as "transfer bob 10".
+    /// The action and its arguments, quoted as for a shell: append 'a b' key
     [[nodiscard]] std::string command() const;
 
     /// The form that signers pass around and the RPC accepts. It has no `data`.

@@ -33,17 +33,10 @@ ByteView take_batches(ByteView& batches, Offset end) {
 
 }  // namespace
 
-Task<Result<Offset>> Archive::offset_at(std::string topic, Timestamp time) {
-    const std::vector<std::int32_t> partitions = {0};
-    DLOG_CO_TRY_ASSIGN(const auto listed,
-                       co_await client::list_offsets(cluster_, topic, partitions, time,
-                                                     cluster_.default_deadline()));
-    co_return listed.at(0).offset;
-}
-
 Task<Result<chain::CharterPtr>> Archive::genesis() {
     const std::string topic = topics_.blocks();
-    DLOG_CO_TRY_ASSIGN(const Offset end, co_await offset_at(topic, client::kLatestOffset));
+    DLOG_CO_TRY_ASSIGN(const Offset end,
+                       co_await offset_at(cluster_, topic, client::kLatestOffset));
     if (end == Offset{0}) co_return fatal("the topic " + topic + " is empty");
     DLOG_CO_TRY_ASSIGN(const Buffer batch, co_await read_batches(cluster_, topic, Offset{0}, 1));
     DLOG_CO_TRY_ASSIGN(const auto values, values_in(batch, Offset{0}));
@@ -128,7 +121,7 @@ Task<Result<chain::Receipt>> Archive::prove(Offset offset) {
     const auto first_state = chain::genesis_state(std::move(charter));
     if (!first_state) co_return fatal(first_state.error());
     DLOG_CO_TRY_ASSIGN(const Offset end,
-                       co_await offset_at(topics_.blocks(), client::kLatestOffset));
+                       co_await offset_at(cluster_, topics_.blocks(), client::kLatestOffset));
     DLOG_CO_TRY_ASSIGN(const StoredBlock target, co_await find(offset, end.value - 1));
     chain::Receipt receipt;
     DLOG_CO_TRY_ASSIGN(receipt.record, co_await prove_in(&target, offset));
@@ -174,8 +167,10 @@ Task<Result<chain::StorageProof>> Archive::prove_storage(chain::Challenge challe
 
 Task<Result<std::string>> Archive::status() {
     const std::string topic = topics_.status();
-    DLOG_CO_TRY_ASSIGN(const Offset start, co_await offset_at(topic, client::kEarliestOffset));
-    DLOG_CO_TRY_ASSIGN(const Offset end, co_await offset_at(topic, client::kLatestOffset));
+    DLOG_CO_TRY_ASSIGN(const Offset start,
+                       co_await offset_at(cluster_, topic, client::kEarliestOffset));
+    DLOG_CO_TRY_ASSIGN(const Offset end,
+                       co_await offset_at(cluster_, topic, client::kLatestOffset));
     if (start >= end) {
         co_return fatal("no process has reported on " + topics_.records +
                         " lately: start one with `dlog federation run`");

@@ -37,7 +37,6 @@ class Archive {
     [[nodiscard]] Task<Result<std::string>> status();
 
   private:
-    [[nodiscard]] Task<Result<Offset>> offset_at(std::string topic, Timestamp time);
     /// Finds the block, up to `last`, that has the record.
     [[nodiscard]] Task<Result<StoredBlock>> find(Offset offset, Height last);
     [[nodiscard]] Task<Result<chain::RecordProof>> prove_in(const StoredBlock* block,

@@ -26,7 +26,7 @@ Task<void> read_found([[maybe_unused]] port::Gate::Hold hold, Driver& driver,
     stream.close();
 }
 
-Task<void> write_requests(Driver& driver, port::Connection& stream) {
+Task<void> write_requests(Driver& driver, port::Connection& stream, port::Gate& reading) {
     const member::Member& member = driver.member();
     port::Clock& clock = driver.ports().clock;
     Duration put_interval = seconds(1);
@@ -44,7 +44,7 @@ Task<void> write_requests(Driver& driver, port::Connection& stream) {
             requests.emplace_back(dht::frame_request(terms.key));
         }
         if (!requests.empty() && !co_await stream.write(std::move(requests))) co_return;
-    } while (co_await driver.pause(kLookupInterval));
+    } while (co_await driver.pause(kLookupInterval) && reading.held() > 0);
 }
 
 }  // namespace
@@ -53,16 +53,17 @@ Task<void> discover(Driver& driver, DhtLauncher launch) {
     constexpr char kActivity[] = "use the DHT";
     do {
         port::StartResult started = launch();
-        if (!driver.note(kActivity, started ? Result<void>() : fatal(started.error()))) continue;
+        if (!driver.record_result(kActivity, started ? Result<void>() : fatal(started.error())))
+            continue;
         port::Connection& stream = *started->streams.at(0);
         const port::CloseAtStop closer(driver.stopping, stream);
         port::Gate reading;
         driver.ports().spawn.spawn(read_found(reading.enter(), driver, stream));
-        co_await write_requests(driver, stream);
+        co_await write_requests(driver, stream, reading);
         stream.close();
         while (reading.held() > 0) co_await reading.left().wait();
         const std::string reason = co_await started->process->ended(seconds(1));
-        driver.note(kActivity, fatal("dlog-dht has ended with " + reason));
+        driver.record_result(kActivity, fatal("dlog-dht has ended with " + reason));
     } while (co_await driver.pause(seconds(5)));
 }
 

@@ -6,6 +6,13 @@
 
 namespace dlog::federator {
 
+namespace {
+
+constexpr char kWriting[] = "write to the cluster";
+constexpr Duration kSlowWrite = seconds(3);
+
+}  // namespace
+
 Driver::Driver(const port::Ports& ports, member::Config config, Recovered recovered,
                Archive& archive)
     : ports_(ports),
@@ -34,12 +41,14 @@ Task<void> Driver::write_all(Store& store) {
             continue;
         }
         const Store::Plan plan = store.plan(writes_);
+        writing_since_ = ports_.clock.now();
         for (;;) {
             const auto written = co_await store.perform(plan);
             if (!written && is_fatal(written.error())) co_return stop(written.error());
-            if (note("write to the cluster", written)) break;
+            if (record_result(kWriting, written)) break;
             if (!co_await pause(milliseconds(200))) co_return;
         }
+        writing_since_ = kNever;
         step(member::Persisted{plan.write_count});
     }
 }
@@ -52,7 +61,7 @@ void Driver::stop(std::optional<client::Error> error) {
     changed.notify_all();
 }
 
-bool Driver::note(const std::string& activity, const Result<void>& result) {
+bool Driver::record_result(const std::string& activity, const Result<void>& result) {
     if (stopping.is_raised()) return result.has_value();
     if (result) {
         if (problems_.erase(activity) > 0) ports_.log.info("can " + activity + " again");
@@ -67,6 +76,9 @@ std::vector<std::string> Driver::problems() const {
     std::vector<std::string> all;
     for (const auto& [activity, error] : problems_)
         all.push_back("cannot " + activity + ": " + error);
+    if (writing_since_ < ports_.clock.now() - kSlowWrite && !problems_.contains(kWriting)) {
+        all.emplace_back("a write to the cluster is taking more than 3 s");
+    }
     return all;
 }
 

@@ -40,7 +40,7 @@ class Driver final : private port::Timer {
 
     /// Records whether the last attempt of an activity has failed, and logs each change. Returns
     /// true for a success.
-    bool note(const std::string& activity, const Result<void>& result);
+    bool record_result(const std::string& activity, const Result<void>& result);
     [[nodiscard]] std::vector<std::string> problems() const;
 
     [[nodiscard]] const port::Ports& ports() const { return ports_; }
@@ -60,6 +60,8 @@ class Driver final : private port::Timer {
     member::Member member_;
     Links links_;
     std::deque<member::Write> writes_;
+    /// When the write that is under way began.
+    Instant writing_since_ = kNever;
     std::map<std::string, std::string> problems_;
     std::optional<client::Error> failure_;
 };

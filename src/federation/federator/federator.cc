@@ -33,10 +33,16 @@ Task<Result<port::ListenerPtr>> Federator::listen(port::Endpoint endpoint) {
 
 Task<Result<Recovered>> Federator::recover() {
     for (;;) {
-        auto recovered = co_await store_.recover(options_.is_restored);
+        // Unlike the calls of a recovery, this fails at once, so that a wrong address is logged.
+        const auto connected = co_await cluster_.any_connection();
+        Result<Recovered> recovered;
+        if (connected) recovered = co_await store_.recover(options_.is_restored);
+        if (!connected) recovered = unexpected(connected.error());
         const chain::PublicKey& key = options_.member.key.public_key();
-        if (recovered && !recovered->state->charter->name_of(key).empty()) {
-            const auto created = co_await set_up_outbox(cluster_, topics_);
+        if (recovered) {
+            const chain::CharterPtr& charter = recovered->state->charter;
+            const auto created =
+                co_await set_up_outbox(cluster_, charter, !charter->name_of(key).empty());
             if (!created) recovered = unexpected(created.error());
         }
         if (recovered || !recovered.error().is_retriable()) co_return recovered;
@@ -48,10 +54,14 @@ Task<Result<Recovered>> Federator::recover() {
 Task<Result<void>> Federator::run() {
     // Listening comes first, so that a second process started by mistake fences nobody.
     DLOG_CO_TRY_ASSIGN(const port::ListenerPtr peers, co_await listen(options_.listen));
+    if (options_.rpc) DLOG_CO_TRY(co_await listen(*options_.rpc));
     auto recovered = co_await recover();
+    // `stop` may have resumed this from within `Cluster::close`, which must return before the
+    // caller destroys the cluster.
+    co_await port::yield(ports_.spawn);
     if (cluster_.is_closed()) co_return {};
     if (!recovered) co_return unexpected(recovered.error());
-    // An open RPC port shows that the topics exist.
+    // The RPC port stays open only from here on, which shows that the topics exist.
     port::ListenerPtr rpc;
     if (options_.rpc) {
         DLOG_CO_TRY_ASSIGN(rpc, co_await listen(*options_.rpc));
@@ -64,6 +74,11 @@ Task<Result<void>> Federator::run() {
                      {"height", member.state()->height},
                      {"listen", options_.listen.text()},
                      {"rpc", options_.rpc ? options_.rpc->text() : "none"}});
+    if (member.is_abstaining())
+        ports_.log.warn("this member abstains until a later block is decided");
+    if (options_.launch_dht && options_.member.address.empty()) {
+        ports_.log.warn("no address is published in the DHT: give one with --advertise");
+    }
     driver.step(member::Tick());
     driver.links().accept_from(*peers);
     Forwarder forwarder(driver, outbox_cluster_, options_.outbox_from);
@@ -73,6 +88,7 @@ Task<Result<void>> Federator::run() {
     tasks.push_back(mine(driver, options_.hashes_per_second));
     tasks.push_back(prove_storage(driver, archive_));
     tasks.push_back(report());
+    tasks.push_back(watch_topics());
     tasks.push_back(close_at_stop({peers.get(), rpc.get()}));
     if (rpc) tasks.push_back(serve_rpc(driver, archive_, *rpc));
     if (options_.launch_dht) tasks.push_back(discover(driver, options_.launch_dht));
@@ -98,15 +114,22 @@ Task<void> Federator::close_at_stop(std::vector<port::Listener*> listeners) {
     co_await driver_->links().close();
 }
 
+Task<void> Federator::watch_topics() {
+    do {
+        driver_->record_result("keep the topics complete",
+                               co_await check_topics(cluster_, topics_));
+    } while (co_await driver_->pause(seconds(5)));
+}
+
 /// Writes the status to a topic, where the console and the command line read it under its ACLs.
 Task<void> Federator::report() {
-    const std::string source = source_of(driver_->member().state()->chain_id);
+    const std::string source = mirror_source_for(driver_->member().state()->chain_id);
     do {
         const member::Now now = driver_->now();
         const std::string status = status_json(driver_->member(), now, driver_->problems());
         const Buffer batch = batch_of({Buffer::copy_of(as_bytes(status))}, now.wall);
-        driver_->note("report the status",
-                      co_await append_at_end(cluster_, topics_.status(), source, batch));
+        driver_->record_result("report the status",
+                               co_await append_at_end(cluster_, topics_.status(), source, batch));
     } while (co_await driver_->pause(seconds(1)));
 }
 

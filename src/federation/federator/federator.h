@@ -9,6 +9,7 @@
 #include "client/cluster.h"
 #include "federator/discovery.h"
 #include "federator/driver.h"
+#include "federator/forwarder.h"
 
 namespace dlog::federator {
 
@@ -18,8 +19,7 @@ struct Options {
     std::optional<port::Endpoint> rpc = {};
     /// The topics come from a backup or a mirror. See `Store::recover`.
     bool is_restored = false;
-    /// See `Forwarder`.
-    std::optional<Offset> outbox_from = {};
+    std::optional<OutboxResumption> outbox_from = {};
     std::int64_t hashes_per_second = 100'000;
     DhtLauncher launch_dht = {};  ///< Empty without a DHT.
 };
@@ -42,6 +42,7 @@ class Federator {
     [[nodiscard]] Task<Result<port::ListenerPtr>> listen(port::Endpoint endpoint);
     [[nodiscard]] Task<Result<Recovered>> recover();
     [[nodiscard]] Task<void> report();
+    [[nodiscard]] Task<void> watch_topics();
     [[nodiscard]] Task<void> close_at_stop(std::vector<port::Listener*> listeners);
 
     const port::Ports ports_;

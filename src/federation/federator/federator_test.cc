@@ -169,7 +169,7 @@ TEST_CASE("records arrive once and in order while nodes and members lose power")
         firms.world.run_for(seconds(30));
         const chain::State& state =
             *Firms::program(firms.members[0]).federator.driver()->member().state();
-        CHECK(state.convictions.empty());
+        CHECK(state.misbehaviors.empty());
         for (const auto& [name, account] : state.accounts)
             CHECK_MESSAGE(account.balance > 1000, name, " proved no storage");
         Archive archive(firms.clients[1], {"t"});
@@ -189,11 +189,62 @@ TEST_CASE("a second process of a member fences the first, which exits before it 
     firms.world.run_for(seconds(60));
     CHECK(Firms::program(first).outcome.contains("another process has taken over"));
     CHECK(Firms::program(firms.members[3]).outcome == "");
-    CHECK(
-        Firms::program(firms.members[0]).federator.driver()->member().state()->convictions.empty());
+    CHECK(Firms::program(firms.members[0])
+              .federator.driver()
+              ->member()
+              .state()
+              ->misbehaviors.empty());
     Firms::program(firms.members[3]).federator.stop();
     firms.world.run_for(seconds(5));
     CHECK(Firms::program(firms.members[3]).outcome == "stopped");
+}
+
+TEST_CASE("a process that is fenced just before its checkpoint deletes nothing") {
+    Firms firms(1);
+    firms.world.kill(*firms.members[0]);
+    Store first(firms.clients[0], firms.genesis);
+    Store second(firms.clients[0], firms.genesis);
+    for (Store* const store : {&first, &second})
+        REQUIRE(firms.run(store->recover(false)).has_value());
+    const auto start = [&] {
+        return firms.run(offset_at(firms.clients[0], "t.journal", client::kEarliestOffset));
+    };
+    const Offset before = start().value();
+    const auto write_checkpoint = [&](Store& store) {
+        std::deque<member::Write> writes = {
+            {{}, chain::encode(member::JournalEntry(member::Checkpoint())), true}};
+        return firms.run(store.perform(store.plan(writes)));
+    };
+    CHECK(!write_checkpoint(first).has_value());
+    CHECK(start().value() == before);
+    CHECK(write_checkpoint(second).has_value());
+    CHECK(start().value() > before);
+}
+
+TEST_CASE(
+    "an outbox that is replaced while its member waits for a quorum is reported, not skipped") {
+    Firms firms(1);
+    for (const std::size_t firm : {2, 3}) {
+        firms.write(firm);
+        firms.converge();
+    }
+    for (const std::size_t firm : {2, 3}) firms.world.kill(*firms.members[firm]);
+    for (int i = 0; i < 2; ++i) {
+        firms.write(0);
+        firms.world.run_for(seconds(1));
+    }
+    const Values agreed = firms.written[0];
+    REQUIRE(firms.run(client::delete_topics(firms.clients[0], {"t.out"}, kNever)).has_value());
+    REQUIRE(firms.run(set_up_outbox(firms.clients[0], firms.genesis, true)).has_value());
+    firms.clients[0].forget_topic("t.out");
+    for (int i = 0; i < 5; ++i) firms.write(0);
+    for (const std::size_t firm : {2, 3}) firms.world.restart(*firms.members[firm]);
+    firms.world.run_for(seconds(30));
+    firms.written[0] = agreed;
+    firms.converge();
+    const Driver& driver = *Firms::program(firms.members[0]).federator.driver();
+    CHECK(driver.member().state()->end_offset == 4);
+    CHECK(driver.problems().at(0).contains("--outbox-from 2:OFFSET"));
 }
 
 TEST_CASE("a member whose topics were deleted downloads them again") {
@@ -215,6 +266,22 @@ TEST_CASE("a member whose topics were deleted downloads them again") {
     firms.clients[2].forget_topic("t");
     firms.world.restart(*firms.members[2]);
     firms.write(2);
+    firms.converge();
+}
+
+TEST_CASE("a lost ledger is rebuilt from the blocks, and a lost journal begins an abstention") {
+    Firms firms(3);
+    for (std::size_t i = 0; i < 4; ++i) firms.write(i);
+    firms.converge();
+    for (std::size_t firm = 0; firm < 4; ++firm) {
+        firms.world.kill(*firms.members[firm]);
+        const Values deleted = firm == 0 ? Values{"t.ledger", "t.journal"} : Values{"t.ledger"};
+        REQUIRE(firms.run(client::delete_topics(firms.clients[firm], deleted, kNever)).has_value());
+    }
+    for (sim::Host* const host : firms.members) firms.world.restart(*host);
+    firms.converge();
+    CHECK(Firms::program(firms.members[0]).federator.driver()->member().is_abstaining());
+    firms.write(0);
     firms.converge();
 }
 

@@ -14,19 +14,31 @@ namespace dlog::federator {
 namespace {
 
 constexpr Duration kMaintenanceInterval = seconds(10);
+/// After a longer gap between fetches, the outbox may have been replaced.
+constexpr Duration kUnwatchedMax = milliseconds(500);
+constexpr char kSettingUp[] = "set up the outbox";
+/// More than the runs that can be pending have rejected.
+constexpr std::int64_t kRecentRejectedMax = 10'000;
 constexpr char kForwarding[] = "forward the outbox";
 
 }  // namespace
 
-Forwarder::Forwarder(Driver& driver, client::Cluster& cluster, std::optional<Offset> resume_offset)
+Forwarder::Forwarder(Driver& driver, client::Cluster& cluster,
+                     std::optional<OutboxResumption> resumption)
     : driver_(driver),
       member_(driver.member()),
       cluster_(cluster),
       topics_{member_.config().genesis->topic},
-      resume_offset_(resume_offset) {}
+      resumption_(resumption) {}
 
 Task<void> Forwarder::run() {
     while (!driver_.stopping.is_raised()) {
+        if (member_.name().empty() && epoch_ != member_.outbox_epoch()) {
+            epoch_ = member_.outbox_epoch();
+            driver_.record_result(
+                kSettingUp, co_await set_up_outbox(cluster_, member_.state()->charter, false));
+            continue;
+        }
         if (!member_.wants_run()) {
             co_await driver_.changed.wait();
             continue;
@@ -40,7 +52,7 @@ Task<void> Forwarder::run() {
                                            .isolation = client::Isolation::kReadCommitted});
         const auto followed = co_await follow(&fetcher);
         co_await fetcher.close();
-        if (!driver_.note(kForwarding, followed))
+        if (!driver_.record_result(kForwarding, followed))
             static_cast<void>(co_await driver_.pause(seconds(1)));
     }
 }
@@ -54,6 +66,7 @@ Task<bool> Forwarder::await_capacity() {
 }
 
 Task<Result<TopicId>> Forwarder::check_outbox() {
+    driver_.record_result(kSettingUp, co_await set_up_outbox(cluster_, charter_, true));
     cluster_.forget_topic(topics_.outbox());
     DLOG_CO_TRY_ASSIGN(const auto info,
                        co_await cluster_.shape_of(topics_.outbox(), cluster_.default_deadline()));
@@ -62,36 +75,80 @@ Task<Result<TopicId>> Forwarder::check_outbox() {
     if (info->partitions.size() != 1) {
         is_whole = fatal("only partition 0 of " + topics_.outbox() + " is forwarded");
     }
-    driver_.note("forward all partitions", is_whole);
+    driver_.record_result("forward all partitions", is_whole);
     co_return info->id;
 }
 
 Task<Result<bool>> Forwarder::matches(chain::OutboxPosition position) {
     const Offset next(position.next_offset);
-    const std::vector<std::int32_t> partitions = {0};
-    const auto list = [&](Timestamp time) {
-        return client::list_offsets(cluster_, topics_.outbox(), partitions, time,
-                                    cluster_.default_deadline(), client::Isolation::kReadCommitted);
-    };
-    DLOG_CO_TRY_ASSIGN(const auto start, co_await list(client::kEarliestOffset));
-    if (start.at(0).offset >= next) co_return start.at(0).offset == next;
-    DLOG_CO_TRY_ASSIGN(const auto end, co_await list(client::kLatestOffset));
-    if (end.at(0).offset < next) co_return false;
+    const std::string outbox = topics_.outbox();
+    DLOG_CO_TRY_ASSIGN(const Offset start,
+                       co_await offset_at(cluster_, outbox, client::kEarliestOffset));
+    if (start >= next) co_return start == next;
+    DLOG_CO_TRY_ASSIGN(const Offset end,
+                       co_await offset_at(cluster_, outbox, client::kLatestOffset));
+    if (end < next) co_return false;
     DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
                        co_await client::fetch_once(&cluster_, topics_.outbox(), 0, next - 1));
     client::RecordCursor cursor(fetched);
     DLOG_CO_TRY_ASSIGN(const record::Record* const record, cursor.next());
-    co_return record != nullptr&& chain::leaf_of(*record) == position.last_record;
+    co_return record != nullptr && record->offset == next - 1 &&
+        chain::has_fingerprint(*record, position.last_record);
 }
 
 Task<Result<Offset>> Forwarder::find_start() {
     DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await matches(position_));
-    if (is_intact) co_return Offset(position_.next_offset);
-    if (resume_offset_) co_return *resume_offset_;
-    co_return fatal("the federation has the records of " + topics_.outbox() + " below offset " +
-                    std::to_string(position_.next_offset) +
-                    ", but the topic was restored, recreated or trimmed since. Start again with "
-                    "--outbox-from and the offset of its first record that the federation lacks");
+    const Offset agreed(position_.next_offset);
+    is_resuming_ = !is_intact && resumption_ && resumption_->agreed == agreed;
+    if (is_intact) co_return agreed;
+    if (is_resuming_) {
+        driver_.ports().log.warn("resuming the outbox at --outbox-from",
+                                 {{"offset", resumption_->resume}});
+        co_return resumption_->resume;
+    }
+    const std::string number = std::to_string(agreed.value);
+    co_return fatal(
+        "the federation has the records of " + topics_.outbox() + " below offset " + number +
+        ", but the topic was restored, recreated or trimmed since. Start again with "
+        "--outbox-from " +
+        number + ":OFFSET, where OFFSET is that of its first record that the federation lacks");
+}
+
+Task<Result<void>> Forwarder::load_rejected(Offset from) {
+    skipped_.clear();
+    const std::string topic = topics_.rejected();
+    DLOG_CO_TRY_ASSIGN(const Offset start,
+                       co_await offset_at(cluster_, topic, client::kEarliestOffset));
+    DLOG_CO_TRY_ASSIGN(
+        const auto range,
+        co_await range_of(cluster_, topic, mirror_source_for(member_.state()->chain_id)));
+    for (Offset at = range.end - 1; at >= std::max(start, range.end - kRecentRejectedMax);
+         at = at - 1) {
+        DLOG_CO_TRY_ASSIGN(const Buffer batches, co_await read_batches(cluster_, topic, at, 1));
+        const auto batch = record::BatchSplitter(batches.view()).next().value();
+        auto reader = record::BatchReader::open(batch->bytes, scratch_);
+        record::Record record;
+        if (!reader || !reader->next(record).value_or(false)) break;
+        const auto origin = chain::RunBuilder::origin_of(record);
+        if (!origin || origin->first < from) break;
+        skipped_.insert(*origin);
+    }
+    co_return {};
+}
+
+Task<Result<void>> Forwarder::check_backlog() {
+    const std::string outbox = topics_.outbox();
+    std::vector<std::int32_t> partitions = {0};
+    DLOG_CO_TRY_ASSIGN(const auto written, co_await client::list_offsets(
+                                               cluster_, outbox, std::move(partitions),
+                                               client::kLatestOffset, cluster_.default_deadline()));
+    DLOG_CO_TRY_ASSIGN(const Offset stable,
+                       co_await offset_at(cluster_, outbox, client::kLatestOffset));
+    const bool is_blocked = stable < written.at(0).offset;
+    if (std::exchange(blocked_at_, is_blocked ? stable : kNoOffset) != stable || !is_blocked)
+        co_return {};
+    co_return fatal("a transaction at offset " + std::to_string(stable.value) + " of " + outbox +
+                    " has been open for more than 10 s: see `dlog txn list`");
 }
 
 /// Deletes the agreed records but the last, by which `matches` recognizes the outbox.
@@ -110,27 +167,28 @@ Task<Result<void>> Forwarder::trim() {
 }
 
 Task<Result<void>> Forwarder::follow(client::Fetcher* fetcher) {
-    DLOG_CO_TRY(co_await set_up_outbox(cluster_, topics_));
     DLOG_CO_TRY_ASSIGN(const TopicId id, co_await check_outbox());
-    // With the rule on the outbox, a producer learns of a violation at once.
-    std::vector<client::SettingChange> rule = {{"rule", std::nullopt}};
-    if (charter_->rule) rule[0].value = charter_->rule->text();
-    driver_.note("set the outbox's rule",
-                 co_await client::alter_settings(cluster_, {.name = topics_.outbox()}, rule, false,
-                                                 cluster_.default_deadline()));
     DLOG_CO_TRY_ASSIGN(const Offset start, co_await find_start());
+    DLOG_CO_TRY(co_await load_rejected(start));
     fetcher->assign(topics_.outbox(), 0, start);
     port::Clock& clock = driver_.ports().clock;
-    for (Instant maintain_at = clock.now() + kMaintenanceInterval; co_await await_capacity();) {
+    Instant polled_at = clock.now();
+    for (Instant maintain_at = polled_at + kMaintenanceInterval; co_await await_capacity();) {
         DLOG_CO_TRY_ASSIGN(const auto polled, co_await fetcher->poll(cluster_.default_deadline()));
         const client::TopicInfoPtr info = cluster_.known_topic(topics_.outbox());
         if (info != nullptr && info->id != id) co_return {};
+        if (clock.now() > std::exchange(polled_at, clock.now()) + kUnwatchedMax && !is_resuming_) {
+            DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await matches(position_));
+            if (!is_intact) co_return {};
+        }
         for (const client::Fetched& fetched : polled) DLOG_CO_TRY(co_await forward(&fetched));
-        driver_.note(kForwarding, {});
+        driver_.record_result(kForwarding, {});
         if (clock.now() < maintain_at) continue;
         maintain_at = clock.now() + kMaintenanceInterval;
-        DLOG_CO_TRY(co_await check_outbox());
-        driver_.note("delete agreed records from the outbox", co_await trim());
+        DLOG_CO_TRY_ASSIGN(const TopicId present, co_await check_outbox());
+        if (present != id) co_return {};
+        driver_.record_result("forward the latest records", co_await check_backlog());
+        driver_.record_result("delete agreed records from the outbox", co_await trim());
     }
     co_return {};
 }
@@ -138,7 +196,7 @@ Task<Result<void>> Forwarder::follow(client::Fetcher* fetcher) {
 Task<Result<void>> Forwarder::forward(const client::Fetched* fetched) {
     Offset from = fetched->from;
     for (std::size_t next = 0; next < fetched->batches.size() && co_await await_capacity();) {
-        chain::RunBuilder builder(charter_, scratch_);
+        chain::RunBuilder builder(charter_, scratch_, skipped_);
         for (; next < fetched->batches.size(); ++next) {
             const auto is_added = builder.add(fetched->batches[next], from);
             if (!is_added) co_return fatal(is_added.error());
@@ -157,7 +215,7 @@ Task<Result<void>> Forwarder::submit(const chain::RunBuilder* builder) {
         std::vector<Buffer> batches;
         for (const auto& one : rejected) batches.push_back(one.batch);
         DLOG_CO_TRY(co_await append_at_end(cluster_, topics_.rejected(),
-                                           source_of(member_.state()->chain_id),
+                                           mirror_source_for(member_.state()->chain_id),
                                            chain::concatenate(batches)));
         driver_.ports().log.warn("moved records from the outbox to the topic of rejected records",
                                  {{"count", rejected.size()},
@@ -166,6 +224,8 @@ Task<Result<void>> Forwarder::submit(const chain::RunBuilder* builder) {
     }
     chain::Run run = builder->finish();
     position_ = run.head.outbox;
+    is_resuming_ = false;
+    skipped_.erase(skipped_.begin(), skipped_.lower_bound(Offset(position_.next_offset)));
     driver_.step(member::Forward{epoch_, std::move(run)});
     co_return {};
 }

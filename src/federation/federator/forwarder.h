@@ -10,11 +10,17 @@
 
 namespace dlog::federator {
 
+/// Where to continue if the outbox does not match the agreed position. It names that position, so
+/// that it cannot apply to a later mismatch.
+struct OutboxResumption {
+    Offset agreed;
+    Offset resume;
+};
+
 class Forwarder {
   public:
     /// `cluster` must not be used for other fetches, which would wait behind its long polls.
-    /// `resume_offset` is where to continue if the outbox does not match the agreed position.
-    Forwarder(Driver& driver, client::Cluster& cluster, std::optional<Offset> resume_offset);
+    Forwarder(Driver& driver, client::Cluster& cluster, std::optional<OutboxResumption> resumption);
 
     /// Returns when the driver stops.
     [[nodiscard]] Task<void> run();
@@ -24,11 +30,14 @@ class Forwarder {
     [[nodiscard]] Task<Result<void>> follow(client::Fetcher* fetcher);
     [[nodiscard]] Task<Result<void>> forward(const client::Fetched* fetched);
     [[nodiscard]] Task<Result<void>> submit(const chain::RunBuilder* builder);
-    /// Returns the outbox's id.
+    /// Resets the outbox's settings, and returns its id.
     [[nodiscard]] Task<Result<TopicId>> check_outbox();
     /// True if the outbox continues the records up to `position`.
     [[nodiscard]] Task<Result<bool>> matches(chain::OutboxPosition position);
     [[nodiscard]] Task<Result<Offset>> find_start();
+    /// Finds the records from offset `from` on that an earlier epoch or process has rejected.
+    [[nodiscard]] Task<Result<void>> load_rejected(Offset from);
+    [[nodiscard]] Task<Result<void>> check_backlog();
     [[nodiscard]] Task<Result<void>> trim();
     /// Returns false if the epoch has changed or the driver stops.
     [[nodiscard]] Task<bool> await_capacity();
@@ -37,12 +46,17 @@ class Forwarder {
     const member::Member& member_;
     client::Cluster& cluster_;
     const Topics topics_;
-    const std::optional<Offset> resume_offset_;
+    const std::optional<OutboxResumption> resumption_;
     record::ReaderScratch scratch_;
     std::int64_t epoch_ = -1;
     chain::CharterPtr charter_;
+    /// True while `position_` is that of `resumption_`.
+    bool is_resuming_ = false;
     /// After the last record that was forwarded in this epoch.
     chain::OutboxPosition position_;
+    chain::RunBuilder::Skipped skipped_;
+    /// The offset at which an open transaction held back the outbox at the last check.
+    Offset blocked_at_ = kNoOffset;
     std::int64_t trimmed_ = 0;
 };
 

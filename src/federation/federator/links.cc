@@ -68,37 +68,52 @@ Task<void> Links::accept_all([[maybe_unused]] port::Gate::Hold hold, port::Liste
         auto accepted = co_await listener->accept();
         if (!accepted) {
             static_cast<void>(co_await driver_.pause(milliseconds(100)));
-        } else if (handshakes_.size() < kHandshakesMax) {
+        } else {
             ports_.spawn.spawn(run(gate_.enter(), net_.encrypt(*std::move(accepted)), {}));
         }
     }
 }
 
-Task<void> Links::dial([[maybe_unused]] port::Gate::Hold hold, std::string address) {
+Task<void> Links::dial([[maybe_unused]] port::Gate::Hold hold, member::Dial wanted) {
+    const std::string& address = wanted.address;
     port::Endpoint endpoint;
     // A Unix socket's address would let a peer reach this machine's files.
     if (address.starts_with("unix:") || !port::parse_endpoint(address, endpoint)) co_return;
-    if (!dialing_.insert(address).second) co_return;
+    if (!dialing_.insert(wanted).second) co_return;
     auto connection = co_await net_.connect(endpoint);
-    if (connection) co_await run(gate_.enter(), *std::move(connection), address);
-    dialing_.erase(address);
+    if (connection) co_await run(gate_.enter(), *std::move(connection), wanted);
+    dialing_.erase(wanted);
+}
+
+/// The oldest one goes, because a real peer finishes its handshake at once.
+void Links::evict_handshake(const std::string& host) {
+    const auto is_same_host = [&](const auto& entry) { return entry.second == host; };
+    const bool is_host_full = std::cmp_greater_equal(
+        std::ranges::count_if(handshakes_, is_same_host), kHandshakesPerHostMax);
+    if (!is_host_full && handshakes_.size() < kHandshakesMax) return;
+    const auto oldest =
+        is_host_full ? std::ranges::find_if(handshakes_, is_same_host) : handshakes_.begin();
+    const LinkPtr link = links_.at(oldest->first);
+    handshakes_.erase(oldest);
+    link->connection->close();
 }
 
 Task<void> Links::run([[maybe_unused]] port::Gate::Hold hold, port::ConnectionPtr connection,
-                      std::string dialed) {
+                      member::Dial dialed) {
     const std::string host = connection->peer().substr(0, connection->peer().rfind(':'));
     if (driver_.stopping.is_raised()) co_return;
-    if (dialed.empty() && handshakes_.count(host) >= kHandshakesPerHostMax) co_return;
+    const bool is_inbound = dialed.address.empty();
+    if (is_inbound) evict_handshake(host);
     const LinkPtr link(new Link{++last_id_, std::move(connection)});
     links_[link->id] = link;
-    const auto handshake = handshakes_.insert(host);
+    if (is_inbound) handshakes_[link->id] = host;
     const auto key = co_await authenticate(*link->connection);
-    handshakes_.erase(handshake);
+    handshakes_.erase(link->id);
     if (key) {
         port::Gate writing;
         ports_.spawn.spawn(write_all(writing.enter(), link));
         driver_.step(member::Connected{link->id, *key, dialed});
-        co_await read_all(link, *key, dialed.empty());
+        co_await read_all(link, *key, is_inbound);
         driver_.step(member::Disconnected{link->id});
         link->is_closing = true;
         unflushed_.push_back(link);
@@ -135,12 +150,12 @@ Task<void> Links::serve(LinkPtr link, member::Effects::Serve blocks, bool is_mem
     while (link->queued_bytes > kQueuedBytesMax / 16 && !link->is_closing)
         co_await link->changed.wait();
     port::Clock& clock = ports_.clock;
-    while (!is_member && clock.now() < observer_turn_ && !link->is_closing) {
+    while (!is_member && clock.now() < observer_served_until_ && !link->is_closing) {
         if (!co_await driver_.pause(milliseconds(2))) co_return;
     }
     if (link->is_closing) co_return;
     const Instant began = clock.now();
-    if (!is_member) observer_turn_ = kNever;
+    if (!is_member) observer_served_until_ = kNever;
     if (blocks.from <= blocks.to) {
         const auto decided = co_await archive_.decided(blocks.from, blocks.to);
         if (!decided && !driver_.stopping.is_raised()) {
@@ -153,8 +168,10 @@ Task<void> Links::serve(LinkPtr link, member::Effects::Serve blocks, bool is_mem
     }
     push(*link, member::encode_message(member::BlocksEnd()));
     link->changed.notify_all();
-    // Observers together get at most half of the time.
-    if (!is_member) observer_turn_ = clock.now() + std::min(clock.now() - began, seconds(1));
+    // Each member, and all observers together, get at most half of the time.
+    const Duration rest = std::min(clock.now() - began, seconds(1));
+    if (!is_member) observer_served_until_ = clock.now() + rest;
+    if (is_member) static_cast<void>(co_await driver_.pause(rest));
 }
 
 Task<void> Links::write_all([[maybe_unused]] port::Gate::Hold hold, LinkPtr link) {
@@ -209,8 +226,8 @@ void Links::flush() {
         }
         link->changed.notify_all();
     }
-    for (std::string& address : std::exchange(undialed_, {})) {
-        ports_.spawn.spawn(dial(gate_.enter(), std::move(address)));
+    for (member::Dial& wanted : std::exchange(undialed_, {})) {
+        ports_.spawn.spawn(dial(gate_.enter(), std::move(wanted)));
     }
 }
 

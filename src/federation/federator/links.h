@@ -50,11 +50,13 @@ class Links {
     using LinkPtr = std::shared_ptr<Link>;
 
     Task<void> accept_all(port::Gate::Hold hold, port::Listener* listener);
-    Task<void> dial(port::Gate::Hold hold, std::string address);
-    Task<void> run(port::Gate::Hold hold, port::ConnectionPtr connection, std::string dialed);
+    Task<void> dial(port::Gate::Hold hold, member::Dial wanted);
+    Task<void> run(port::Gate::Hold hold, port::ConnectionPtr connection, member::Dial dialed);
     Task<void> read_all(LinkPtr link, chain::PublicKey key, bool is_inbound);
     Task<void> write_all(port::Gate::Hold hold, LinkPtr link);
     Task<void> serve(LinkPtr link, member::Effects::Serve blocks, bool is_member);
+    /// Makes room for an inbound connection's handshake.
+    void evict_handshake(const std::string& host);
     void push(Link& link, Buffer message);
 
     const port::Ports ports_;
@@ -65,12 +67,12 @@ class Links {
     /// Includes the connections that are still in their handshake.
     std::map<member::LinkId, LinkPtr> links_;
     std::vector<LinkPtr> unflushed_;
-    std::vector<std::string> undialed_;
-    std::set<std::string> dialing_;
+    std::vector<member::Dial> undialed_;
+    std::set<member::Dial> dialing_;
     /// The hosts of the inbound connections that are in their handshake.
-    std::multiset<std::string> handshakes_;
+    std::map<member::LinkId, std::string> handshakes_;
     /// Observers are served one at a time, and none before this time.
-    Instant observer_turn_ = {};
+    Instant observer_served_until_ = {};
     port::Gate gate_;
 };
 

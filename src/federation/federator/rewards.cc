@@ -62,8 +62,8 @@ Task<void> prove_storage(Driver& driver, Archive& archive) {
         const Offset offset(chain::challenged_offset(challenge, own->first));
         const auto shown = co_await archive.prove_storage(challenge, offset);
         if (shown || !shown.error().is_retriable()) answered_ms = challenge.time_ms;
-        driver.note("answer a storage challenge",
-                    shown ? Result<void>() : unexpected(shown.error()));
+        driver.record_result("answer a storage challenge",
+                             shown ? Result<void>() : unexpected(shown.error()));
         if (shown) claim(driver, {{}, {}, 0, "storage", {}, chain::encode(*shown)});
     }
 }

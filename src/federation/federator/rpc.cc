@@ -9,6 +9,8 @@
 #include "base/parse_number.h"
 #include "base/text.h"
 #include "cometbft/json.h"
+#include "digest/base64.h"
+#include "digest/named_hash.h"
 #include "http/server.h"
 #include "member/report.h"
 
@@ -54,6 +56,24 @@ RpcCall parse_call(const std::string& body) {
     return call;
 }
 
+/// CometBFT's light client does not start without a WebSocket, but uses it only to relay
+/// subscriptions. So the handshake succeeds (RFC 6455 §4.2.2), and a normal closure follows.
+http::Response open_and_close_websocket(const http::RequestHead& head) {
+    const std::string* const key = head.header("sec-websocket-key");
+    if (key == nullptr) return http::rejection(400);
+    const auto digest = digest::hash_of(digest::NamedHash::kSha1,
+                                        as_bytes(*key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"));
+    if (!digest) return http::rejection(501);
+    const std::string closure =
+        "\x03\xe8"
+        "subscriptions are not supported";
+    return {.status = 101,
+            .headers = {{"Upgrade", "websocket"},
+                        {"Connection", "Upgrade"},
+                        {"Sec-WebSocket-Accept", digest::to_base64(*digest)}},
+            .body = std::string{'\x88', static_cast<char>(closure.size())} + closure};
+}
+
 class RpcHandler final : public http::Handler {
   public:
     RpcHandler(Driver& driver, Archive& archive) : driver_(driver), archive_(archive) {}
@@ -76,6 +96,8 @@ class RpcHandler final : public http::Handler {
         } else if (path == "/commit" || path == "/validators") {
             co_return co_await light_block(
                 {.method = path.substr(1), .height = parameter("height")});
+        } else if (path == "/websocket") {
+            co_return open_and_close_websocket(request.head);
         } else if (path == "/account") {
             co_return account(parameter("name"));
         } else if (path == "/status") {

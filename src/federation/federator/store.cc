@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "client/admin/admin.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 
@@ -27,7 +28,7 @@ Store::Store(client::Cluster& cluster, chain::CharterPtr genesis)
     : cluster_(cluster),
       genesis_(std::move(genesis)),
       topics_{genesis_->topic},
-      source_(source_of(chain::chain_id_of(*genesis_))),
+      source_(mirror_source_for(chain::chain_id_of(*genesis_))),
       archive_(cluster, topics_) {}
 
 client::CopyAppend Store::journal_append(const std::vector<Buffer>& entries) {
@@ -37,42 +38,83 @@ client::CopyAppend Store::journal_append(const std::vector<Buffer>& entries) {
     return append;
 }
 
-Task<Result<member::Journal>> Store::take_over_journal() {
-    member::Journal journal;
+/// Folds the entries from `*next` on, and advances it to the journal's end.
+Task<Result<void>> Store::read_journal(member::Journal* journal, Offset* next) {
     const std::string topic = topics_.journal();
-    const Buffer takeover =
-        chain::encode(member::JournalEntry(member::Takeover{cluster_.ports().entropy.next()}));
+    DLOG_CO_TRY_ASSIGN(const auto range, co_await range_of(cluster_, topic, source_));
+    DLOG_CO_TRY_ASSIGN(const Offset start,
+                       co_await offset_at(cluster_, topic, client::kEarliestOffset));
+    for (*next = std::max(*next, start); *next < range.end;) {
+        DLOG_CO_TRY_ASSIGN(const Buffer page,
+                           co_await read_batches(cluster_, topic, *next, kAppendBytes));
+        DLOG_CO_TRY_ASSIGN(const auto values, values_in(page, *next));
+        for (const Buffer& value : values) {
+            auto entry = chain::decode<member::JournalEntry>(value);
+            if (!entry) co_return fatal("the topic " + topic + " has a corrupt record: delete it");
+            journal->apply(*std::move(entry));
+            ++*next;
+        }
+    }
+    co_return {};
+}
+
+Task<Result<member::Journal>> Store::take_over_journal(bool is_restored) {
+    const port::Ports& ports = cluster_.ports();
+    member::Journal journal;
     // A running process may append between the read and the takeover.
     for (Offset next{0};;) {
-        DLOG_CO_TRY_ASSIGN(const auto range, co_await range_of(cluster_, topic, source_));
-        for (next = std::max(next, range.start); next < range.end;) {
-            DLOG_CO_TRY_ASSIGN(const Buffer page,
-                               co_await read_batches(cluster_, topic, next, kAppendBytes));
-            DLOG_CO_TRY_ASSIGN(const auto values, values_in(page, next));
-            for (const Buffer& value : values) {
-                auto entry = chain::decode<member::JournalEntry>(value);
-                if (!entry) co_return fatal("the topic " + topic + " has a corrupt record");
-                journal.apply(*std::move(entry));
-                ++next;
-            }
+        DLOG_CO_TRY_ASSIGN(const Offset blocks_end,
+                           co_await offset_at(cluster_, topics_.blocks(), client::kLatestOffset));
+        DLOG_CO_TRY(co_await read_journal(&journal, &next));
+        DLOG_CO_TRY_ASSIGN(const Offset start, co_await offset_at(cluster_, topics_.journal(),
+                                                                  client::kEarliestOffset));
+        // A takeover precedes the genesis, and a checkpoint precedes each deletion.
+        const bool has_lost_entries = next == Offset{0}
+                                          ? blocks_end > Offset{0}
+                                          : start > Offset{0} && journal.checkpoint.empty();
+        std::vector<Buffer> entries = {
+            chain::encode(member::JournalEntry(member::Takeover{ports.entropy.next()}))};
+        if (is_restored || has_lost_entries) {
+            journal.abstention = {ports.clock.wall_now().ms};
+            entries.push_back(chain::encode(member::JournalEntry(journal.abstention)));
         }
         journal_end_ = next;
         DLOG_CO_TRY_ASSIGN(const auto appended,
-                           co_await client::append_copy(cluster_, journal_append({takeover}),
+                           co_await client::append_copy(cluster_, journal_append(entries),
                                                         cluster_.default_deadline()));
         if (appended.is_appended) co_return journal;
     }
+}
+
+Task<Result<Store::Ranges>> Store::read_ranges(bool is_restored) {
+    Ranges ranges;
+    const std::pair<std::string, client::CopyRange*> all[] = {{topics_.records, &ranges.records},
+                                                              {topics_.ledger(), &ranges.ledger},
+                                                              {topics_.blocks(), &ranges.blocks}};
+    for (const auto& [topic, range] : all) {
+        if (is_restored && range == &ranges.blocks) {
+            DLOG_CO_TRY_ASSIGN(range->end,
+                               co_await offset_at(cluster_, topic, client::kLatestOffset));
+        } else {
+            DLOG_CO_TRY_ASSIGN(*range, co_await range_of(cluster_, topic, source_));
+        }
+        DLOG_CO_TRY_ASSIGN(range->start,
+                           co_await offset_at(cluster_, topic, client::kEarliestOffset));
+    }
+    if (ranges.blocks.start == Offset{0}) co_return ranges;
+    co_return fatal("the topic " + topics_.blocks() +
+                    " has lost its first blocks: delete it to download them again");
 }
 
 Task<Result<Recovered>> Store::recover(bool is_restored) {
     auto state = chain::genesis_state(genesis_);
     if (!state) co_return fatal(state.error());
     DLOG_CO_TRY(co_await set_up_topics(cluster_, genesis_, is_restored));
-    DLOG_CO_TRY_ASSIGN(member::Journal journal, co_await take_over_journal());
-    Ranges ranges;
-    DLOG_CO_TRY_ASSIGN(ranges.records, co_await range_of(cluster_, topics_.records, source_));
-    DLOG_CO_TRY_ASSIGN(ranges.ledger, co_await range_of(cluster_, topics_.ledger(), source_));
-    DLOG_CO_TRY_ASSIGN(ranges.blocks, co_await range_of(cluster_, topics_.blocks(), source_));
+    // The process reports a topic that has lost records, but still runs.
+    const auto checked = co_await check_topics(cluster_, topics_);
+    if (!checked && !is_fatal(checked.error())) co_return unexpected(checked.error());
+    DLOG_CO_TRY_ASSIGN(member::Journal journal, co_await take_over_journal(is_restored));
+    DLOG_CO_TRY_ASSIGN(const Ranges ranges, co_await read_ranges(is_restored));
     if (ranges.blocks.end == Offset{0}) {
         const Buffer text = Buffer::copy_of(as_bytes(chain::settings_text(genesis_->settings)));
         std::vector<client::CopyAppend> appends = {
@@ -87,20 +129,25 @@ Task<Result<Recovered>> Store::recover(bool is_restored) {
         state = *std::move(saved);
     }
     DLOG_CO_TRY_ASSIGN(chain::State last, co_await replay(*std::move(state), ranges, is_restored));
+    if (is_restored) {
+        DLOG_CO_TRY(co_await protect(cluster_, topics_.blocks(), source_));
+        DLOG_CO_TRY(co_await range_of(cluster_, topics_.blocks(), source_));
+    }
     co_return Recovered{std::make_shared<const chain::State>(std::move(last)), std::move(journal)};
 }
 
 Task<Result<chain::State>> Store::replay(chain::State state, Ranges ranges, bool verifies) {
     const port::Ports& ports = cluster_.ports();
-    const Height last = ranges.blocks.end.value - 1;
+    Height last = ranges.blocks.end.value - 1;
     for (Instant report_at = ports.clock.now() + kProgressInterval; state.height < last;) {
         DLOG_CO_TRY_ASSIGN(const auto page,
                            co_await archive_.blocks(state.height + 1, kReplayPageBytes));
+        // The ledger follows from the blocks, so what it lacks is written again.
+        std::vector<Buffer> ledger;
+        const Offset ledger_from(std::max(state.ledger_end, ranges.ledger.end.value));
         for (const StoredBlock& stored : page) {
-            if (stored.end_offset > ranges.records.end.value ||
-                stored.ledger_end > ranges.ledger.end.value) {
-                co_return state;
-            }
+            if (stored.end_offset > ranges.records.end.value) last = state.height;
+            if (state.height == last) break;
             if (state.charter->version > chain::kVersionMax) {
                 co_return fatal("the stored blocks require a later version of DLog");
             }
@@ -108,8 +155,13 @@ Task<Result<chain::State>> Store::replay(chain::State state, Ranges ranges, bool
             auto next = chain::replay_block(state, stored.block());
             if (!next)
                 co_return fatal("the topic " + topics_.blocks() + " is corrupt: " + next.error());
-            state = *std::move(next);
+            if (state.ledger_end >= ledger_from.value) ledger.push_back(next->ledger);
+            state = std::move(next->state);
         }
+        std::vector<client::CopyAppend> appends = {{topics_.ledger(), 0, source_, ledger_from,
+                                                    Offset(state.ledger_end), kNoOffset,
+                                                    chain::concatenate(ledger)}};
+        DLOG_CO_TRY(co_await append_exactly(cluster_, std::move(appends)));
         if (ports.clock.now() < report_at) continue;
         report_at = ports.clock.now() + kProgressInterval;
         ports.log.info("replaying the stored blocks", {{"height", state.height}, {"last", last}});
@@ -176,7 +228,7 @@ Store::Plan Store::plan(std::deque<member::Write>& writes) {
     }
     if (plan.is_journal) {
         plan.appends.push_back(journal_append(entries));
-        if (taken.front().is_checkpoint) plan.appends.back().start = plan.appends.back().from;
+        plan.is_checkpoint = taken.front().is_checkpoint;
         return plan;
     }
     const chain::State& before = *taken.front().decision->executed->before;
@@ -192,12 +244,18 @@ Store::Plan Store::plan(std::deque<member::Write>& writes) {
 }
 
 Task<Result<void>> Store::perform(Plan plan) {
-    auto written = co_await append_exactly(cluster_, std::move(plan.appends));
+    auto written = co_await append_exactly(cluster_, plan.appends);
+    if (written && plan.is_checkpoint) {
+        // This is a separate call, so that nothing is deleted if another process has taken over.
+        const client::CopyAppend& last = plan.appends.front();
+        const client::CopyAppend trim{last.topic, 0, source_, last.to, last.to, last.from};
+        DLOG_CO_TRY(co_await client::append_copy(cluster_, trim, cluster_.default_deadline()));
+    }
     if (written || !is_fatal(written.error())) co_return written;
     co_return fatal(written.error().detail +
-                    (plan.is_journal ? "\n  another process has taken over this member, or the "
+                    (plan.is_journal ? "; another process has taken over this member, or the "
                                        "cluster was restored: then start again with --restored"
-                                     : "\n  delete that topic, and start again to download it"));
+                                     : "; delete that topic, and start again to download it"));
 }
 
 }  // namespace dlog::federator

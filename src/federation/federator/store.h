@@ -22,7 +22,8 @@ class Store {
     Store(client::Cluster& cluster, chain::CharterPtr genesis);
 
     /// Sets up the topics, fences any earlier process, and returns the state after the last block
-    /// that is stored completely. With `is_restored`, verifies every block and record.
+    /// that is stored completely. With `is_restored`, begins an abstention, and verifies every
+    /// block and record.
     [[nodiscard]] Task<Result<Recovered>> recover(bool is_restored);
 
     /// Appends that make some writes durable.
@@ -30,6 +31,8 @@ class Store {
         std::vector<client::CopyAppend> appends;
         std::size_t write_count = 0;
         bool is_journal = false;
+        /// The append starts with a checkpoint, which replaces the earlier entries.
+        bool is_checkpoint = false;
     };
     /// Removes the first writes of one kind from `writes`, which must not be empty. The plan must
     /// succeed before the next one is made.
@@ -46,7 +49,9 @@ class Store {
     };
 
     [[nodiscard]] client::CopyAppend journal_append(const std::vector<Buffer>& entries);
-    [[nodiscard]] Task<Result<member::Journal>> take_over_journal();
+    [[nodiscard]] Task<Result<member::Journal>> take_over_journal(bool is_restored);
+    [[nodiscard]] Task<Result<void>> read_journal(member::Journal* journal, Offset* next);
+    [[nodiscard]] Task<Result<Ranges>> read_ranges(bool is_restored);
     [[nodiscard]] Task<Result<chain::State>> replay(chain::State state, Ranges ranges,
                                                     bool verifies);
     [[nodiscard]] Task<Result<void>> verify(const chain::State* state, const StoredBlock* stored,

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log.h"
 #include "base/result.h"
 #include "chain/block.h"
 #include "client/admin/admin.h"
@@ -19,14 +20,48 @@ using protocol::ErrorCode;
 using Configs = std::vector<std::pair<std::string, std::string>>;
 
 constexpr std::size_t kPageBytes = 4 << 20;
+/// For the topics whose start is deleted, which frees only whole segments.
+constexpr char kShortSegmentBytes[] = "67108864";
 
-/// The cluster's defaults must neither delete records, nor acknowledge them from memory.
-Configs permanent(Configs more = {}) {
-    more.insert(more.end(), {{"cleanup.policy", "delete"},
-                             {"retention.bytes", "-1"},
-                             {"retention.ms", "-1"},
-                             {"write.caching", "false"}});
+/// The cluster's defaults must neither compact records, nor acknowledge them from memory.
+Configs durable(Configs more = {}) {
+    more.insert(more.end(), {{"cleanup.policy", "delete"}, {"write.caching", "false"}});
     return more;
+}
+
+Configs permanent(Configs more = {}) {
+    more.insert(more.end(), {{"retention.bytes", "-1"}, {"retention.ms", "-1"}});
+    return durable(std::move(more));
+}
+
+/// Segments roll by their records' timestamps, with which a member could create a file per batch.
+Configs unrolled() {
+    return {{"segment.ms", std::to_string(2 * chain::kTimeMsMax)}};
+}
+
+client::Error about_topic(client::Error error, const std::string& topic) {
+    if (!error.detail.contains(topic)) error.detail += " (the topic " + topic + ")";
+    return error;
+}
+
+/// Changes the settings that differ. An empty value stands for the default.
+Task<Result<void>> reset_settings(client::Cluster& cluster, std::string topic, Configs wanted) {
+    const client::ConfigTarget target{.name = topic};
+    const auto present =
+        co_await client::describe_settings(cluster, target, cluster.default_deadline());
+    if (!present) co_return unexpected(about_topic(present.error(), topic));
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : wanted) {
+        const auto found = std::ranges::find(*present, name, &client::Setting::name);
+        if ((found == present->end() ? "" : found->value.value_or("")) == value) continue;
+        cluster.ports().log.info("setting a topic's configuration",
+                                 {{"topic", topic}, {"name", name}, {"value", value}});
+        changes.push_back({name, value.empty() ? std::nullopt : std::optional(value)});
+    }
+    if (changes.empty()) co_return {};
+    const auto altered = co_await client::alter_settings(cluster, target, std::move(changes), false,
+                                                         cluster.default_deadline());
+    co_return altered ? altered : unexpected(about_topic(altered.error(), topic));
 }
 
 /// Returns false if the topic exists.
@@ -38,9 +73,7 @@ Task<Result<bool>> create_topic(client::Cluster& cluster, std::string name, Conf
     if (created || created.error().code == ErrorCode::kTopicAlreadyExists) {
         co_return created.has_value();
     }
-    client::Error error = created.error();
-    error.detail += " (the topic " + name + ")";
-    co_return unexpected(std::move(error));
+    co_return unexpected(about_topic(created.error(), name));
 }
 
 /// The topic's `mirror.source`, or nothing if the topic does not exist.
@@ -50,7 +83,7 @@ Task<Result<std::optional<std::string>>> read_source(client::Cluster& cluster, s
     if (!settings && settings.error().code == ErrorCode::kUnknownTopicOrPartition) {
         co_return std::nullopt;
     }
-    if (!settings) co_return unexpected(std::move(settings).error());
+    if (!settings) co_return unexpected(about_topic(settings.error(), topic));
     const auto found =
         std::ranges::find(*settings, client::kMirrorSourceSetting, &client::Setting::name);
     co_return found == settings->end() ? "" : found->value.value_or("");
@@ -63,6 +96,7 @@ Task<Result<void>> check_restored(client::Cluster& cluster, chain::CharterPtr ge
     DLOG_CO_TRY_ASSIGN(const auto source, co_await read_source(cluster, topics.blocks()));
     Result<chain::CharterPtr> stored = fatal({});
     if (source) stored = co_await Archive(cluster, topics).genesis();
+    if (!stored && !is_fatal(stored.error())) co_return unexpected(stored.error());
     if (!stored || (*stored)->hash != genesis->hash) {
         co_return fatal("the topic " + name +
                         " exists, and is not part of this federation: delete or rename it");
@@ -105,21 +139,21 @@ bool is_fatal(const client::Error& error) {
     return error.kind == client::ErrorKind::kRefused;
 }
 
-std::string source_of(const std::string& chain_id) {
+std::string mirror_source_for(const std::string& chain_id) {
     return "federation:" + chain_id;
 }
 
 Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
                                  bool is_restored) {
     const Topics topics{genesis->topic};
-    const std::string source = source_of(chain::chain_id_of(*genesis));
+    const std::string source = mirror_source_for(chain::chain_id_of(*genesis));
     const std::string setting(client::kMirrorSourceSetting);
     const std::pair<std::string, Configs> all[] = {
-        {topics.records, permanent()},
+        {topics.records, permanent(unrolled())},
         {topics.blocks(), permanent()},
         {topics.ledger(), permanent({{"schema", std::string(chain::kLedgerSchema)}})},
-        {topics.journal(), permanent({{"segment.bytes", std::to_string(64 << 20)}})},
-        {topics.rejected(), permanent()},
+        {topics.journal(), permanent({{"segment.bytes", kShortSegmentBytes}})},
+        {topics.rejected(), permanent(unrolled())},
         {topics.status(),
          {{"cleanup.policy", "delete"},
           {"retention.ms", "600000"},
@@ -132,9 +166,7 @@ Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr gen
             DLOG_CO_TRY(co_await create_topic(cluster, name, std::move(configs)));
         } else if (present->empty()) {
             DLOG_CO_TRY(co_await check_restored(cluster, genesis, name, is_restored));
-            std::vector<client::SettingChange> changes = {{setting, source}};
-            DLOG_CO_TRY(co_await client::alter_settings(cluster, {.name = name}, changes, false,
-                                                        cluster.default_deadline()));
+            if (name != topics.blocks()) DLOG_CO_TRY(co_await protect(cluster, name, source));
         } else if (*present != source) {
             co_return fatal("the topic " + name + " belongs to " + *present + ", not to " + source);
         }
@@ -142,12 +174,57 @@ Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr gen
     co_return {};
 }
 
-Task<Result<void>> set_up_outbox(client::Cluster& cluster, Topics topics) {
-    DLOG_CO_TRY_ASSIGN(const auto source, co_await read_source(cluster, topics.outbox()));
-    if (source) co_return {};
-    const Configs configs = permanent({{"segment.bytes", std::to_string(64 << 20)}});
-    DLOG_CO_TRY(co_await create_topic(cluster, topics.outbox(), configs));
+Task<Result<void>> protect(client::Cluster& cluster, std::string topic, std::string source) {
+    return reset_settings(cluster, std::move(topic),
+                          {{std::string(client::kMirrorSourceSetting), std::move(source)}});
+}
+
+Task<Result<void>> check_topics(client::Cluster& cluster, Topics topics) {
+    const std::pair<std::string, Configs> all[] = {{topics.journal(), permanent()},
+                                                   {topics.blocks(), permanent()},
+                                                   {topics.ledger(), permanent()},
+                                                   {topics.records, durable(unrolled())}};
+    for (const auto& [name, configs] : all) {
+        const auto reset = co_await reset_settings(cluster, name, configs);
+        if (!reset && reset.error().code == ErrorCode::kUnknownTopicOrPartition) {
+            co_return fatal("the topic " + name +
+                            " is missing: restart this process to rebuild it");
+        }
+        DLOG_CO_TRY(reset);
+    }
+    for (const std::string& name : {topics.blocks(), topics.ledger(), topics.records}) {
+        DLOG_CO_TRY_ASSIGN(const Offset start,
+                           co_await offset_at(cluster, name, client::kEarliestOffset));
+        if (start == Offset{0}) continue;
+        co_return fatal("the topic " + name + " has lost its records below offset " +
+                        std::to_string(start.value) +
+                        ": stop this process, delete the topic, and start again to rebuild it");
+    }
     co_return {};
+}
+
+Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
+                                 bool is_member) {
+    const std::string outbox = Topics{charter->topic}.outbox();
+    // A producer sees the rule that its record violates.
+    const std::string rule = !is_member      ? "'this cluster' == 'a member of the federation'"
+                             : charter->rule ? charter->rule->text()
+                                             : "";
+    const auto reset = co_await reset_settings(cluster, outbox, permanent({{"rule", rule}}));
+    if (reset || reset.error().code != ErrorCode::kUnknownTopicOrPartition) co_return reset;
+    Configs configs = permanent({{"segment.bytes", kShortSegmentBytes}});
+    if (!rule.empty()) configs.emplace_back("rule", rule);
+    DLOG_CO_TRY(co_await create_topic(cluster, outbox, std::move(configs)));
+    co_return {};
+}
+
+Task<Result<Offset>> offset_at(client::Cluster& cluster, std::string topic, Timestamp time) {
+    std::vector<std::int32_t> partitions = {0};
+    DLOG_CO_TRY_ASSIGN(const auto listed,
+                       co_await client::list_offsets(
+                           cluster, std::move(topic), std::move(partitions), time,
+                           cluster.default_deadline(), client::Isolation::kReadCommitted));
+    co_return listed.at(0).offset;
 }
 
 Task<Result<Buffer>> read_batches(client::Cluster& cluster, std::string topic, Offset from,
@@ -252,9 +329,9 @@ Task<Result<void>> append_exactly(client::Cluster& cluster,
                                 std::to_string(range.end.value) + ", not at " +
                                 std::to_string(append.from.value));
             }
-            // Only a successor deletes journal entries that this process has not written.
-            if (range.start > append.from && append.topic.ends_with(Topics().journal())) {
-                co_return fatal("the topic " + append.topic + " has later records");
+            if (range.start > append.from) {
+                co_return fatal("the topic " + append.topic + " already starts after offset " +
+                                std::to_string(append.from.value));
             }
             if (range.is_appended) append.batches = {};
             DLOG_CO_TRY_ASSIGN(append.batches,

@@ -31,15 +31,28 @@ struct Topics {
 [[nodiscard]] bool is_fatal(const client::Error& error);
 
 /// The `mirror.source` that keeps producers out of all topics but the outbox.
-[[nodiscard]] std::string source_of(const std::string& chain_id);
+[[nodiscard]] std::string mirror_source_for(const std::string& chain_id);
 
 /// Creates the missing topics, except the outbox. A restore or a mirror's failover clears their
-/// `mirror.source`. Only with `is_restored` does this set it again, instead of failing.
+/// `mirror.source`, which is an error unless `is_restored`. Then this sets it again on all but the
+/// topic of blocks, so that a start that is interrupted before `protect` still needs `is_restored`.
 [[nodiscard]] Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
                                                bool is_restored);
-/// Creates the outbox if it is missing.
-[[nodiscard]] Task<Result<void>> set_up_outbox(client::Cluster& cluster, Topics topics);
+/// Resets the settings by which the topics could lose or rewrite records. Fails if a topic is
+/// missing, or has lost its first records.
+[[nodiscard]] Task<Result<void>> check_topics(client::Cluster& cluster, Topics topics);
+/// Sets a topic's `mirror.source`.
+[[nodiscard]] Task<Result<void>> protect(client::Cluster& cluster, std::string topic,
+                                         std::string source);
+/// Creates the outbox if it is missing. Otherwise resets the settings by which it could lose
+/// records, and its rule, which lets a producer learn of a violation at once. Unless
+/// `is_member`, the rule rejects everything.
+[[nodiscard]] Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
+                                               bool is_member);
 
+/// The offset for a time, such as `client::kLatestOffset`, as a read_committed consumer sees it.
+[[nodiscard]] Task<Result<Offset>> offset_at(client::Cluster& cluster, std::string topic,
+                                             Timestamp time);
 /// Returns whole batches from the one with offset `from` on: about `bytes_max`, and at least one.
 [[nodiscard]] Task<Result<Buffer>> read_batches(client::Cluster& cluster, std::string topic,
                                                 Offset from, std::size_t bytes_max);
@@ -57,7 +70,7 @@ struct Topics {
                                            Buffer batches, client::CopyRange range);
 
 /// Appends at the given offsets. Batches that are already there are compared instead. Fails
-/// fatally if they differ, or if a topic ends before `from`. After other errors, call it again.
+/// fatally if they differ, or if `from` is outside of the topic. After other errors, call it again.
 [[nodiscard]] Task<Result<void>> append_exactly(client::Cluster& cluster,
                                                 std::vector<client::CopyAppend> appends);
 /// Appends whole batches wherever the topic ends. After an error they may be there or not.

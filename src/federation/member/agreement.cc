@@ -50,11 +50,9 @@ Agreement::Agreement(Now now, Context context, chain::StatePtr state, const Jour
     : context_(context),
       state_(std::move(state)),
       self_(state_->validators.find(context.key.public_key())),
-      proposed_round_(kNoRound),
       machine_(make_machine(*state_, context.key.public_key(), journal)) {
     if (journal.height != state_->height + 1) return;
-    proposed_round_ = journal.proposed_round;
-    is_active_ = !journal.votes.empty() || proposed_round_ != kNoRound;
+    is_active_ = !journal.votes.empty() || journal.proposed_round != kNoRound;
     for (const Vote& vote : journal.votes) feed(now, bft::Voted{{&vote, 1}});
     if (journal.lock) {
         feed(now, bft::Voted{journal.lock->prevotes.votes});
@@ -112,7 +110,6 @@ void Agreement::propose(Now now, const bft::Effects::Propose& propose) {
     }
     cometbft::Proposal proposal{state_->height + 1, propose.round, propose.valid_round, value};
     proposal.signature = context_.key.sign(as_bytes(proposal.signed_bytes(state_->chain_id)));
-    proposed_round_ = propose.round;
     proposals_[propose.round] = proposal;
     output_.journal.emplace_back(proposal);
     output_.broadcast.emplace_back(proposal);
@@ -144,7 +141,7 @@ void Agreement::observe(Now now, const std::vector<Vote>& precommits) {
     feed(now, bft::Voted{precommits});
 }
 
-Result<void> Agreement::receive(Now now, const Votes& message, Budget& budget) {
+Result<void> Agreement::receive(Now now, const Votes& message, TokenBucket& budget) {
     const chain::ValidatorSet& validators = state_->validators;
     if (!is_well_formed(message, validators.size())) return unexpected("malformed votes");
     DLOG_ASSERT(message.votes.front().height == state_->height + 1, state_->height);
@@ -180,7 +177,7 @@ Result<void> Agreement::receive(Now now, const cometbft::Proposal& proposal) {
                             proposal.signature)) {
         return unexpected("a proposal has an invalid signature");
     }
-    if (proposer == self_ && proposal.round > proposed_round_) note_unknown_signature();
+    if (proposer == self_ && proposal.round > machine_.proposed_round()) note_unknown_signature();
     is_active_ = true;
     proposals_[proposal.round] = proposal;
     validate_candidates(now);

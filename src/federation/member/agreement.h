@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "bft/machine.h"
-#include "member/budget.h"
 #include "member/journal.h"
 #include "member/pool.h"
+#include "member/token_bucket.h"
 
 namespace dlog::member {
 
@@ -50,7 +50,7 @@ class Agreement {
     void ignore_unknown_signatures() { ignores_unknown_signatures_ = true; }
 
     /// The messages must be for this height.
-    [[nodiscard]] Result<void> receive(Now now, const Votes& message, Budget& budget);
+    [[nodiscard]] Result<void> receive(Now now, const Votes& message, TokenBucket& budget);
     [[nodiscard]] Result<void> receive(Now now, const cometbft::Proposal& proposal);
     [[nodiscard]] Result<void> receive(Now now, const chain::Block& block);
     /// Checks the verified precommits of a decided block for equivocations and unknown signatures.
@@ -100,7 +100,6 @@ class Agreement {
     Context context_;
     chain::StatePtr state_;
     std::optional<cometbft::ValidatorIndex> self_;
-    Round proposed_round_;
     bft::Machine machine_;
     std::map<Round, cometbft::Proposal> proposals_;
     std::map<Hash, Candidate> candidates_;

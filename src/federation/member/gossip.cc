@@ -15,11 +15,14 @@ namespace {
 /// A member pulls when a height takes longer than this, and otherwise every `kIdlePullInterval`.
 constexpr Duration kPullInterval = milliseconds(100);
 constexpr Duration kIdlePullInterval = seconds(1);
-constexpr Duration kPullTimeout = seconds(2);
+/// Each link has one response under way, so a slow one is not filled with duplicates.
+constexpr Duration kPullTimeout = seconds(10);
 /// A run that arrived more recently is probably still on its way to the other members.
 constexpr Duration kRelayDelay = milliseconds(200);
 constexpr std::int64_t kPullTokens = 10;
+constexpr std::int64_t kInvalidTransactionTokens = 10;
 constexpr std::size_t kBytesPerToken = 128 << 10;
+constexpr Duration kRejectionShown = seconds(15);
 constexpr Duration kSyncTimeout = seconds(3);
 constexpr Duration kSyncPenalty = seconds(5);
 /// The limits on the messages for later heights that are kept for each link.
@@ -53,10 +56,13 @@ Result<void> Member::dispatch(LinkId id, const Message& message, std::size_t siz
     if (const auto* const goodbye = std::get_if<Goodbye>(&message)) {
         if (link.may_send_blocks()) {
             const std::string name = state_->charter->name_of(link.key);
-            warn("a peer has closed its link",
-                 (name.empty() ? link.dialed : name) + ": " + goodbye->reason.substr(0, 200));
+            const std::string text =
+                (name.empty() ? link.dialed : name) + ": " + goodbye->reason.substr(0, 200);
+            if (text != last_rejection()) warn("a peer has closed its link", text);
+            rejection_ = text;
+            rejected_at_ = now_.instant;
         }
-        peers_.close(id, {});
+        peers_.back_off(now_.instant, id);
     } else if (std::holds_alternative<Hello>(message) == link.has_said_hello) {
         return unexpected("exactly the first message must be Hello");
     } else if (const auto* const hello = std::get_if<Hello>(&message)) {
@@ -87,7 +93,9 @@ Result<void> Member::dispatch_gossip(LinkId id, const Message& message, std::siz
     if (const auto* const transaction = std::get_if<chain::Transaction>(&message)) {
         // The sender's state may differ, so an invalid transaction is no violation.
         if (!link.budget.is_exhausted(now_.instant) && !pool_.add(now_.instant, *transaction)) {
-            link.budget.spend(now_.instant, kPullTokens + std::ssize(transaction->signatures));
+            link.budget.spend(now_.instant,
+                              kInvalidTransactionTokens + std::ssize(transaction->signatures) +
+                                  static_cast<std::int64_t>(size_bytes / kBytesPerToken));
         }
     } else if (const auto* const pull = std::get_if<Pull>(&message)) {
         respond_to_pull(id, *pull);
@@ -176,8 +184,11 @@ Result<void> Member::receive_decided(const Link& link, const Decided& decided) {
         agreement_->observe(now_, votes.votes(block.header.height, executed->after->last_block));
         drain_agreement();
     }
-    if (const std::string server = state_->charter->name_of(link.key); !server.empty()) {
-        downloaded_[server] += executed->after->total_size - state_->total_size;
+    // A member could provoke the download of later blocks, or of its own records, to be paid.
+    const std::string server = state_->charter->name_of(link.key);
+    for (std::size_t i = 0; i < batches.size() && block.header.time_ms < started_.ms; ++i) {
+        if (!server.empty() && block.body.runs[i].member != server)
+            downloaded_[server] += std::ssize(batches[i]);
     }
     commit({std::move(executed), votes});
     return {};
@@ -206,8 +217,10 @@ void Member::pull_if_due() {
 }
 
 void Member::respond_to_pull(LinkId id, const Pull& pull) {
-    Budget& budget = peers_.find(id)->budget;
-    if (budget.is_exhausted(now_.instant)) return;
+    TokenBucket& budget = peers_.find(id)->budget;
+    if (budget.is_exhausted(now_.instant)) {
+        return peers_.send(id, PullEnd{PullEnd::kUnanswered, false, stored_state_->height});
+    }
     drain_agreement();
     const Height current = state_->height + 1;
     std::vector<Message> messages;
@@ -224,7 +237,7 @@ void Member::respond_to_pull(LinkId id, const Pull& pull) {
 void Member::end_pull(Link& link, const PullEnd& end) {
     link.pull_until = {};
     link.stored = end.stored;
-    if (has_joined_ || end.height == INT64_MAX) return;
+    if (has_joined_ || end.height == PullEnd::kUnanswered) return;
     const Height from = end.has_sent_votes ? end.height : end.height + 1;
     Height& reported = reported_from_.try_emplace(link.key, from).first->second;
     reported = std::min(reported, from);
@@ -250,6 +263,10 @@ bool Member::is_catching_up() const {
         }
     }
     return state_->validators.includes_correct(power);
+}
+
+std::string Member::last_rejection() const {
+    return now_.instant < rejected_at_ + kRejectionShown ? rejection_ : std::string();
 }
 
 void Member::sync_if_behind() {

@@ -28,6 +28,7 @@ void Journal::apply(JournalEntry entry) {
     } else if (const auto* const abstains = std::get_if<Abstention>(&entry)) {
         abstention = *abstains;
     } else if (auto* const saved = std::get_if<Checkpoint>(&entry)) {
+        height = 0;
         advance_journal(*this, saved->height + 1);
         abstention = saved->abstention;
         checkpoint = std::move(saved->state);

@@ -21,14 +21,14 @@ struct Lock {
     auto fields(this auto& self) { return std::tie(self.prevotes, self.block, self.batches); }
 };
 
-/// The member signs nothing until a block with a later time is decided.
+/// The journal may lack what the member has signed before this time. Unset if it is complete.
 struct Abstention {
-    std::int64_t until_ms = -1;
+    std::optional<std::int64_t> since_ms = {};
 
-    auto fields(this auto& self) { return std::tie(self.until_ms); }
+    auto fields(this auto& self) { return std::tie(self.since_ms); }
 };
 
-/// Replaces all earlier entries, none of which is for a height above `height`.
+/// Replaces all earlier entries. Unless voting is forced, none is for a height above `height`.
 struct Checkpoint {
     Buffer state;  ///< From `chain::encode_state`.
     Height height = 0;

@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "base/time_text.h"
 
 namespace dlog::member {
 
@@ -18,7 +17,7 @@ constexpr Duration kKeepaliveInterval = seconds(1);
 constexpr Duration kProposerSilenceMax = seconds(3);
 constexpr std::size_t kUnwrittenBytesMax = 32 << 20;
 constexpr std::size_t kUnwrittenMax = 512;
-/// A restart replays at most this many blocks, and reads at most this much of the journal.
+/// A checkpoint follows the first block that is this many blocks or journal bytes after the last.
 constexpr Height kCheckpointBlocks = 1024;
 constexpr std::size_t kCheckpointBytes = 64 << 20;
 /// Few small runs are pending, so that records collect while a block is agreed. Large ones are
@@ -46,12 +45,12 @@ Member::Member(Now now, Config config, chain::StatePtr state, Journal journal)
       journal_(std::move(journal)),
       peers_(peers_config(now, config_, state_->chain_id), state_->charter, effects_, random_),
       pool_(now.instant, state_),
+      started_(now.wall),
       next_tick_(now.instant),
       next_keepalive_(now.instant) {
     scratch_.decompressed_bytes_max = chain::kRunSizeMax;
     journal_.checkpoint = {};
-    if (config_.trust == JournalTrust::kRestored) suspect_journal();
-    if (config_.trust == JournalTrust::kForced) write_journal(Abstention());
+    if (config_.forces_voting) write_journal(Abstention());
     if (!name_.empty()) last_run_ = state_->members.at(name_).last_run;
     begin_height();
 }
@@ -71,11 +70,13 @@ Effects Member::step(Now now, const Input& input) {
     } else if (const auto* const submitted = std::get_if<Submit>(&input)) {
         if (auto added = submit(submitted->transaction); !added) effects_.rejection = added.error();
     } else if (const auto* const discovered = std::get_if<Discovered>(&input)) {
-        peers_.discover(discovered->address);
+        peers_.discover(now.instant, discovered->address);
     }
     if (now.instant >= next_tick_) {
         next_tick_ = now.instant + kTickInterval;
-        peers_.tick(now.instant);
+        const chain::Charter& charter = *state_->charter;
+        const Duration usual_gap = milliseconds(charter.idle_ms + 3 * charter.timeout_ms);
+        peers_.tick(now.instant, now.instant > decided_at_ + usual_gap);
         pay_for_downloads();
     }
     if (now.instant >= next_keepalive_) {
@@ -104,12 +105,18 @@ std::size_t Member::message_bytes_max(LinkId link) const {
     return found->second.may_send_blocks() ? kMessageBytesMax : kSmallMessageBytesMax;
 }
 
+/// The member may have signed at any height up to the one after the block that was the last when
+/// the abstention began. Correct members have checked that block's time against their clocks, which
+/// are within the drift of this one. A block with a time beyond both drifts is therefore at least
+/// as high as any forgotten vote.
 bool Member::is_abstaining() const {
-    return state_->time_ms <= journal_.abstention.until_ms;
+    const std::optional<std::int64_t>& since_ms = journal_.abstention.since_ms;
+    return since_ms && state_->time_ms <= *since_ms + 2 * state_->charter->clock_drift_ms;
 }
 
 void Member::begin_height() {
     agreement_.reset();
+    decided_at_ = now_.instant;
     busy_since_ = kNever;
     const chain::Charter& charter = *state_->charter;
     if (charter.version > chain::kVersionMax) {
@@ -117,7 +124,7 @@ void Member::begin_height() {
                     "version " + std::to_string(charter.version));
     }
     agreement_.emplace(now_, Agreement::Context{config_.key, pool_, scratch_}, state_, journal_);
-    if (config_.trust == JournalTrust::kForced && !has_signed_) {
+    if (config_.forces_voting && !has_signed_) {
         agreement_->ignore_unknown_signatures();
     }
     const std::int64_t idle_ms = state_->time_ms + charter.idle_ms - now_.wall.ms;
@@ -142,12 +149,14 @@ void Member::settle() {
 }
 
 void Member::start_if_due() {
+    // The blocks before the journal's votes are lost at all members, and are decided anew.
+    if (config_.forces_voting && has_joined_ && is_journal_ahead()) write_checkpoint();
     const bool is_due = agreement_->is_active() || pool_.has_work() || now_.instant >= idle_until_;
     if (!is_due) return;
     busy_since_ = std::min(busy_since_, now_.instant);
     const bft::Machine& machine = agreement_->machine();
     if (machine.has_started() || !agreement_->is_validator() || !has_joined_ || is_abstaining() ||
-        state_->height + 1 < journal_.height) {
+        is_journal_ahead()) {
         return;
     }
     const PublicKey& proposer = state_->validators[machine.proposer_of(0)].key;
@@ -166,7 +175,7 @@ void Member::drain_agreement() {
     const auto members = [this] { return peers_.select(std::mem_fn(&Link::is_member)); };
     for (const Message& message : output.broadcast) send_after_journal(members(), message);
     for (const bft::Equivocation& equivocation : output.equivocations) report(equivocation);
-    if (output.has_unknown_signature && state_->height + 1 >= journal_.height) suspect_journal();
+    if (output.has_unknown_signature && !is_journal_ahead()) suspect_journal();
     if (output.has_untimely_block && has_joined_) {
         warn("rejected a proposal whose time is too far from this machine's clock",
              "height " + std::to_string(state_->height + 1));
@@ -185,13 +194,7 @@ void Member::commit(Decision decision) {
     last_decision_ = std::move(decision);
     const bool is_checkpoint_due = !checkpoint_height_ || journal_bytes_ >= kCheckpointBytes ||
                                    state_->height >= *checkpoint_height_ + kCheckpointBlocks;
-    if (is_checkpoint_due && journal_.height <= state_->height) {
-        write_journal(
-            Checkpoint{chain::encode_state(*state_), state_->height, journal_.abstention});
-        effects_.writes.back().is_checkpoint = true;
-        checkpoint_height_ = state_->height;
-        journal_bytes_ = 0;
-    }
+    if (is_checkpoint_due && journal_.height <= state_->height) write_checkpoint();
     pool_.update(now_.instant, state_);
     if (is_amended) {
         peers_.set_charter(state_->charter);
@@ -255,18 +258,21 @@ void Member::report(const bft::Equivocation& equivocation) {
     warn("a member has signed conflicting votes", offender);
 }
 
-/// The member may have signed at any height up to the one after the last decided block. Correct
-/// members have checked that block's time against their clocks, which are within the drift of this
-/// one. A block with a time beyond both drifts is therefore at least as high as any forgotten vote.
 void Member::suspect_journal() {
-    if (is_abstaining()) return;
-    const std::int64_t drift_ms = state_->charter->clock_drift_ms;
-    const Timestamp until{std::max(now_.wall.ms + 2 * drift_ms, state_->time_ms)};
-    write_journal(Abstention{until.ms});
+    // An abstention from an earlier process does not cover what that one went on to sign.
+    if (is_abstaining() && journal_.abstention.since_ms >= started_.ms) return;
+    write_journal(Abstention{std::max(now_.wall.ms, state_->time_ms)});
     warn(
         "the journal lacks votes of this member, so it abstains: was it restored, or is its key in "
         "use elsewhere?",
-        "until a block after " + utc_text(until) + " is decided");
+        "height " + std::to_string(state_->height + 1));
+}
+
+void Member::write_checkpoint() {
+    write_journal(Checkpoint{chain::encode_state(*state_), state_->height, journal_.abstention});
+    effects_.writes.back().is_checkpoint = true;
+    checkpoint_height_ = state_->height;
+    journal_bytes_ = 0;
 }
 
 void Member::write_journal(JournalEntry entry) {
@@ -305,6 +311,10 @@ std::size_t Member::send_after_journal(const std::vector<LinkId>& links, const M
     auto& queue = last_entry == writes_.rend() ? effects_.sends : last_entry->held;
     const Buffer bytes = encode_message(message);
     for (const LinkId link : links) queue.push_back({link, bytes});
+    if (last_entry != writes_.rend()) {
+        last_entry->size_bytes += bytes.size();
+        unwritten_bytes_ += bytes.size();
+    }
     return bytes.size();
 }
 

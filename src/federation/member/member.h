@@ -19,20 +19,14 @@
 
 namespace dlog::member {
 
-/// Whether the journal has all that the member has ever signed.
-enum class JournalTrust : std::uint8_t {
-    kUntilDisproved,
-    kRestored,  ///< It comes from a backup, so the member abstains at first.
-    kForced,    ///< The operator vouches for it, which ends an abstention.
-};
-
 struct Config {
     chain::PrivateKey key;
     chain::CharterPtr genesis;
     /// The address at which peers can reach this process, or empty.
     std::string address = {};
     std::vector<std::string> seeds = {};
-    JournalTrust trust = JournalTrust::kUntilDisproved;
+    /// The operator vouches for the journal, which ends an abstention.
+    bool forces_voting = false;
     std::uint64_t random_seed = 0;
 };
 
@@ -41,7 +35,7 @@ struct Tick {};
 struct Connected {
     LinkId link = 0;
     PublicKey key = {};
-    std::string dialed = {};  ///< Empty for an inbound connection.
+    Dial dialed = {};  ///< Has no address for an inbound connection.
 };
 struct Disconnected {
     LinkId link = 0;
@@ -133,11 +127,17 @@ class Member {
     [[nodiscard]] bool has_joined() const { return has_joined_; }
     [[nodiscard]] bool is_abstaining() const;
     [[nodiscard]] bool is_catching_up() const;
+    /// True if the member has voted above the next height, and must first get those blocks.
+    [[nodiscard]] bool is_journal_ahead() const { return journal_.height > state_->height + 1; }
+    /// When the last block was decided, or the process started.
+    [[nodiscard]] Instant decided_at() const { return decided_at_; }
+    /// Why a peer that was dialed has lately closed its link, or empty.
+    [[nodiscard]] std::string last_rejection() const;
 
   private:
     struct PendingWrite {
-        std::size_t size_bytes = 0;
-        chain::StatePtr state;  ///< Set for a block.
+        std::size_t size_bytes = 0;  ///< Includes `held`.
+        chain::StatePtr state;       ///< Set for a block.
         /// The messages that wait for this write.
         std::vector<NetworkEffects::Send> held = {};
     };
@@ -158,6 +158,7 @@ class Member {
     [[nodiscard]] Result<void> submit(const chain::Transaction& transaction);
     void report(const bft::Equivocation& equivocation);
     void suspect_journal();
+    void write_checkpoint();
     void write_journal(JournalEntry entry);
     void persisted(std::size_t count);
     /// Sends once everything in the journal is durable. Returns the message's size.
@@ -213,6 +214,8 @@ class Member {
     /// For each peer that has reported: from this height on, this member knows the peer's votes.
     std::map<PublicKey, Height> reported_from_;
     bool has_joined_ = false;
+    const Timestamp started_;
+    Instant decided_at_;
     Instant idle_until_;
     /// Since when this height has been under way, or kNever.
     Instant busy_since_ = kNever;
@@ -220,7 +223,9 @@ class Member {
     Instant next_tick_;
     Instant next_keepalive_;
     std::optional<Sync> sync_;
-    /// The size of the runs that each member has served, and has not been paid for.
+    std::string rejection_;
+    Instant rejected_at_;
+    /// The bytes that each member has served, and has not been paid for.
     std::map<std::string, std::int64_t> downloaded_;
     /// Where the last payment ends, in MiB.
     std::int64_t payment_end_ = 0;

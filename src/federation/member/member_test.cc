@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "chain/election.h"
 #include "chain/testing_federation.h"
+#include "member/report.h"
 #include "member/testing_network.h"
 
 namespace dlog::member::testing {
@@ -58,8 +59,7 @@ void disturb(Network& network) {
     Process& process = network[random.below(network.processes.size())];
     const std::uint64_t kind = random.below(100);
     if (process.member == nullptr) {
-        network.start(process, process.fault == Fault::kTwin ? JournalTrust::kForced
-                                                             : JournalTrust::kUntilDisproved);
+        network.start(process, process.fault == Fault::kTwin);
     } else if (kind < 8 || (kind < 30 && process.fault == Fault::kTwin)) {
         network.crash(process);
     } else if (kind < 9) {
@@ -103,8 +103,8 @@ Hash simulate(std::uint64_t seed, const std::string& mechanism, Fault fault) {
     for (Process& process : network.processes) network.write(process);
     converge(network);
     for (const Process& process : network.processes) {
-        for (const chain::Conviction& conviction : process.member->state()->convictions) {
-            CHECK(network[static_cast<std::size_t>(conviction.member[1] - '0')].fault !=
+        for (const chain::Misbehavior& misbehavior : process.member->state()->misbehaviors) {
+            CHECK(network[static_cast<std::size_t>(misbehavior.member[1] - '0')].fault !=
                   Fault::kNone);
         }
         if (process.fault == Fault::kNone)
@@ -134,7 +134,7 @@ TEST_CASE("a seed replays exactly") {
     CHECK(simulate(1, "stake", Fault::kEquivocate) == simulate(1, "stake", Fault::kEquivocate));
 }
 
-TEST_CASE("a member that equivocates is convicted, and loses its stake") {
+TEST_CASE("a member that equivocates is exposed, and loses its stake") {
     Network network(1, make_genesis(4, {{"consensus", "stake"}}));
     network[2].fault = Fault::kEquivocate;
     network.latency_max = milliseconds(200);
@@ -221,13 +221,12 @@ TEST_CASE("a member restored from an old backup signs nothing twice, and votes a
     network.write(network[0]);
     network.run_for(seconds(3));
     network.crash(network[3]);
-    network[3].disk = backup;
+    network.restore(network[3], backup, !is_noticed_by_peers);
     network.filter = [](const Process&, const Process&, const Message& message) {
         const auto* const votes = std::get_if<Votes>(&message);
         return votes == nullptr || votes->votes[0].type == VoteType::kPrevote;
     };
-    network.start(network[3],
-                  is_noticed_by_peers ? JournalTrust::kUntilDisproved : JournalTrust::kRestored);
+    network.start(network[3]);
     network.run_for(seconds(3));
     CHECK_MESSAGE(network[3].member->is_abstaining(), "violates abstention");
     network.crash(network[3]);
@@ -344,6 +343,49 @@ TEST_CASE("a new member joins from one address, and a removed one gets nothing m
     CHECK((network[3].height() == removed_at && newcomer.height() > removed_at));
 }
 
+TEST_CASE("a member cannot take over the link between two others by announcing one's address") {
+    Network network(1, make_genesis(4, {{"member.m3.address", ""}}));
+    network[3].fault = Fault::kWithhold;
+    network.start_all();
+    write_and_converge(network, network[0]);
+    const auto links_of_0 = [&] {
+        return network[0].member->peers().select(
+            [](const Link& link) { return link.key != key_of(3).public_key(); });
+    };
+    const auto before = links_of_0();
+    for (const std::string victim : {"m1:1", "m2:1"}) {
+        network.crash(network[3]);
+        // Both processes have this address, and the simulator connects to those that are up.
+        network[3].address = victim;
+        network.start(network[3]);
+        network.run_for(seconds(3));
+        network.crash(network[3]);
+        network.run_for(seconds(3));
+        CHECK(links_of_0() == before);
+    }
+}
+
+TEST_CASE("members that have all lost the latest blocks say so, and continue when forced") {
+    Network network(1, make_genesis(4));
+    network.start_all();
+    for (int i = 0; i < 4; ++i) write_and_converge(network, network[0]);
+    network.run_for(seconds(1));
+    Network restored(2, make_genesis(4));
+    for (std::size_t i = 0; i < 4; ++i) {
+        restored[i].disk = network[i].disk;
+        restored[i].disk.blocks.resize(1);
+        restored[i].clock_skew = seconds(100);
+    }
+    restored[0].outbox = network[0].outbox;
+    restored.start_all();
+    restored.run_for(seconds(30));
+    CHECK(
+        status_json(*restored[0].member, {restored.now(), {}}, {}).contains("no peer has block 2"));
+    for (Process& process : restored.processes) restored.crash(process);
+    for (Process& process : restored.processes) restored.start(process, true);
+    converge(restored);
+}
+
 TEST_CASE("members halt at a version that they lack, once its time lock ends") {
     Network network(1, make_genesis(1, {{"governance.delay.ms", "30000"}}));
     network.start_all();
@@ -352,6 +394,17 @@ TEST_CASE("members halt at a version that they lack, once its time lock ends") {
     REQUIRE(network.run_until([&] { return network[0].member->agreement() == nullptr; }));
     CHECK(network.now() >= Instant() + seconds(30));
     CHECK(network.submit(network[0], {"transfer", "m0", "1"}).contains("later version"));
+}
+
+TEST_CASE("observers that have linked only to each other find the members again") {
+    Network network(1, make_genesis(1, {{"public", "true"}, {"block.idle.ms", "1000"}}));
+    network.start_all();
+    for (int key = 1; key < 20; ++key) network.start(network.add(key));
+    write_and_converge(network, network[0]);
+    network.crash(network[0]);
+    network.run_for(seconds(60));
+    network.start(network[0]);
+    write_and_converge(network, network[0]);
 }
 
 TEST_CASE("many observers that know one address converge") {

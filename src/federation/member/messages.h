@@ -114,6 +114,9 @@ struct Pull {
 };
 
 struct PullEnd {
+    /// The `height` if the `Pull` has exceeded the rate limit.
+    static constexpr Height kUnanswered = INT64_MAX;
+
     /// The height that the sender is agreeing on, and whether the `Pull` was for that height.
     Height height = 0;
     bool has_sent_votes = false;

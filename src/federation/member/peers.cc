@@ -16,6 +16,8 @@ constexpr Duration kSilenceMax = seconds(15);
 /// Peers send a keepalive every second, so a link that is silent for this long may be half-open.
 constexpr Duration kStaleAfter = seconds(3);
 constexpr Duration kRedialPause = milliseconds(500);
+constexpr Duration kRelayPause = seconds(2);
+constexpr Duration kRotationPause = seconds(2);
 constexpr Duration kBanSpan = seconds(5);
 constexpr std::size_t kObserverAddressesMax = 64;
 constexpr std::size_t kSharedObserverAddresses = 4;
@@ -40,18 +42,30 @@ void Peers::set_charter(chain::CharterPtr charter) {
                   [&](const auto& entry) { return charter_->name_of(entry.first).empty(); });
 }
 
-void Peers::connect(Instant now, LinkId id, const PublicKey& key, std::string dialed) {
-    if (std::ranges::count(config_.seeds, dialed) > 0) seed_keys_[dialed] = key;
+void Peers::connect(Instant now, LinkId id, const PublicKey& key, const Dial& dialed) {
+    const bool is_seed = !dialed.address.empty() && !dialed.key;
+    if (is_seed) seed_keys_[dialed.address] = key;
     const auto [at, is_new] =
-        links_.emplace(id, Link{key, std::move(dialed), charter_->role_of(key), false, now});
+        links_.emplace(id, Link{key, dialed.address, charter_->role_of(key), is_seed, false, now});
     DLOG_ASSERT(is_new, id);
-    const Link& link = at->second;
-    if (key == config_.self) return close(id, {});
+    Link& link = at->second;
+    if (link.role == Role::kMember) link.budget = budgets_[key];
+    // These close before Hello, so the other side keeps the link that it has.
+    if (key == config_.self || dialed.key.value_or(key) != key ||
+        (is_seed && find(key) != nullptr)) {
+        return close(id, {});
+    }
     if (link.role == Role::kStranger && link.dialed.empty()) {
         return close(id, "the key " + hex(key) + " is neither a member's nor an observer's");
     }
     if (banned_until_.contains(key)) return close(id, {});
     send(id, Hello{.chain_id = config_.chain_id});
+}
+
+void Peers::disconnect(LinkId id) {
+    const auto closed = links_.extract(id);
+    if (closed && closed.mapped().is_member())
+        budgets_[closed.mapped().key] = closed.mapped().budget;
 }
 
 bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
@@ -65,8 +79,10 @@ bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
         return false;
     }
     if (link.role != Role::kStranger) send(id, sample_addresses());
-    const auto is_inbound_observer = [](const Link& one) {
-        return one.role == Role::kObserver && one.dialed.empty();
+    // In a public federation, strangers must not take the places of the listed observers.
+    const auto is_inbound_observer = [&](const Link& one) {
+        return one.role == Role::kObserver && one.dialed.empty() &&
+               charter_->observers.contains(one.key) == charter_->observers.contains(link.key);
     };
     if (is_inbound_observer(link) && select(is_inbound_observer).size() >= kInboundObserversMax) {
         close(id, {});
@@ -101,7 +117,7 @@ Addresses Peers::sample_addresses() {
     return sample;
 }
 
-bool Peers::is_news(const SignedAddress& address) const {
+bool Peers::is_newer(const SignedAddress& address) const {
     const Role role = charter_->role_of(address.key);
     if (address.key == config_.self || role == Role::kStranger) return false;
     if (role == Role::kMember) {
@@ -112,9 +128,10 @@ bool Peers::is_news(const SignedAddress& address) const {
     return known == observer_addresses_.end() || known->sequence < address.sequence;
 }
 
-void Peers::store(const SignedAddress& address) {
+void Peers::store(Instant now, const SignedAddress& address) {
     if (charter_->role_of(address.key) == Role::kMember) {
         member_addresses_[address.key] = address;
+        if (!relay_after_.emplace(address.key, now + kRelayPause).second) return;
         const auto is_interested = [&](const Link& link) {
             return link.is_member() && link.key != address.key;
         };
@@ -134,60 +151,74 @@ void Peers::receive(Instant now, LinkId id, const Addresses& message) {
     for (const SignedAddress& address : message.addresses) {
         if (link.budget.is_exhausted(now)) break;
         // Anyone may connect to a public federation, and must not be able to flood the sample.
-        const bool is_spare = charter_->role_of(address.key) == Role::kObserver &&
-                              address.key != link.key && link.dialed.empty();
-        if (is_spare || !is_news(address)) continue;
+        const bool is_hearsay = address.key != link.key;
+        const bool is_observer = charter_->role_of(address.key) == Role::kObserver;
+        if (is_hearsay && (is_observer ? link.dialed.empty() : relay_after_.contains(address.key)))
+            continue;
+        if (!is_newer(address)) continue;
         link.budget.spend(now, 1);
         if (!address.is_valid(config_.chain_id)) return ban(now, id, "an invalid signed address");
-        store(address);
+        store(now, address);
     }
 }
 
-void Peers::discover(const SignedAddress& address) {
-    if (is_news(address) && address.is_valid(config_.chain_id)) store(address);
+void Peers::discover(Instant now, const SignedAddress& address) {
+    if (is_newer(address) && address.is_valid(config_.chain_id)) store(now, address);
 }
 
-void Peers::tick(Instant now) {
+void Peers::tick(Instant now, bool is_starved) {
     std::vector<LinkId> silent;
     for (const auto& [id, link] : links_) {
-        const Duration patience = link.has_said_hello ? kSilenceMax : kStaleAfter;
-        if (now > link.heard_at + patience) silent.push_back(id);
+        const Duration timeout = link.has_said_hello ? kSilenceMax : kStaleAfter;
+        if (now > link.heard_at + timeout) silent.push_back(id);
     }
     for (const LinkId id : silent) close(id, "the link was silent for too long");
     const auto has_expired = [&](const auto& entry) { return entry.second <= now; };
     std::erase_if(redial_after_, has_expired);
     std::erase_if(banned_until_, has_expired);
+    std::erase_if(relay_after_, has_expired);
     if (charter_->role_of(config_.self) == Role::kMember) {
         dial_members(now);
     } else {
-        dial_as_observer(now);
+        dial_as_observer(now, is_starved);
     }
 }
 
 void Peers::dial_members(Instant now) {
     bool is_complete = true;
     for (const auto& [name, member] : charter_->members) {
-        if (member.key == config_.self || find(member.key) != nullptr) continue;
-        is_complete = false;
-        dial(now, address_of(member));
-        dial(now, member.address);
+        const Link* const link = find(member.key);
+        // A seed may be a relay, so the member's own address is preferred.
+        const bool is_relayed =
+            link != nullptr && link->is_seed && link->dialed != address_of(member);
+        if (member.key == config_.self || (link != nullptr && !is_relayed)) continue;
+        is_complete = is_complete && is_relayed;
+        dial(now, {address_of(member), member.key});
+        dial(now, {member.address, member.key});
     }
     if (!is_complete || links_.empty()) dial_seeds(now);
 }
 
-void Peers::dial_as_observer(Instant now) {
-    const std::size_t outbound =
-        select([](const Link& link) { return !link.dialed.empty(); }).size();
-    if (outbound >= kObserverDials || !redial_after_.empty()) return;
-    if (outbound == 0) dial_seeds(now);
-    std::vector<std::string> candidates;
+void Peers::dial_as_observer(Instant now, bool is_starved) {
+    if (!redial_after_.empty()) return;
+    const auto outbound = select([](const Link& link) { return !link.dialed.empty(); });
+    // Observers whose links lead only to each other would never get another block.
+    const bool is_rotating = is_starved && now >= rotate_after_;
+    if (is_rotating) rotate_after_ = now + kRotationPause;
+    if (outbound.size() >= kObserverDials) {
+        if (!is_rotating) return;
+        close(outbound[random_.below(outbound.size())], {});
+    }
+    if (outbound.empty() || is_rotating) dial_seeds(now);
+    std::vector<Dial> candidates;
     for (const auto& [name, member] : charter_->members) {
-        if (find(member.key) == nullptr) candidates.push_back(address_of(member));
+        if (find(member.key) == nullptr) candidates.push_back({address_of(member), member.key});
     }
     for (const SignedAddress& observer : observer_addresses_) {
-        if (find(observer.key) == nullptr) candidates.push_back(observer.address);
+        if (!is_rotating && find(observer.key) == nullptr)
+            candidates.push_back({observer.address, observer.key});
     }
-    std::erase(candidates, "");
+    std::erase_if(candidates, [](const Dial& one) { return one.address.empty(); });
     if (!candidates.empty()) dial(now, candidates[random_.below(candidates.size())]);
 }
 
@@ -196,15 +227,18 @@ void Peers::dial_seeds(Instant now) {
         const auto key = seed_keys_.find(seed);
         const bool is_linked = key != seed_keys_.end() &&
                                (key->second == config_.self || find(key->second) != nullptr);
-        if (!is_linked) dial(now, seed);
+        if (!is_linked) dial(now, {seed});
     }
 }
 
-void Peers::dial(Instant now, const std::string& address) {
-    const auto is_open = [&](const auto& entry) { return entry.second.dialed == address; };
-    if (address.empty() || std::ranges::any_of(links_, is_open)) return;
-    if (redial_after_.emplace(address, now + kRedialPause).second)
-        effects_.dials.push_back(address);
+void Peers::dial(Instant now, Dial wanted) {
+    const auto is_open = [&](const auto& entry) {
+        return entry.second.dialed == wanted.address &&
+               wanted.key.value_or(entry.second.key) == entry.second.key;
+    };
+    if (wanted.address.empty() || std::ranges::any_of(links_, is_open)) return;
+    if (redial_after_.emplace(wanted, now + kRedialPause).second)
+        effects_.dials.push_back(std::move(wanted));
 }
 
 void Peers::send(LinkId id, const Message& message) {
@@ -212,9 +246,17 @@ void Peers::send(LinkId id, const Message& message) {
 }
 
 void Peers::close(LinkId id, std::string reason) {
-    if (links_.erase(id) == 0) return;
+    if (!links_.contains(id)) return;
+    disconnect(id);
     if (!reason.empty()) send(id, Goodbye{reason});
     effects_.closes.push_back({id, std::move(reason)});
+}
+
+void Peers::back_off(Instant now, LinkId id) {
+    const Link& link = links_.at(id);
+    const Dial dialed{link.dialed, link.is_seed ? std::nullopt : std::optional(link.key)};
+    if (!link.dialed.empty()) redial_after_[dialed] = now + kBanSpan;
+    close(id, {});
 }
 
 void Peers::ban(Instant now, LinkId id, std::string reason) {

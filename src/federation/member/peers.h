@@ -10,13 +10,22 @@
 #include <vector>
 
 #include "base/random.h"
-#include "member/budget.h"
 #include "member/messages.h"
+#include "member/token_bucket.h"
 
 namespace dlog::member {
 
 /// Never reused within a process.
 using LinkId = std::uint64_t;
+
+struct Dial {
+    std::string address;
+    /// Who must answer. Anyone may sign an address that relays to another peer, and would then
+    /// control that link. Unset for a seed, which the operator has chosen.
+    std::optional<PublicKey> key = {};
+
+    auto operator<=>(const Dial&) const = default;
+};
 
 /// A connection whose peer has proved that it has `key`.
 struct Link {
@@ -24,9 +33,10 @@ struct Link {
     std::string dialed = {};  ///< The address of an outbound link, otherwise empty.
     /// A stranger is a dialed peer that the charter does not know yet. It may only send blocks.
     chain::Role role = chain::Role::kStranger;
+    bool is_seed = false;
     bool has_said_hello = false;
     Instant heard_at = {};
-    Budget budget = {};
+    TokenBucket budget = {};
 
     /// The last block that the peer claims to have, and when it may next be asked for blocks.
     Height stored = 0;
@@ -55,13 +65,14 @@ struct NetworkEffects {
     std::vector<Send> sends;
     /// Each follows the sends to its link. The link is already forgotten.
     std::vector<Close> closes;
-    /// Addresses to connect to. A failure need not be reported.
-    std::vector<std::string> dials;
+    /// A failure to connect need not be reported.
+    std::vector<Dial> dials;
 };
 
 class Peers {
   public:
-    /// An observer dials this many peers, and a peer accepts this many observers.
+    /// An observer dials this many peers, and a peer accepts this many listed observers, and as
+    /// many others.
     static constexpr std::size_t kObserverDials = 4;
     static constexpr std::size_t kInboundObserversMax = 32;
 
@@ -79,18 +90,20 @@ class Peers {
     /// Closes the links of peers that the charter no longer admits.
     void set_charter(chain::CharterPtr charter);
 
-    void connect(Instant now, LinkId id, const PublicKey& key, std::string dialed);
-    void disconnect(LinkId id) { links_.erase(id); }
+    void connect(Instant now, LinkId id, const PublicKey& key, const Dial& dialed);
+    void disconnect(LinkId id);
     /// Completes the admission of a link. Returns false if that has closed it.
     [[nodiscard]] bool greet(Instant now, LinkId id, const Hello& hello);
     void receive(Instant now, LinkId id, const Addresses& message);
     /// Stores a member's address from another source, such as the DHT.
-    void discover(const SignedAddress& address);
-    /// Closes silent links, and dials.
-    void tick(Instant now);
+    void discover(Instant now, const SignedAddress& address);
+    /// Closes silent links, and dials. `is_starved` means that a block is overdue.
+    void tick(Instant now, bool is_starved);
 
     void send(LinkId id, const Message& message);
     void close(LinkId id, std::string reason);
+    /// Closes a link that the peer has rejected, and waits longer before dialing it again.
+    void back_off(Instant now, LinkId id);
     /// Closes the link of a peer that has violated the protocol, and rejects its key for a while.
     void ban(Instant now, LinkId id, std::string reason);
 
@@ -114,12 +127,12 @@ class Peers {
   private:
     [[nodiscard]] bool is_duplicate(Instant now, LinkId id);
     [[nodiscard]] Addresses sample_addresses();
-    [[nodiscard]] bool is_news(const SignedAddress& address) const;
-    void store(const SignedAddress& address);
+    [[nodiscard]] bool is_newer(const SignedAddress& address) const;
+    void store(Instant now, const SignedAddress& address);
     void dial_members(Instant now);
-    void dial_as_observer(Instant now);
+    void dial_as_observer(Instant now, bool is_starved);
     void dial_seeds(Instant now);
-    void dial(Instant now, const std::string& address);
+    void dial(Instant now, Dial wanted);
 
     const Config config_;
     chain::CharterPtr charter_;
@@ -130,8 +143,13 @@ class Peers {
     std::vector<SignedAddress> observer_addresses_;
     /// The key at each seed address that has been reached.
     std::map<std::string, PublicKey> seed_keys_;
-    std::map<std::string, Instant> redial_after_;
+    std::map<Dial, Instant> redial_after_;
     std::map<PublicKey, Instant> banned_until_;
+    /// A member's address is relayed at a limited rate, however often the member signs a new one.
+    std::map<PublicKey, Instant> relay_after_;
+    /// The buckets of disconnected members, so that reconnecting does not refill them.
+    std::map<PublicKey, TokenBucket> budgets_;
+    Instant rotate_after_ = {};
 };
 
 }  // namespace dlog::member

@@ -13,6 +13,8 @@ namespace {
 
 /// Limits the signature checks that one member and its users can cause for each block.
 constexpr std::int64_t kTransactionsPerMemberMax = 8;
+/// Transactions leave half of a block for runs.
+constexpr std::int64_t kTransactionsSizeMax = chain::kBlockSizeMax / 2;
 constexpr std::int64_t kMissingSizeMax = 8 << 20;
 
 bool uses_nonce(const chain::Transaction& transaction) {
@@ -116,6 +118,8 @@ Result<bool> Pool::add(Instant now, const chain::Transaction& transaction) {
         std::ranges::count_if(transactions_, is_sibling) >= kTransactionsPerMemberMax) {
         return unexpected("too many transactions of this member's accounts are pending");
     }
+    if (chain::size_of(transaction) > kTransactionsSizeMax)
+        return unexpected("the transaction is too large");
     DLOG_TRY(check(transaction));
     transactions_.emplace(slot, PendingTransaction{transaction, id, {now, state_->height}});
     return true;
@@ -139,7 +143,7 @@ Pool::Selection Pool::select(std::int64_t time_ms) const {
     for (const auto& [since, transaction] : transactions) {
         const std::int64_t more = chain::size_of(*transaction);
         if (body.transactions.size() == chain::kBlockTransactionsMax ||
-            size + more > chain::kBlockSizeMax / 2 || !chain::apply(execution, *transaction)) {
+            size + more > kTransactionsSizeMax || !chain::apply(execution, *transaction)) {
             continue;
         }
         size += more;
@@ -161,9 +165,9 @@ Pool::Selection Pool::select(std::int64_t time_ms) const {
     return selection;
 }
 
-bool Pool::is_censored_by(const chain::Body& body, Instant now, Duration patience) const {
+bool Pool::is_censored_by(const chain::Body& body, Instant now, Duration timeout) const {
     const auto is_overdue = [&](const Wait& wait) {
-        return now >= wait.since + patience &&
+        return now >= wait.since + timeout &&
                state_->height >= wait.height + std::ssize(state_->charter->members);
     };
     for (const auto& [name, queue] : queues_) {

@@ -42,9 +42,8 @@ class Pool {
     };
     /// Fills a block with this time. Members take turns, and the longest wait goes first.
     [[nodiscard]] Selection select(std::int64_t time_ms) const;
-    /// True if `body` omits something that has waited for `patience` and for several blocks.
-    [[nodiscard]] bool is_censored_by(const chain::Body& body, Instant now,
-                                      Duration patience) const;
+    /// True if `body` omits something that has waited for `timeout` and for several blocks.
+    [[nodiscard]] bool is_censored_by(const chain::Body& body, Instant now, Duration timeout) const;
 
     void list_ids(std::vector<Hash>& ids) const;
     /// Adds what arrived before `received_before` and is not in `held`, up to a few MiB.

@@ -58,20 +58,27 @@ void add_problems(const Member& member, Now now, std::vector<std::string>& probl
                            " of its protocol: upgrade DLog");
         return;
     }
-    if (member.name().empty() && member.peers().links().empty()) {
-        problems.emplace_back("no peer is connected");
+    const bool is_observer = member.name().empty();
+    if (is_observer ? member.peers().links().empty()
+                    : !state.validators.is_quorum(connected_power(member))) {
+        problems.emplace_back(
+            is_observer ? "no peer is connected"
+                        : "the connected members have at most two thirds of the voting power");
+        const std::string rejection = member.last_rejection();
+        if (!rejection.empty()) problems.push_back("this process was rejected by " + rejection);
     }
-    if (!member.name().empty() && !state.validators.is_quorum(connected_power(member))) {
-        problems.emplace_back("the connected members have at most two thirds of the voting power");
+    if (member.has_joined() && member.is_journal_ahead() && !member.is_catching_up()) {
+        problems.push_back("this member has voted on later blocks, but no peer has block " +
+                           to_string(state.height + 1));
     }
     if (member.is_abstaining()) {
         problems.emplace_back(
             "the journal lacks votes of this member, so it abstains until the others have decided "
             "a later block");
     }
-    const std::int64_t late_ms = now.wall.ms - state.time_ms - charter.idle_ms;
-    if (state.height > 0 && late_ms > charter.clock_drift_ms + 10 * charter.timeout_ms) {
-        problems.push_back("the last block is from " + utc_text(Timestamp{state.time_ms}));
+    const Duration gap = now.instant - member.decided_at();
+    if (gap.ms() > charter.idle_ms + charter.clock_drift_ms + 10 * charter.timeout_ms) {
+        problems.push_back("no block was decided for " + to_string(gap.ms() / 1000) + " s");
     }
 }
 
@@ -115,29 +122,30 @@ std::string member_json(const Member& member, const std::string& name) {
                         {"unbonding", to_string(unbonding)}});
 }
 
-std::string motion_json(const chain::State& state, std::int64_t id, const chain::Motion& motion) {
+std::string proposal_json(const chain::State& state, std::int64_t id,
+                          const chain::CharterProposal& proposal) {
     return json_object({{"id", to_string(id)},
-                        {"proposer", json_string(motion.proposer)},
-                        {"changes", map_json(motion.changes, json_string)},
-                        {"votes", map_json(motion.votes, json_bool)},
-                        {"support", to_string(chain::support_of(state, motion))},
-                        {"expires", time_json(motion.expires_ms)},
-                        {"effective", time_json(motion.effective_ms.value_or(0))}});
+                        {"proposer", json_string(proposal.proposer)},
+                        {"changes", map_json(proposal.changes, json_string)},
+                        {"votes", map_json(proposal.votes, json_bool)},
+                        {"support", to_string(chain::support_of(state, proposal))},
+                        {"expires", time_json(proposal.expires_ms)},
+                        {"effective", time_json(proposal.effective_ms.value_or(0))}});
 }
 
-std::string conviction_json(const chain::Conviction& conviction) {
-    const auto& [first, second] = conviction.evidence;
+std::string misbehavior_json(const chain::Misbehavior& misbehavior) {
+    const auto& [first, second] = misbehavior.evidence;
     const auto value_json = [](const cometbft::Vote& vote) {
         return json_string(vote.value ? hex(*vote.value) : "nil");
     };
     const bool is_prevote = first.type == cometbft::VoteType::kPrevote;
-    return json_object({{"member", json_string(conviction.member)},
+    return json_object({{"member", json_string(misbehavior.member)},
                         {"height", to_string(first.height)},
                         {"round", to_string(first.round)},
                         {"type", json_string(is_prevote ? "prevote" : "precommit")},
                         {"values", json_array({value_json(first), value_json(second)})},
-                        {"block", to_string(conviction.height)},
-                        {"slashed", to_string(conviction.slashed)}});
+                        {"block", to_string(misbehavior.height)},
+                        {"slashed", to_string(misbehavior.slashed)}});
 }
 
 Round round_of(const Member& member) {
@@ -151,8 +159,8 @@ std::string status_json(const Member& member, Now now, std::vector<std::string> 
     add_problems(member, now, problems);
     const auto proposer = state.validators.find(state.proposer);
     const auto json_of_member = [&](const auto& one) { return member_json(member, one.first); };
-    const auto json_of_motion = [&](const auto& one) {
-        return motion_json(state, one.first, one.second);
+    const auto json_of_proposal = [&](const auto& one) {
+        return proposal_json(state, one.first, one.second);
     };
     const bool has_work = state.charter->mechanism == chain::Mechanism::kWork;
     return json_object(
@@ -174,8 +182,8 @@ std::string status_json(const Member& member, Now now, std::vector<std::string> 
          {"total_power", to_string(state.validators.total_power())},
          {"difficulty", has_work ? to_string(state.work.difficulty) : "null"},
          {"members", json_array(state.charter->members, json_of_member)},
-         {"proposals", json_array(state.motions, json_of_motion)},
-         {"evidence", json_array(state.convictions, conviction_json)},
+         {"proposals", json_array(state.proposals, json_of_proposal)},
+         {"evidence", json_array(state.misbehaviors, misbehavior_json)},
          {"settings", map_json(state.charter->settings, json_string)}});
 }
 
@@ -196,7 +204,7 @@ std::string status_metrics(const Member& member, Now now, std::vector<std::strin
     add("power", "The total voting power.", state.validators.total_power());
     add("connected_power", "The voting power of the connected members.", connected_power(member));
     add("evidence_height", "The last block with evidence of conflicting votes.",
-        state.convictions.empty() ? 0 : state.convictions.back().height);
+        state.misbehaviors.empty() ? 0 : state.misbehaviors.back().height);
     add("problems", "The problems that the status lists.", std::ssize(problems));
     return text;
 }

@@ -29,16 +29,22 @@ Now Network::clock_of(const Process& process) const {
     return {now_, Timestamp{kEpochMs + (now_ + process.clock_skew).ns / 1'000'000}};
 }
 
-void Network::start(Process& process, JournalTrust trust) {
+void Network::start(Process& process, bool forces_voting) {
     DLOG_ASSERT(process.member == nullptr);
     Journal journal;
     for (const Buffer& entry : process.disk.journal)
         journal.apply(chain::decode<JournalEntry>(entry).value());
-    const auto& blocks = process.disk.blocks;
-    process.member = std::make_unique<Member>(
-        clock_of(process),
-        Config{key_of(process.key), genesis_, process.address, process.seeds, trust, random.next()},
-        blocks.empty() ? first_state_ : blocks.back().executed->after, std::move(journal));
+    chain::State state = chain::decode_state(journal.checkpoint).value_or(*first_state_);
+    if (state.height > process.height()) state = *first_state_;
+    while (state.height < process.height()) {
+        const Decision& next = process.disk.blocks[static_cast<std::size_t>(state.height)];
+        state = chain::replay_block(state, next.executed->block).value().state;
+    }
+    process.member = std::make_unique<Member>(clock_of(process),
+                                              Config{key_of(process.key), genesis_, process.address,
+                                                     process.seeds, forces_voting, random.next()},
+                                              std::make_shared<chain::State>(std::move(state)),
+                                              std::move(journal));
     step(process, Tick());
 }
 
@@ -46,6 +52,12 @@ void Network::start_all() {
     for (Process& process : processes) {
         if (process.member == nullptr) start(process);
     }
+}
+
+void Network::restore(Process& process, Disk backup, bool is_declared) {
+    process.disk = std::move(backup);
+    const JournalEntry abstention = Abstention{clock_of(process).wall.ms};
+    if (is_declared) process.disk.journal.push_back(chain::encode(abstention));
 }
 
 void Network::crash(Process& process) {
@@ -149,7 +161,7 @@ Effects Network::step(Process& process, const Input& input) {
         }
         close(link);
     }
-    for (const std::string& address : effects.dials) dial(process, address);
+    for (const Dial& wanted : effects.dials) dial(process, wanted);
     for (const Effects::Warning& warning : effects.warnings)
         process.warnings.emplace_back(warning.message);
     if (effects.serve) serve(process, *effects.serve);
@@ -200,10 +212,10 @@ void Network::persist(Process& process) {
     step(process, Persisted{1});
 }
 
-void Network::dial(Process& process, const std::string& address) {
+void Network::dial(Process& process, const Dial& wanted) {
     std::vector<Process*> targets;
     for (Process& other : processes) {
-        if (other.address == address && other.member != nullptr &&
+        if (other.address == wanted.address && other.member != nullptr &&
             !cuts_.contains({&process, &other})) {
             targets.push_back(&other);
         }
@@ -215,7 +227,7 @@ void Network::dial(Process& process, const std::string& address) {
     ends_[outbound] = {&process, inbound};
     ends_[inbound] = {&target, outbound};
     at(now_, process, [=, this, &process, key = target.member->config().key.public_key()] {
-        step(process, Connected{outbound, key, address});
+        step(process, Connected{outbound, key, wanted});
     });
     at(now_, target, [=, this, &target, key = process.member->config().key.public_key()] {
         step(target, Connected{inbound, key});
@@ -253,9 +265,22 @@ void Network::transmit(LinkId link, Buffer bytes) {
         if (receiver.fault == Fault::kReplay) receiver.overheard.push_back(bytes);
         if (receiver.fault == Fault::kWithhold && bytes.data()[0] == Message(chain::Run()).index())
             return;
-        if (bytes.size() <= receiver.member->message_bytes_max(id))
-            step(receiver, Received{id, bytes});
+        if (!ends_.contains(id)) return;
+        ends_[id].inbox.push_back(bytes);
+        deliver(receiver, id);
     });
+}
+
+void Network::deliver(Process& receiver, LinkId link) {
+    if (!ends_.contains(link)) return;
+    if (receiver.member->is_congested()) {
+        return at(now_ + milliseconds(50), receiver,
+                  [this, &receiver, link] { deliver(receiver, link); });
+    }
+    const Buffer bytes = ends_[link].inbox.front();
+    ends_[link].inbox.pop_front();
+    if (bytes.size() <= receiver.member->message_bytes_max(link))
+        step(receiver, Received{link, bytes});
 }
 
 void Network::send(Process& process, LinkId link, Buffer bytes) {
@@ -304,9 +329,11 @@ void Network::equivocate(Process& process, LinkId link, Message message) {
     if (auto* const votes = std::get_if<Votes>(&message)) {
         for (cometbft::Vote& vote : votes->votes) {
             if (!vote.is_signed_by(key.public_key(), chain_id)) continue;
-            vote.value = vote.value && random.chance(1, 2)
-                             ? std::nullopt
-                             : std::optional(chain::hash_of(vote.value));
+            if (vote.value && alternatives_.contains(*vote.value)) {
+                vote.value = alternatives_[*vote.value];
+            } else {
+                vote.value = vote.value ? std::nullopt : std::optional(Hash{1});
+            }
             vote.signature = key.sign(as_bytes(vote.signed_bytes(chain_id)));
         }
     } else if (std::holds_alternative<cometbft::Proposal>(message)) {
@@ -318,7 +345,7 @@ void Network::equivocate(Process& process, LinkId link, Message message) {
             std::get<cometbft::Proposal>(chain::decode<Message>(process.overheard[0]).value());
         if (block->header.proposer == cometbft::address_of(key.public_key())) {
             ++block->header.time_ms;
-            proposal.value = block->header.hash();
+            proposal.value = alternatives_[proposal.value] = block->header.hash();
             proposal.signature = key.sign(as_bytes(proposal.signed_bytes(chain_id)));
         }
         transmit(link, encode_message(proposal));

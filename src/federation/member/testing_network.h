@@ -63,8 +63,10 @@ class Network {
 
     Process& add(int key, std::vector<std::string> seeds = {});
     [[nodiscard]] Process& operator[](std::size_t index) { return processes.at(index); }
-    void start(Process& process, JournalTrust trust = JournalTrust::kUntilDisproved);
+    void start(Process& process, bool forces_voting = false);
     void start_all();
+    /// Replaces the disk of a process that is down. `is_declared` is the option --restored.
+    void restore(Process& process, Disk backup, bool is_declared);
     void crash(Process& process);
     /// Breaks the link between two processes and prevents new ones, until `heal`.
     void cut(Process& left, Process& right);
@@ -100,6 +102,8 @@ class Network {
         Process* process = nullptr;
         LinkId other = 0;
         Instant last_arrival = {};
+        /// Arrived messages, which wait while the process is congested.
+        std::deque<Buffer> inbox = {};
     };
 
     void at(Instant time, Process& process, std::function<void()> event);
@@ -107,9 +111,10 @@ class Network {
     Effects step(Process& process, const Input& input);
     void forward(Process& process);
     void persist(Process& process);
-    void dial(Process& process, const std::string& address);
+    void dial(Process& process, const Dial& wanted);
     void close(LinkId link);
     void send(Process& process, LinkId link, Buffer bytes);
+    void deliver(Process& receiver, LinkId link);
     void transmit(LinkId link, Buffer bytes);
     void check_signatures(const Process& process, const Message& message);
     void equivocate(Process& process, LinkId link, Message message);
@@ -121,6 +126,8 @@ class Network {
     std::multimap<Instant, std::function<void()>> events_;
     std::map<LinkId, End> ends_;
     LinkId last_link_ = 0;
+    /// The second block that an equivocator has proposed in place of each.
+    std::map<Hash, Hash> alternatives_;
     std::set<std::pair<const Process*, const Process*>> cuts_;
     /// The hash of each height's block, and what each key has signed in each step.
     std::map<Height, Hash> decided_;

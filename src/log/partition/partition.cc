@@ -119,7 +119,8 @@ std::string_view error_name(Error error) {
             return "no replica with the records is reachable";
         case Error::kReadOnly:
             return "the topic is a read-only copy of another log (mirror.source): write to the "
-                   "active cluster or the failover topic, or finish the restore";
+                   "active cluster or the failover topic, or finish the restore; for a federated "
+                   "topic, write to NAME.out";
         case Error::kFilesMissing:
             return "its directory or its last segment is missing";
         case Error::kReplaced:

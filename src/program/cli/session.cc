@@ -63,6 +63,7 @@ struct SessionRun {
     Duration timeout;
     Duration statement_timeout;
     SessionBody body;
+    bool needs_broker = true;
     /// Must outlive the body, because closing connections still use these ports.
     std::unique_ptr<client::SecurePorts> secured = nullptr;
     std::function<void()> stop = {};
@@ -83,7 +84,8 @@ port::Task<void> run_session_body(const port::Ports* ports, SessionRun* run) {
                     run->stop, run->interrupt};
     // Fail fast if no broker is reachable at the start. Later disconnects are retried, since the
     // broker may return.
-    const auto first = co_await cluster.any_connection();
+    client::Result<client::ConnectionPtr> first;
+    if (run->needs_broker) first = co_await cluster.any_connection();
     run->exit_code = first ? co_await run->body(session) : tell(first.error());
     cluster.close();
 }
@@ -99,13 +101,8 @@ void handle_signals(reactor::Reactor& reactor, SessionRun& run) {
     });
 }
 
-}  // namespace
-
-Instant Session::deadline() const {
-    return ports.clock.now() + timeout;
-}
-
-int run_session(const Invocation& invocation, SessionBody body, bool stops_gracefully) {
+int run_on_loop(const Invocation& invocation, SessionBody body, bool stops_gracefully,
+                bool needs_broker) {
     auto target = find_target(invocation);
     if (!target) return tell(kUsage, target.error());
     const auto timeout_ms =
@@ -124,7 +121,8 @@ int run_session(const Invocation& invocation, SessionBody body, bool stops_grace
         .security = std::move(target->security),
         .timeout = milliseconds(*timeout_ms),
         .statement_timeout = milliseconds(invocation.is_given("timeout-ms") ? *timeout_ms : 0),
-        .body = std::move(body)};
+        .body = std::move(body),
+        .needs_broker = needs_broker};
     reactor::Reactor reactor({.core_count = 1,
                               .io_threads = 4,
                               .compute_threads = 2,
@@ -134,6 +132,20 @@ int run_session(const Invocation& invocation, SessionBody body, bool stops_grace
                          [&](port::Ports& ports) { return run_session_body(&ports, &run); });
     reactor.stop();
     return run.exit_code;
+}
+
+}  // namespace
+
+Instant Session::deadline() const {
+    return ports.clock.now() + timeout;
+}
+
+int run_session(const Invocation& invocation, SessionBody body, bool stops_gracefully) {
+    return run_on_loop(invocation, std::move(body), stops_gracefully, true);
+}
+
+int run_service(const Invocation& invocation, SessionBody body) {
+    return run_on_loop(invocation, std::move(body), true, false);
 }
 
 int tell(const client::Error& error) {

@@ -40,6 +40,9 @@ using SessionBody = std::move_only_function<port::Task<int>(Session&)>;
 [[nodiscard]] int run_session(const Invocation& invocation, SessionBody body,
                               bool stops_gracefully = false);
 
+/// Like `run_session` with graceful shutdown, but also runs `body` if no broker is reachable yet.
+[[nodiscard]] int run_service(const Invocation& invocation, SessionBody body);
+
 /// Prints the error and a hint to standard error, and returns the matching exit code.
 int tell(const client::Error& error);
 /// Prints the error prefixed with the object's name, for commands that handle several objects.

@@ -8,6 +8,8 @@ namespace dlog::http {
 
 std::string_view reason_of(int status) {
     switch (status) {
+        case 101:
+            return "Switching Protocols";
         case 200:
             return "OK";
         case 204:
@@ -85,8 +87,9 @@ std::string render_head(const Response& response, Framing framing, bool keeps_al
         DLOG_ASSERT(value.find_first_of("\r\n") == std::string::npos, name);
         head += "\r\n" + name + ": " + value;
     }
-    // 204 and 304 have no body, and a length would describe another response (RFC 9110 §8.6).
-    const bool has_body = response.status != 204 && response.status != 304;
+    // These have no body, and a length would describe another response (RFC 9110 §8.6).
+    const bool has_body =
+        response.status != 101 && response.status != 204 && response.status != 304;
     if (framing == Framing::kLength && has_body) {
         head += "\r\nContent-Length: " + std::to_string(response.body.size());
     } else if (framing == Framing::kChunks) {

@@ -44,9 +44,11 @@ void warn_of_weakness(const chain::State& state) {
     for (const auto& [name, terms] : state.charter->members) {
         const std::int64_t others =
             state.validators.total_power() - state.validators.power_of(terms.key);
-        if (state.validators.is_quorum(others)) continue;
-        tell(kOk, "warning: " + name +
-                      " has at least a third of the voting power, so the federation does not "
+        const bool may_bond = state.charter->mechanism == chain::Mechanism::kStake;
+        if (2 * (state.validators.power_of(terms.key) + (may_bond ? terms.balance : 0)) < others)
+            continue;
+        tell(kOk, "warning: " + name + (may_bond ? " has or can bond" : " has") +
+                      " at least a third of the voting power, so the federation does not "
                       "tolerate its failure\n  tolerating one faulty member takes four equal ones");
         return;
     }
@@ -107,6 +109,8 @@ chain::Result<chain::CharterPtr> make_genesis(const Invocation& invocation,
         if (equals == change.npos) return unexpected("--set must be SETTING=VALUE");
         settings[change.substr(0, equals)] = change.substr(equals + 1);
     }
+    if (settings["topic"] != invocation.arguments.front())
+        return unexpected("--set cannot change the topic");
     DLOG_TRY_ASSIGN(chain::CharterPtr genesis, chain::make_charter(std::move(settings)));
     if (genesis->version > chain::kVersionMax) return unexpected("this DLog lacks that version");
     DLOG_TRY_ASSIGN(const chain::State state, chain::genesis_state(genesis));

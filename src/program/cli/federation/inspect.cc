@@ -62,6 +62,7 @@ std::string federation_text(const StatusJson& status) {
     columns.emplace_back("address");
     return table_text({{"federation", cell("federation")},
                        {"consensus", cell("consensus")},
+                       {"rule", status.at("settings").value("rule", "-")},
                        {"process",
                         (status.at("member").is_null() ? "observer" : "member " + cell("member")) +
                             ", " + cell("state")},
@@ -105,6 +106,11 @@ port::Task<int> write_federated_receipt(Session& session, std::string topic, Off
     federator::Archive archive(session.cluster, {std::move(topic)});
     const auto receipt = co_await archive.prove(offset);
     if (!receipt) co_return tell(receipt.error());
+    std::error_code error;
+    if (std::filesystem::exists(path, error) &&
+        !chain::Receipt::has_header(read_text(path).value_or(""))) {
+        co_return tell(kFailed, path + " exists, and is not a receipt");
+    }
     if (path.empty()) co_return write_out(receipt->to_text()) ? kOk : kFailed;
     const auto written = replace_file(path, receipt->to_text());
     co_return written ? kOk : tell(kFailed, written.error());
@@ -121,8 +127,11 @@ std::string proven_text(const chain::ProvenRecord& proven, const cometbft::Heade
                        " voting power.\n";
     for (const auto& [name, bytes] :
          {std::pair("key", record.key), std::pair("value", record.value)}) {
-        if (!bytes || bytes->size() > kShownBytesMax) continue;
-        text += "Its " + std::string(name) + ": " + printable(as_text(*bytes)) + '\n';
+        if (!bytes) continue;
+        text += "Its " + std::string(name) +
+                (bytes->size() > kShownBytesMax ? " has " + plural(bytes->size(), "byte")
+                                                : ": " + printable(as_text(*bytes))) +
+                '\n';
     }
     return text;
 }
@@ -154,7 +163,7 @@ bool is_federated_verification(const Invocation& invocation) {
     std::error_code error;
     const std::string& path = invocation.arguments.front();
     return std::filesystem::is_regular_file(path, error) &&
-           chain::Receipt::is_one(read_text(path).value_or(""));
+           chain::Receipt::has_header(read_text(path).value_or(""));
 }
 
 int verify_federated(const Invocation& invocation) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/joined.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
 #include "cli/federation/commands.h"
@@ -83,12 +84,17 @@ chain::Result<federator::Options> federator_options(const Invocation& invocation
     federator::Options options{.member = {std::move(key), std::move(genesis)}, .listen = {}};
     DLOG_TRY(set_addresses(invocation, options));
     options.is_restored = invocation.is_on("restored");
-    if (options.is_restored) options.member.trust = member::JournalTrust::kRestored;
-    if (invocation.is_on("force-voting")) options.member.trust = member::JournalTrust::kForced;
-    if (invocation.is_given("outbox-from")) {
-        DLOG_TRY_ASSIGN(
-            options.outbox_from.emplace().value,
-            whole_number("outbox-from", invocation.option("outbox-from"), 0, INT64_MAX));
+    options.member.forces_voting = invocation.is_on("force-voting");
+    if (const std::string text = invocation.option("outbox-from");
+        invocation.is_given("outbox-from")) {
+        const std::size_t colon = text.find(':');
+        const auto agreed = parse_as<std::int64_t>(text.substr(0, colon));
+        const auto resume = parse_as<std::int64_t>(text.substr(colon + 1));
+        if (colon == text.npos || agreed < 0 || resume < 0) {
+            return unexpected(
+                "--outbox-from must be AGREED:OFFSET, as `dlog federation status` explains");
+        }
+        options.outbox_from = {Offset(*agreed), Offset(*resume)};
     }
     DLOG_TRY_ASSIGN(options.hashes_per_second,
                     whole_number("hash-rate", invocation.option("hash-rate"), 0, 5'000'000));
@@ -151,7 +157,7 @@ int federation_run(const Invocation& invocation) {
     if (!key) return tell(kUsage, key.error());
     std::optional<server::FileLogSink> log;
     const auto body = [&](Session& session) { return federate(session, &invocation, *key, &log); };
-    return run_session(invocation, body, true);
+    return run_service(invocation, body);
 }
 
 }  // namespace dlog::cli

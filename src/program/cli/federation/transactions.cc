@@ -1,5 +1,6 @@
 // `dlog federation submit` and `dlog federation sign`.
 #include <algorithm>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
@@ -28,6 +29,7 @@ struct AccountState {
     std::string chain_id;
     std::int64_t nonce = 0;
     std::string last_transaction;
+    std::vector<std::string> keys;
 };
 
 class MemberClient {
@@ -41,7 +43,7 @@ class MemberClient {
         try {
             const auto json = nlohmann::json::parse(body);
             co_return AccountState{json.at("federation"), json.at("nonce"),
-                                   json.at("last_transaction")};
+                                   json.at("last_transaction"), json.at("keys")};
         } catch (const nlohmann::json::exception&) {
             co_return unexpected(endpoint_.text() + " is not the RPC address of a member");
         }
@@ -53,6 +55,13 @@ class MemberClient {
             return unexpected(reason +
                               "\n  the outcome is unknown: look for it in the ledger topic");
         };
+        DLOG_CO_TRY_ASSIGN(const AccountState before, co_await account(transaction.account));
+        std::erase_if(transaction.signatures, [&](const auto& signature) {
+            if (std::ranges::count(before.keys, hex(signature.first)) > 0) return false;
+            tell(kOk, "ignoring the key " + hex(signature.first) + ", which may not sign for " +
+                          transaction.account);
+            return true;
+        });
         DLOG_CO_TRY(co_await call("POST", "/transaction", transaction.to_json()));
         for (;;) {
             const auto state = co_await account(transaction.account);
@@ -106,12 +115,16 @@ chain::Result<chain::Transaction> read_transaction(const std::string& path) {
     return transaction;
 }
 
+std::string describe_file(const std::string& path, const chain::Transaction& transaction) {
+    return path + " has " + plural(transaction.signatures.size(), "signature") + " of " +
+           transaction.account + " in " + transaction.chain_id + " for: " + transaction.command();
+}
+
 /// Returns the line to print.
 chain::Result<std::string> save_transaction(const std::string& path,
                                             const chain::Transaction& transaction) {
     DLOG_TRY(replace_file(path, transaction.to_json() + '\n'));
-    return path + " has " + plural(transaction.signatures.size(), "signature") + " of " +
-           transaction.account + " in " + transaction.chain_id + " for: " + transaction.command();
+    return describe_file(path, transaction);
 }
 
 /// Returns the line to print.
@@ -138,6 +151,8 @@ port::Task<chain::Result<std::string>> submit_transaction(MemberClient* member,
     if (invocation->is_given("output"))
         co_return save_transaction(invocation->option("output"), transaction);
     DLOG_CO_TRY(co_await member->commit(transaction));
+    if (transaction.action == "propose")
+        tell(kOk, "`dlog federation status` shows the proposal's number");
     co_return "committed: " + transaction.command();
 }
 
@@ -158,9 +173,13 @@ int federation_submit(const Invocation& invocation) {
     if (has_action == invocation.is_given("file") || has_action != invocation.is_given("account")) {
         return tell(kUsage, "give either an action and --account, or --file");
     }
+    if (std::error_code error; std::filesystem::exists(invocation.option("output"), error)) {
+        return tell(kUsage, invocation.option("output") + " already exists");
+    }
+    std::string rpc = invocation.option("rpc");
+    if (rpc.starts_with("http://")) rpc.erase(0, rpc.find("//") + 2);
     port::Endpoint endpoint;
-    if (!port::parse_endpoint(invocation.option("rpc"), endpoint))
-        return tell(kUsage, "--rpc must be HOST:PORT");
+    if (!port::parse_endpoint(rpc, endpoint)) return tell(kUsage, "--rpc must be HOST:PORT");
     const auto timeout_ms =
         whole_number("timeout-ms", invocation.option("timeout-ms"), 1, 86'400'000);
     if (!timeout_ms) return tell(kUsage, timeout_ms.error());
@@ -175,10 +194,10 @@ int federation_submit(const Invocation& invocation) {
 }
 
 int federation_sign(const Invocation& invocation) {
-    if (!invocation.is_given("key")) return tell(kUsage, "--key is required");
     const std::string& path = invocation.arguments.front();
     auto transaction = read_transaction(path);
     if (!transaction) return tell(kFailed, transaction.error());
+    if (!invocation.is_given("key")) return print_outcome(describe_file(path, *transaction));
     if (const auto added = add_signatures(invocation, *transaction); !added)
         return tell(kFailed, added.error());
     return print_outcome(save_transaction(path, *transaction));

@@ -98,6 +98,9 @@ std::vector<Option> peer_options() {
 }
 
 Command federation_run_command() {
+    // A frozen node delays the member for this long, so it is shorter than that of other commands.
+    Option request_timeout = timeout_option();
+    request_timeout.default_value = "5000";
     std::vector<Option> options = peer_options();
     options.insert(
         options.end(),
@@ -109,12 +112,13 @@ Command federation_run_command() {
           .documentation =
               "The topics come from a backup or a mirror: verify them, and abstain at first."},
          {.name = "outbox-from",
-          .value_name = "OFFSET",
-          .documentation = "Where to resume if the outbox was restored or recreated."},
+          .value_name = "AGREED:OFFSET",
+          .documentation =
+              "If the outbox no longer matches at the offset AGREED, resume at OFFSET."},
          {.name = "force-voting",
           .documentation = "End an abstention. The member may then sign conflicting votes."},
          bootstrap_option(),
-         timeout_option()});
+         request_timeout});
     return {
         .name = "federation run",
         .summary = "Run a member or observer of a federated topic",
@@ -235,7 +239,8 @@ std::vector<Command> federation_commands() {
          .arguments = {{.name = "FILE", .documentation = "from `dlog federation submit --output`"}},
          .options = {signing_keys_option()},
          .examples = {
-             {"dlog federation sign payment.json --key carol.key", "Read the file first"}}}};
+             {"dlog federation sign payment.json", "Without a key, show what it would sign"},
+             {"dlog federation sign payment.json --key carol.key", "Sign it"}}}};
 }
 
 }  // namespace dlog::cli

@@ -10,7 +10,7 @@ namespace dlog::member {
 
 /// A token pays for about one signature check. Messages beyond the budget are dropped, and a later
 /// pull recovers those that matter.
-class Budget {
+class TokenBucket {
   public:
     [[nodiscard]] bool is_exhausted(Instant now) const { return full_at_ > now + kBurst; }
     void spend(Instant now, std::int64_t tokens) {
