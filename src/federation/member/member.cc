@@ -296,6 +296,7 @@ void Member::persisted(std::size_t count) {
         }
     }
     if (stored_state_->height == before) return;
+    if (stored_state_->charter->hash == state_->charter->hash) peers_.close_revoked();
     // Members learn of a block from the votes, and everybody else from this announcement.
     const auto needs_announcement = [this](const Link& link) {
         return link.stored < stored_state_->height && (name_.empty() || !link.is_member());

@@ -337,10 +337,24 @@ TEST_CASE("a new member joins from one address, and a removed one gets nothing m
     REQUIRE(network.run_until([&] { return newcomer.member->name() == "m4"; }));
     network[3].fault = Fault::kWithhold;
     network.run_for(seconds(2));
+    CHECK(network[3].member->name() == "");
     const Height removed_at = network[3].height();
     network.crash(network[0]);
     write_and_converge(network, newcomer);
     CHECK((network[3].height() == removed_at && newcomer.height() > removed_at));
+}
+
+TEST_CASE(
+    "a member learns of its removal, even if its own precommit completes the others' quorum") {
+    for (std::size_t slow = 0; slow < 2; ++slow) {
+        Network network(1, make_genesis(2, {{"governance.delay.ms", "0"}}));
+        network[slow].write_latency = milliseconds(200);
+        network.start_all();
+        REQUIRE(network.submit(network[1], {"propose", "member.m0="}) == "");
+        network.run_for(seconds(5));
+        REQUIRE(network.submit(network[0], {"vote", "1", "yes"}) == "");
+        CHECK(network.run_until([&] { return network[0].member->name().empty(); }));
+    }
 }
 
 TEST_CASE("a member cannot take over the link between two others by announcing one's address") {

@@ -32,14 +32,19 @@ Peers::Peers(Config config, chain::CharterPtr charter, NetworkEffects& effects, 
 
 void Peers::set_charter(chain::CharterPtr charter) {
     charter_ = std::move(charter);
-    std::vector<LinkId> revoked;
     for (auto& [id, link] : links_) {
         const Role before = std::exchange(link.role, charter_->role_of(link.key));
-        if (link.role == Role::kStranger && before != Role::kStranger) revoked.push_back(id);
+        link.is_revoked =
+            link.role == Role::kStranger && (link.is_revoked || before != Role::kStranger);
     }
-    for (const LinkId id : revoked) close(id, "the charter no longer admits this key");
     std::erase_if(member_addresses_,
                   [&](const auto& entry) { return charter_->name_of(entry.first).empty(); });
+}
+
+void Peers::close_revoked() {
+    for (const LinkId id : select([](const Link& link) { return link.is_revoked; })) {
+        close(id, "the charter no longer admits this key");
+    }
 }
 
 void Peers::connect(Instant now, LinkId id, const PublicKey& key, const Dial& dialed) {
@@ -74,7 +79,7 @@ bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
         close(id, "the peers belong to different federations, or use different protocol versions");
         return false;
     }
-    if (is_duplicate(now, id)) {
+    if (link.is_revoked || is_duplicate(now, id)) {
         close(id, {});
         return false;
     }

@@ -36,6 +36,7 @@ struct Link {
     bool is_seed = false;
     bool has_said_hello = false;
     Instant heard_at = {};
+    bool is_revoked = false;
     TokenBucket budget = {};
 
     /// The last block that the peer claims to have, and when it may next be asked for blocks.
@@ -87,8 +88,11 @@ class Peers {
     /// `effects` and `random` must outlive the object.
     Peers(Config config, chain::CharterPtr charter, NetworkEffects& effects, Random& random);
 
-    /// Closes the links of peers that the charter no longer admits.
+    /// Makes strangers of the peers that the charter no longer admits.
     void set_charter(chain::CharterPtr charter);
+    /// Closes their links. Call it once the new charter's block is durable, and so the precommits
+    /// have been sent from which a removed member learns of its removal.
+    void close_revoked();
 
     void connect(Instant now, LinkId id, const PublicKey& key, const Dial& dialed);
     void disconnect(LinkId id);
