@@ -2,7 +2,9 @@
 
 Every member submits an equal share of incompressible 1 kB records. CometBFT gets 100 of them as one transaction. Both
 fsync votes and blocks. CPU time is that of all servers, so for DLog it includes each firm's node. It excludes the
-clients. DLog has its default settings. CometBFT has its defaults, except for those in `COMETBFT_SETTINGS`.
+clients, whose one Python thread may limit DLog's MB/s. CometBFT's includes decoding its RPC's JSON, and the kvstore's
+second copy of the data. DLog has its default settings, with one core for each node. CometBFT has its defaults, except
+for the throttles in `COMETBFT_SETTINGS` and blocks as large as DLog's.
 """
 
 import argparse
@@ -29,9 +31,11 @@ from waiting import eventually  # noqa: E402
 
 RECORD_BYTES, BATCH_RECORDS = 1000, 100
 PATIENCE_S = 1200
-# The default pause of a second after each block would only add latency. No client here searches transactions.
-COMETBFT_SETTINGS = {"timeout_commit": '"0s"', "indexer": '"null"', "log_level": '"error"', "pex": "false",
-                     "create_empty_blocks": "false", "allow_duplicate_ip": "true", "addr_book_strict": "false"}
+# Its default pauses and rate limits would only slow it down. No client here searches transactions.
+COMETBFT_SETTINGS = {"timeout_commit": '"0s"', "peer_gossip_sleep_duration": '"5ms"', "flush_throttle_timeout": '"1ms"',
+                     "send_rate": 10**9, "recv_rate": 10**9, "indexer": '"null"', "log_level": '"error"',
+                     "pex": "false", "create_empty_blocks": "false", "allow_duplicate_ip": "true",
+                     "addr_book_strict": "false"}
 
 
 def payload(size: int) -> bytes:
@@ -93,6 +97,9 @@ class CometBft(contextlib.ExitStack):
                 text, count = re.subn(rf"(?m)^{name} = .*", f"{name} = {value}", text)
                 assert count == 1, name
             config.write_text(text)
+            genesis = json.loads((home / "config/genesis.json").read_text())
+            genesis["consensus_params"]["block"]["max_bytes"] = str(16 << 20)
+            (home / "config/genesis.json").write_text(json.dumps(genesis))
             process = self.enter_context(subprocess.Popen(
                 [*program, "start", "--home", home, "--proxy_app", "persistent_kvstore",
                  "--p2p.persistent_peers", peers, "--p2p.laddr", f"tcp://127.0.0.1:{peer_port}",
@@ -138,8 +145,8 @@ class CometBft(contextlib.ExitStack):
 def measure(system: type, members: int, megabytes: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder, system(pathlib.Path(folder), members) as running:
         latencies_ms = []
-        for _ in range(41):
-            time.sleep(0.1)
+        for _ in range(21):
+            time.sleep(members / 8)  # CometBFT follows each block with an empty one.
             start = time.perf_counter()
             running.commit_one()
             latencies_ms.append(1000 * (time.perf_counter() - start))

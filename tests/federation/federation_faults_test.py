@@ -9,6 +9,7 @@ import threading
 
 import confluent_kafka
 import pytest
+from dlog_command import dlog_at
 from federations import TOPIC, Federation, Firm
 from networks import Networks
 from selection import require_root
@@ -90,6 +91,25 @@ def test_a_majority_continues_and_two_halves_wait(tmp_path, consensus):
             assert max(heights) - min(heights) <= 1
             for pair in pairs:
                 networks.blackhole("delete", *pair)
+
+
+def test_a_member_moves_to_its_mirror_by_a_planned_failover(tmp_path):
+    with Federation(tmp_path, settings={"block.idle.ms": 300, "clock.drift.ms": 2000}) as federation:
+        old, new = federation[3], federation.add("second-site")
+        shutil.copy(old.key_file, new.key_file)
+        old.write("a", "b")
+        federation.agreed(2)
+        sites = ["--from", old.node.bootstrap, "--to", new.node.bootstrap]
+        dlog_at(None, "mirror", *sites, "--once")
+        dlog_at(None, "mirror", "failover", *sites)
+        assert old.process.wait(PATIENCE_S) == 1
+        old.process = None
+        new.start("--restored")
+        new.write("c")
+        eventually(lambda: new.status()["state"], equals="voting")
+        federation[0].stop()
+        new.write("d")
+        assert federation.agreed(4) == list("abcd") and new.status()["evidence"] == []
 
 
 def test_a_key_that_runs_on_two_clusters_is_noticed_and_forks_nothing(tmp_path):

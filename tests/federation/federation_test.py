@@ -87,7 +87,8 @@ def test_members_are_replaced_by_votes_and_a_receipt_still_verifies_from_the_gen
         assert f"its federation is {federation.id}" in new.start_error("--seed", founder.address, "--id", "other")
         new.start(*join)
         eventually(lambda: new.status()["state"], equals="voting")
-        new.write("from the newcomer")
+        # Its outbox rejects records until it has noticed that it is a member.
+        eventually(lambda: new.write("from the newcomer"), equals=None, ignoring=AssertionError)
         assert federation.agreed(26)[-1] == "from the newcomer"
 
         receipt = tmp_path / "receipt"

@@ -64,7 +64,10 @@ class Networks:
         ip("-n", self.namespace(sender), "route", verb, "blackhole", f"{self.address('peers', receiver)}/32")
 
     def close(self) -> None:
-        names = [["netns", "delete", self.namespace(number)] for number in range(1, self.count + 1)]
+        numbers = range(1, self.count + 1)
+        # The kernel deletes a namespace's links in the background, which is too late for the next test.
+        names = [["link", "delete", self.link(plane, number)] for plane in ("clients", "peers") for number in numbers]
+        names += [["netns", "delete", self.namespace(number)] for number in numbers]
         names += [["link", "delete", self.bridge(plane)] for plane in ("clients", "peers")]
         for name in names:
             subprocess.run(["ip", *name], capture_output=True)

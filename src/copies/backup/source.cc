@@ -46,6 +46,7 @@ Task<Result<void>> replace_mirror_ranges(client::Cluster& cluster,
         const auto found = described.find(topic.definition.name);
         if (found != described.end() && found->second.own.contains(client::kMirrorSourceSetting)) {
             mirrors.push_back(topic);
+            // A federation's topics are written like a mirror's, but have no transactions.
             const auto source = transfer::value_in(found->second.own, client::kMirrorSourceSetting);
             if (!transfer::is_federated(source)) ranges->mirrors.insert(topic.definition.id);
         }

@@ -218,10 +218,10 @@ TEST_CASE("records that clients cannot read are rejected, and a rejected record 
     record::BatchBuilder outbox({});
     const std::vector<record::RecordHeader> many(2'000'000, {ByteView(), std::nullopt});
     const record::RecordHeader binary[] = {{as_bytes("\xff"), std::nullopt}};
-    outbox.append(Timestamp{1}, {}, as_bytes("many"), many);
     outbox.append(Timestamp{1}, {}, as_bytes("binary"), binary);
     outbox.append(Timestamp{INT64_MAX / 2}, {}, as_bytes("late"));
     outbox.append(Timestamp{1}, {}, as_bytes("bad"));
+    outbox.append(Timestamp{1}, {}, as_bytes("many"), many);
     const Buffer batch = outbox.build().value();
     RunBuilder first(make_genesis(4, {{"rule", "raw != b'bad'"}}), chain.scratch);
     REQUIRE(first.add(batch.view(), Offset{0}).value());
@@ -233,11 +233,21 @@ TEST_CASE("records that clients cannot read are rejected, and a rejected record 
         REQUIRE(record::BatchReader::open(one.batch.view(), chain.scratch)->next(record).value());
         skipped.insert(RunBuilder::origin_of(record).value());
     }
-    CHECK(kept == Words{"", "binary", "late", "bad"});
-    RunBuilder second(chain.state->charter, chain.scratch, skipped);
+    CHECK(kept == Words{"binary", "late", "bad", ""});
+    RunBuilder second(chain.state->charter, chain.scratch, &skipped);
     REQUIRE(second.add(batch.view(), Offset{0}).value());
     CHECK(second.rejected().empty());
     CHECK((second.finish().head.record_count == 0 && second.finish().head.outbox.next_offset == 4));
+}
+
+TEST_CASE("a run ends after a large rejected record, however well it compresses") {
+    Chain chain;
+    const std::string large(9 << 20, 'x');
+    const Buffer batch = make_batch({large, large, "z"}, 0);
+    RunBuilder builder(chain.state->charter, chain.scratch);
+    CHECK_FALSE(builder.add(batch.view(), Offset{0}).value());
+    CHECK(builder.rejected().size() == 1);
+    CHECK(builder.finish().head.outbox.next_offset == 1);
 }
 
 TEST_CASE("a transaction needs m of n signatures, and cannot be replayed") {

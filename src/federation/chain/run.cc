@@ -18,7 +18,8 @@ namespace {
 
 /// The limits on the rejected records of one run, and on each one whose contents are kept.
 constexpr std::size_t kRejectedMax = 1000;
-constexpr std::size_t kRejectedBytesMax = 8 << 20;
+/// Of uncompressed records that one run skips or rejects, which bounds the time to build it.
+constexpr std::int64_t kDroppedBytesMax = 8 << 20;
 constexpr std::int64_t kKeptRecordSizeMax = 32 << 20;
 constexpr std::size_t kHalfHashBytes = sizeof(Hash) / 2;
 
@@ -181,12 +182,17 @@ Result<void> verify_run(const Run& run, const Charter& charter, const std::strin
     return {};
 }
 
+bool RunBuilder::has_skipped(Offset first, Offset end) const {
+    return skipped_ != nullptr && skipped_->lower_bound(first) != skipped_->lower_bound(end);
+}
+
 Result<bool> RunBuilder::add(ByteView batch, Offset from) {
+    if (dropped_bytes_ > kDroppedBytesMax) return false;
     const auto header = record::read_batch_header(batch);
     if (!header) return invalid_batch(header.error());
-    const auto skipped = skipped_.lower_bound(header->base_offset);
-    const bool has_skipped = skipped != skipped_.end() && skipped->first < header->next_offset();
-    if (header->base_offset < from || has_skipped) return add_records(batch, from);
+    if (header->base_offset < from || has_skipped(header->base_offset, header->next_offset())) {
+        return add_records(batch, from);
+    }
     Buffer copy = canonical_copy(batch, *header);
     const auto size = inspect(copy.view(), *charter_, scratch_);
     if (!size || *size > kRunSizeMax) return add_records(batch, from);
@@ -211,17 +217,18 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
         if (!has_record) return invalid_batch(has_record.error());
         if (!*has_record) break;
         if (record.offset < from) continue;
-        const auto skipped = skipped_.find(record.offset);
-        if (skipped != skipped_.end() && has_fingerprint(record, skipped->second)) {
+        is_full = rejected_.size() == kRejectedMax || dropped_bytes_ > kDroppedBytesMax;
+        if (is_full) break;
+        if (has_skipped(record.offset, record.offset + 1) &&
+            has_fingerprint(record, skipped_->at(record.offset))) {
+            dropped_bytes_ += record_size(record);
             head_.outbox = {record.offset.value + 1, fingerprint_of(record)};
             continue;
         }
         std::string reason = kHeaderSize + record_size(record) > kRunSizeMax
                                  ? "the record is larger than 4 MiB"
                                  : find_violation(*charter_, record);
-        is_full = reason.empty()
-                      ? head_.size + size + record_size(record) > kRunSizeMax
-                      : rejected_.size() == kRejectedMax || rejected_bytes_ > kRejectedBytesMax;
+        is_full = reason.empty() && head_.size + size + record_size(record) > kRunSizeMax;
         if (is_full) break;
         if (reason.empty()) {
             builder.append(record.timestamp, record.key, record.value, headers_of(record.headers));
@@ -249,17 +256,20 @@ Result<void> RunBuilder::reject(const record::Record& record, std::string reason
     if (!is_kept) reason += ", and too large to keep";
     const record::Record kept = is_kept ? record : record::Record();
     const std::string offset = std::to_string(record.offset.value);
-    const std::string fingerprint = hex(fingerprint_of(record));
+    const Hash fingerprint = fingerprint_of(record);
+    const std::string fingerprint_text = hex(fingerprint);
     std::vector<record::RecordHeader> headers = headers_of(kept.headers);
+    std::erase_if(headers, [](const auto& header) { return !is_utf8(as_text(header.key)); });
     headers.push_back({as_bytes("dlog-error"), as_bytes(reason)});
     headers.push_back({as_bytes("dlog-offset"), as_bytes(offset)});
-    headers.push_back({as_bytes("dlog-fingerprint"), as_bytes(fingerprint)});
+    headers.push_back({as_bytes("dlog-fingerprint"), as_bytes(fingerprint_text)});
     record::BatchBuilder builder({.compression = codec::Compression::kZstd, .level = {}});
-    builder.append(record.timestamp, kept.key, kept.value, headers);
+    builder.append(std::clamp(record.timestamp, kNoTimestamp, Timestamp{kTimeMsMax}), kept.key,
+                   kept.value, headers);
     auto batch = builder.build();
     if (!batch) return invalid_batch(batch.error());
-    rejected_bytes_ += batch->size();
-    rejected_.push_back({record.offset, std::move(reason), *std::move(batch)});
+    dropped_bytes_ += record_size(record);
+    rejected_.push_back({record.offset, fingerprint, std::move(reason), *std::move(batch)});
     return {};
 }
 

@@ -85,6 +85,7 @@ class RunBuilder {
   public:
     struct Rejected {
         Offset offset;
+        Hash fingerprint;
         std::string reason;
         Buffer batch;  ///< The record, with headers for its origin and the reason.
     };
@@ -93,8 +94,8 @@ class RunBuilder {
     using Skipped = std::map<Offset, Hash>;
 
     /// `skipped` records are neither added nor rejected again, whatever the rule is now.
-    RunBuilder(CharterPtr charter, record::ReaderScratch& scratch, Skipped skipped = {})
-        : charter_(std::move(charter)), scratch_(scratch), skipped_(std::move(skipped)) {}
+    RunBuilder(CharterPtr charter, record::ReaderScratch& scratch, const Skipped* skipped = nullptr)
+        : charter_(std::move(charter)), scratch_(scratch), skipped_(skipped) {}
     /// Returns the offset and fingerprint in a record of `Rejected::batch`.
     [[nodiscard]] static std::optional<std::pair<Offset, Hash>> origin_of(
         const record::Record& rejected);
@@ -112,15 +113,16 @@ class RunBuilder {
 
   private:
     [[nodiscard]] Result<bool> add_records(ByteView batch, Offset from);
+    [[nodiscard]] bool has_skipped(Offset first, Offset end) const;
     [[nodiscard]] Result<void> reject(const record::Record& record, std::string reason);
 
     CharterPtr charter_;
     record::ReaderScratch& scratch_;
-    const Skipped skipped_;
+    const Skipped* skipped_;
     RunHead head_;
     std::vector<Buffer> batches_;
     std::vector<Rejected> rejected_;
-    std::size_t rejected_bytes_ = 0;
+    std::int64_t dropped_bytes_ = 0;
 };
 
 /// The first half covers a record's offset, timestamp and key, and the second half the rest.

@@ -40,9 +40,10 @@ Task<Result<Recovered>> Federator::recover() {
         if (!connected) recovered = unexpected(connected.error());
         const chain::PublicKey& key = options_.member.key.public_key();
         if (recovered) {
+            // This charter may be outdated, so the forwarder updates an existing outbox later.
             const chain::CharterPtr& charter = recovered->state->charter;
             const auto created =
-                co_await set_up_outbox(cluster_, charter, !charter->name_of(key).empty());
+                co_await create_outbox(cluster_, charter, !charter->name_of(key).empty());
             if (!created) recovered = unexpected(created.error());
         }
         if (recovered || !recovered.error().is_retriable()) co_return recovered;
@@ -116,8 +117,12 @@ Task<void> Federator::close_at_stop(std::vector<port::Listener*> listeners) {
 
 Task<void> Federator::watch_topics() {
     do {
-        driver_->record_result("keep the topics complete",
-                               co_await check_topics(cluster_, topics_));
+        auto checked = co_await set_up_topics(cluster_, options_.member.genesis, Occasion::kCheck);
+        // A mirror's failover has fenced this process, which must leave the peers to its successor.
+        if (!checked && is_fatal(checked.error())) co_return driver_->stop(checked.error());
+        const Offset end(driver_->member().stored_state()->end_offset);
+        if (checked) checked = co_await repair_topics(cluster_, topics_, end);
+        driver_->record_result("keep the topics complete", checked);
     } while (co_await driver_->pause(seconds(5)));
 }
 

@@ -8,6 +8,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "client/consumer/record_cursor.h"
+#include "port/spawn.h"
 
 namespace dlog::federator {
 
@@ -34,9 +35,7 @@ Forwarder::Forwarder(Driver& driver, client::Cluster& cluster,
 Task<void> Forwarder::run() {
     while (!driver_.stopping.is_raised()) {
         if (member_.name().empty() && epoch_ != member_.outbox_epoch()) {
-            epoch_ = member_.outbox_epoch();
-            driver_.record_result(
-                kSettingUp, co_await set_up_outbox(cluster_, member_.state()->charter, false));
+            co_await close_outbox();
             continue;
         }
         if (!member_.wants_run()) {
@@ -65,7 +64,7 @@ Task<bool> Forwarder::await_capacity() {
     co_return false;
 }
 
-Task<Result<TopicId>> Forwarder::check_outbox() {
+Task<Result<TopicId>> Forwarder::repair_outbox() {
     driver_.record_result(kSettingUp, co_await set_up_outbox(cluster_, charter_, true));
     cluster_.forget_topic(topics_.outbox());
     DLOG_CO_TRY_ASSIGN(const auto info,
@@ -79,7 +78,7 @@ Task<Result<TopicId>> Forwarder::check_outbox() {
     co_return info->id;
 }
 
-Task<Result<bool>> Forwarder::matches(chain::OutboxPosition position) {
+Task<Result<bool>> Forwarder::outbox_matches(chain::OutboxPosition position) {
     const Offset next(position.next_offset);
     const std::string outbox = topics_.outbox();
     DLOG_CO_TRY_ASSIGN(const Offset start,
@@ -97,9 +96,10 @@ Task<Result<bool>> Forwarder::matches(chain::OutboxPosition position) {
 }
 
 Task<Result<Offset>> Forwarder::find_start() {
-    DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await matches(position_));
+    DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await outbox_matches(position_));
     const Offset agreed(position_.next_offset);
-    is_resuming_ = !is_intact && resumption_ && resumption_->agreed == agreed;
+    if (!resumable_ && resumption_ && resumption_->agreed == agreed) resumable_ = position_;
+    is_resuming_ = !is_intact && position_ == resumable_;
     if (is_intact) co_return agreed;
     if (is_resuming_) {
         driver_.ports().log.warn("resuming the outbox at --outbox-from",
@@ -114,25 +114,56 @@ Task<Result<Offset>> Forwarder::find_start() {
         number + ":OFFSET, where OFFSET is that of its first record that the federation lacks");
 }
 
+Task<void> Forwarder::close_outbox() {
+    const chain::StatePtr state = member_.state();
+    const std::int64_t epoch = member_.outbox_epoch();
+    // An older state may be from before this process became a member.
+    const std::int64_t age_ms = driver_.now().wall.ms - state->time_ms;
+    const bool is_recent = age_ms <= state->charter->idle_ms + state->charter->clock_drift_ms;
+    if ((is_recent || !member_.last_rejection().empty()) && !member_.has_peer_ahead()) {
+        if (driver_.record_result(kSettingUp,
+                                  co_await set_up_outbox(cluster_, state->charter, false)))
+            epoch_ = epoch;
+    }
+    if (epoch_ != epoch) static_cast<void>(co_await driver_.pause(milliseconds(200)));
+}
+
+Task<Result<chain::RunBuilder::Skipped>> Forwarder::read_rejected(Offset first, Offset end) {
+    chain::RunBuilder::Skipped skipped;
+    for (Offset next = first; next < end;) {
+        DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
+                           co_await client::fetch_once(&cluster_, topics_.rejected(), 0, next));
+        if (fetched.error) co_return unexpected(*fetched.error);
+        client::RecordCursor cursor(fetched);
+        for (auto record = cursor.next(); record && *record != nullptr; record = cursor.next()) {
+            if (const auto origin = chain::RunBuilder::origin_of(**record))
+                skipped[origin->first] = origin->second;
+            if ((*record)->offset + 1 >= end) break;
+            // A record may be 32 MiB, and consensus shares this thread.
+            co_await port::yield(driver_.ports().spawn);
+        }
+        next = fetched.next_offset;
+    }
+    co_return skipped;
+}
+
 Task<Result<void>> Forwarder::load_rejected(Offset from) {
-    skipped_.clear();
     const std::string topic = topics_.rejected();
     DLOG_CO_TRY_ASSIGN(const Offset start,
                        co_await offset_at(cluster_, topic, client::kEarliestOffset));
     DLOG_CO_TRY_ASSIGN(
         const auto range,
         co_await range_of(cluster_, topic, mirror_source_for(member_.state()->chain_id)));
-    for (Offset at = range.end - 1; at >= std::max(start, range.end - kRecentRejectedMax);
-         at = at - 1) {
-        DLOG_CO_TRY_ASSIGN(const Buffer batches, co_await read_batches(cluster_, topic, at, 1));
-        const auto batch = record::BatchSplitter(batches.view()).next().value();
-        auto reader = record::BatchReader::open(batch->bytes, scratch_);
-        record::Record record;
-        if (!reader || !reader->next(record).value_or(false)) break;
-        const auto origin = chain::RunBuilder::origin_of(record);
-        if (!origin || origin->first < from) break;
-        skipped_.insert(*origin);
+    chain::RunBuilder::Skipped skipped;
+    // Reads backwards in steps that double, since most of the topic is about agreed records.
+    const Offset oldest = std::max(start, range.end - kRecentRejectedMax);
+    for (Offset end = range.end; end > oldest;) {
+        const Offset first = std::max(oldest, end - (range.end.value - end.value + 1));
+        DLOG_CO_TRY_ASSIGN(auto older, co_await read_rejected(first, std::exchange(end, first)));
+        skipped.merge(older);
+        if (!skipped.empty() && skipped.begin()->first < from) break;
     }
+    skipped_ = std::move(skipped);
     co_return {};
 }
 
@@ -151,25 +182,26 @@ Task<Result<void>> Forwarder::check_backlog() {
                     " has been open for more than 10 s: see `dlog txn list`");
 }
 
-/// Deletes the agreed records but the last, by which `matches` recognizes the outbox.
+/// Deletes the agreed records but the last, by which `outbox_matches` recognizes the outbox.
 Task<Result<void>> Forwarder::trim() {
     const auto& members = member_.stored_state()->members;
     const auto own = members.find(member_.name());
     if (own == members.end() || own->second.outbox.next_offset == trimmed_) co_return {};
     const chain::OutboxPosition agreed = own->second.outbox;
-    DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await matches(agreed));
+    DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await outbox_matches(agreed));
     if (!is_intact) co_return {};
     DLOG_CO_TRY(co_await client::delete_records(cluster_, topics_.outbox(), 0,
                                                 Offset(agreed.next_offset - 1),
                                                 cluster_.default_deadline()));
     trimmed_ = agreed.next_offset;
+    skipped_->erase(skipped_->begin(), skipped_->lower_bound(Offset(trimmed_)));
     co_return {};
 }
 
 Task<Result<void>> Forwarder::follow(client::Fetcher* fetcher) {
-    DLOG_CO_TRY_ASSIGN(const TopicId id, co_await check_outbox());
+    DLOG_CO_TRY_ASSIGN(const TopicId id, co_await repair_outbox());
     DLOG_CO_TRY_ASSIGN(const Offset start, co_await find_start());
-    DLOG_CO_TRY(co_await load_rejected(start));
+    if (!skipped_) DLOG_CO_TRY(co_await load_rejected(start));
     fetcher->assign(topics_.outbox(), 0, start);
     port::Clock& clock = driver_.ports().clock;
     Instant polled_at = clock.now();
@@ -178,14 +210,14 @@ Task<Result<void>> Forwarder::follow(client::Fetcher* fetcher) {
         const client::TopicInfoPtr info = cluster_.known_topic(topics_.outbox());
         if (info != nullptr && info->id != id) co_return {};
         if (clock.now() > std::exchange(polled_at, clock.now()) + kUnwatchedMax && !is_resuming_) {
-            DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await matches(position_));
+            DLOG_CO_TRY_ASSIGN(const bool is_intact, co_await outbox_matches(position_));
             if (!is_intact) co_return {};
         }
         for (const client::Fetched& fetched : polled) DLOG_CO_TRY(co_await forward(&fetched));
         driver_.record_result(kForwarding, {});
         if (clock.now() < maintain_at) continue;
         maintain_at = clock.now() + kMaintenanceInterval;
-        DLOG_CO_TRY_ASSIGN(const TopicId present, co_await check_outbox());
+        DLOG_CO_TRY_ASSIGN(const TopicId present, co_await repair_outbox());
         if (present != id) co_return {};
         driver_.record_result("forward the latest records", co_await check_backlog());
         driver_.record_result("delete agreed records from the outbox", co_await trim());
@@ -196,7 +228,7 @@ Task<Result<void>> Forwarder::follow(client::Fetcher* fetcher) {
 Task<Result<void>> Forwarder::forward(const client::Fetched* fetched) {
     Offset from = fetched->from;
     for (std::size_t next = 0; next < fetched->batches.size() && co_await await_capacity();) {
-        chain::RunBuilder builder(charter_, scratch_, skipped_);
+        chain::RunBuilder builder(charter_, scratch_, &*skipped_);
         for (; next < fetched->batches.size(); ++next) {
             const auto is_added = builder.add(fetched->batches[next], from);
             if (!is_added) co_return fatal(is_added.error());
@@ -205,6 +237,8 @@ Task<Result<void>> Forwarder::forward(const client::Fetched* fetched) {
         if (builder.is_empty()) continue;
         DLOG_CO_TRY(co_await submit(&builder));
         from = Offset(position_.next_offset);
+        // Consensus shares this thread.
+        if (next < fetched->batches.size()) co_await port::yield(driver_.ports().spawn);
     }
     if (fetched->error) co_return unexpected(*fetched->error);
     co_return {};
@@ -214,9 +248,13 @@ Task<Result<void>> Forwarder::submit(const chain::RunBuilder* builder) {
     if (const auto& rejected = builder->rejected(); !rejected.empty()) {
         std::vector<Buffer> batches;
         for (const auto& one : rejected) batches.push_back(one.batch);
+        // After an error, only the topic tells which of them it has.
+        auto skipped = *std::exchange(skipped_, std::nullopt);
         DLOG_CO_TRY(co_await append_at_end(cluster_, topics_.rejected(),
                                            mirror_source_for(member_.state()->chain_id),
                                            chain::concatenate(batches)));
+        for (const auto& one : rejected) skipped[one.offset] = one.fingerprint;
+        skipped_ = std::move(skipped);
         driver_.ports().log.warn("moved records from the outbox to the topic of rejected records",
                                  {{"count", rejected.size()},
                                   {"first_offset", rejected.front().offset},
@@ -225,7 +263,6 @@ Task<Result<void>> Forwarder::submit(const chain::RunBuilder* builder) {
     chain::Run run = builder->finish();
     position_ = run.head.outbox;
     is_resuming_ = false;
-    skipped_.erase(skipped_.begin(), skipped_.lower_bound(Offset(position_.next_offset)));
     driver_.step(member::Forward{epoch_, std::move(run)});
     co_return {};
 }

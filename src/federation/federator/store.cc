@@ -109,9 +109,10 @@ Task<Result<Store::Ranges>> Store::read_ranges(bool is_restored) {
 Task<Result<Recovered>> Store::recover(bool is_restored) {
     auto state = chain::genesis_state(genesis_);
     if (!state) co_return fatal(state.error());
-    DLOG_CO_TRY(co_await set_up_topics(cluster_, genesis_, is_restored));
+    DLOG_CO_TRY(co_await set_up_topics(cluster_, genesis_,
+                                       is_restored ? Occasion::kRestore : Occasion::kStart));
     // The process reports a topic that has lost records, but still runs.
-    const auto checked = co_await check_topics(cluster_, topics_);
+    const auto checked = co_await repair_topics(cluster_, topics_, Offset{0});
     if (!checked && !is_fatal(checked.error())) co_return unexpected(checked.error());
     DLOG_CO_TRY_ASSIGN(member::Journal journal, co_await take_over_journal(is_restored));
     DLOG_CO_TRY_ASSIGN(const Ranges ranges, co_await read_ranges(is_restored));
@@ -130,7 +131,7 @@ Task<Result<Recovered>> Store::recover(bool is_restored) {
     }
     DLOG_CO_TRY_ASSIGN(chain::State last, co_await replay(*std::move(state), ranges, is_restored));
     if (is_restored) {
-        DLOG_CO_TRY(co_await protect(cluster_, topics_.blocks(), source_));
+        DLOG_CO_TRY(co_await set_mirror_source(cluster_, topics_.blocks(), source_));
         DLOG_CO_TRY(co_await range_of(cluster_, topics_.blocks(), source_));
     }
     co_return Recovered{std::make_shared<const chain::State>(std::move(last)), std::move(journal)};

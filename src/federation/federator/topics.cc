@@ -35,8 +35,14 @@ Configs permanent(Configs more = {}) {
 }
 
 /// Segments roll by their records' timestamps, with which a member could create a file per batch.
-Configs unrolled() {
+Configs without_time_rolling() {
     return {{"segment.ms", std::to_string(2 * chain::kTimeMsMax)}};
+}
+
+std::string outbox_rule(const chain::Charter& charter, bool is_member) {
+    // A producer sees the rule that its record violates.
+    if (!is_member) return "'this cluster' == 'a member of the federation'";
+    return charter.rule ? charter.rule->text() : "";
 }
 
 client::Error about_topic(client::Error error, const std::string& topic) {
@@ -144,16 +150,16 @@ std::string mirror_source_for(const std::string& chain_id) {
 }
 
 Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
-                                 bool is_restored) {
+                                 Occasion occasion) {
     const Topics topics{genesis->topic};
     const std::string source = mirror_source_for(chain::chain_id_of(*genesis));
     const std::string setting(client::kMirrorSourceSetting);
     const std::pair<std::string, Configs> all[] = {
-        {topics.records, permanent(unrolled())},
+        {topics.records, permanent(without_time_rolling())},
         {topics.blocks(), permanent()},
         {topics.ledger(), permanent({{"schema", std::string(chain::kLedgerSchema)}})},
         {topics.journal(), permanent({{"segment.bytes", kShortSegmentBytes}})},
-        {topics.rejected(), permanent(unrolled())},
+        {topics.rejected(), permanent(without_time_rolling())},
         {topics.status(),
          {{"cleanup.policy", "delete"},
           {"retention.ms", "600000"},
@@ -162,11 +168,16 @@ Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr gen
     for (auto [name, configs] : all) {
         DLOG_CO_TRY_ASSIGN(const auto present, co_await read_source(cluster, name));
         if (!present) {
+            if (occasion == Occasion::kCheck && name != topics.rejected() &&
+                name != topics.status())
+                continue;
             configs.emplace_back(setting, source);
             DLOG_CO_TRY(co_await create_topic(cluster, name, std::move(configs)));
         } else if (present->empty()) {
-            DLOG_CO_TRY(co_await check_restored(cluster, genesis, name, is_restored));
-            if (name != topics.blocks()) DLOG_CO_TRY(co_await protect(cluster, name, source));
+            DLOG_CO_TRY(
+                co_await check_restored(cluster, genesis, name, occasion == Occasion::kRestore));
+            if (name != topics.blocks())
+                DLOG_CO_TRY(co_await set_mirror_source(cluster, name, source));
         } else if (*present != source) {
             co_return fatal("the topic " + name + " belongs to " + *present + ", not to " + source);
         }
@@ -174,23 +185,26 @@ Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr gen
     co_return {};
 }
 
-Task<Result<void>> protect(client::Cluster& cluster, std::string topic, std::string source) {
+Task<Result<void>> set_mirror_source(client::Cluster& cluster, std::string topic,
+                                     std::string source) {
     return reset_settings(cluster, std::move(topic),
                           {{std::string(client::kMirrorSourceSetting), std::move(source)}});
 }
 
-Task<Result<void>> check_topics(client::Cluster& cluster, Topics topics) {
-    const std::pair<std::string, Configs> all[] = {{topics.journal(), permanent()},
-                                                   {topics.blocks(), permanent()},
-                                                   {topics.ledger(), permanent()},
-                                                   {topics.records, durable(unrolled())}};
+Task<Result<void>> repair_topics(client::Cluster& cluster, Topics topics, Offset end) {
+    const std::pair<std::string, Configs> all[] = {
+        {topics.journal(), permanent()},
+        {topics.blocks(), permanent()},
+        {topics.ledger(), permanent()},
+        {topics.records, durable(without_time_rolling())}};
     for (const auto& [name, configs] : all) {
-        const auto reset = co_await reset_settings(cluster, name, configs);
-        if (!reset && reset.error().code == ErrorCode::kUnknownTopicOrPartition) {
-            co_return fatal("the topic " + name +
-                            " is missing: restart this process to rebuild it");
-        }
-        DLOG_CO_TRY(reset);
+        DLOG_CO_TRY(co_await reset_settings(cluster, name, configs));
+    }
+    DLOG_CO_TRY_ASSIGN(const Offset present,
+                       co_await offset_at(cluster, topics.records, client::kLatestOffset));
+    if (present < end) {
+        co_return fatal("the topic " + topics.records +
+                        " has lost its last records: restart this process to download them");
     }
     for (const std::string& name : {topics.blocks(), topics.ledger(), topics.records}) {
         DLOG_CO_TRY_ASSIGN(const Offset start,
@@ -203,19 +217,23 @@ Task<Result<void>> check_topics(client::Cluster& cluster, Topics topics) {
     co_return {};
 }
 
-Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
+Task<Result<void>> create_outbox(client::Cluster& cluster, chain::CharterPtr charter,
                                  bool is_member) {
     const std::string outbox = Topics{charter->topic}.outbox();
-    // A producer sees the rule that its record violates.
-    const std::string rule = !is_member      ? "'this cluster' == 'a member of the federation'"
-                             : charter->rule ? charter->rule->text()
-                                             : "";
-    const auto reset = co_await reset_settings(cluster, outbox, permanent({{"rule", rule}}));
-    if (reset || reset.error().code != ErrorCode::kUnknownTopicOrPartition) co_return reset;
+    DLOG_CO_TRY_ASSIGN(const auto present, co_await read_source(cluster, outbox));
+    if (present) co_return {};
     Configs configs = permanent({{"segment.bytes", kShortSegmentBytes}});
-    if (!rule.empty()) configs.emplace_back("rule", rule);
+    if (std::string rule = outbox_rule(*charter, is_member); !rule.empty())
+        configs.emplace_back("rule", std::move(rule));
     DLOG_CO_TRY(co_await create_topic(cluster, outbox, std::move(configs)));
     co_return {};
+}
+
+Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
+                                 bool is_member) {
+    DLOG_CO_TRY(co_await create_outbox(cluster, charter, is_member));
+    co_return co_await reset_settings(cluster, Topics{charter->topic}.outbox(),
+                                      permanent({{"rule", outbox_rule(*charter, is_member)}}));
 }
 
 Task<Result<Offset>> offset_at(client::Cluster& cluster, std::string topic, Timestamp time) {

@@ -33,21 +33,29 @@ struct Topics {
 /// The `mirror.source` that keeps producers out of all topics but the outbox.
 [[nodiscard]] std::string mirror_source_for(const std::string& chain_id);
 
+enum class Occasion : std::uint8_t { kStart, kRestore, kCheck };
+
 /// Creates the missing topics, except the outbox. A restore or a mirror's failover clears their
-/// `mirror.source`, which is an error unless `is_restored`. Then this sets it again on all but the
-/// topic of blocks, so that a start that is interrupted before `protect` still needs `is_restored`.
+/// `mirror.source`, which is an error unless `occasion` is `kRestore`. Then this sets it again on
+/// all but the topic of blocks, so that a start that is interrupted before `set_mirror_source`
+/// still needs `kRestore`. `kCheck` creates no topic of the chain: the next start would take an
+/// empty one for a new member's.
 [[nodiscard]] Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
-                                               bool is_restored);
-/// Resets the settings by which the topics could lose or rewrite records. Fails if a topic is
-/// missing, or has lost its first records.
-[[nodiscard]] Task<Result<void>> check_topics(client::Cluster& cluster, Topics topics);
+                                               Occasion occasion);
+/// Resets the settings by which the topics could lose or rewrite records. Fails if a topic has lost
+/// its first records, or if the records end before `end`.
+[[nodiscard]] Task<Result<void>> repair_topics(client::Cluster& cluster, Topics topics, Offset end);
 /// Sets a topic's `mirror.source`.
-[[nodiscard]] Task<Result<void>> protect(client::Cluster& cluster, std::string topic,
-                                         std::string source);
+[[nodiscard]] Task<Result<void>> set_mirror_source(client::Cluster& cluster, std::string topic,
+                                                   std::string source);
 /// Creates the outbox if it is missing. Otherwise resets the settings by which it could lose
 /// records, and its rule, which lets a producer learn of a violation at once. Unless
 /// `is_member`, the rule rejects everything.
 [[nodiscard]] Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
+                                               bool is_member);
+
+/// Like `set_up_outbox`, but leaves an existing outbox as it is.
+[[nodiscard]] Task<Result<void>> create_outbox(client::Cluster& cluster, chain::CharterPtr charter,
                                                bool is_member);
 
 /// The offset for a time, such as `client::kLatestOffset`, as a read_committed consumer sees it.

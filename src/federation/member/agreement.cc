@@ -68,7 +68,10 @@ void Agreement::start(Now now, bool is_proposer_down) {
 void Agreement::feed(Now now, const bft::Input& input) {
     const Round round = machine_.round();
     bft::Effects effects = machine_.step(now.instant, input);
-    for (bft::Equivocation& one : effects.equivocations) output_.equivocations.push_back(one);
+    // Where the operators force a second vote, honest members contradict their lost votes.
+    if (!is_forced_) {
+        for (bft::Equivocation& one : effects.equivocations) output_.equivocations.push_back(one);
+    }
     if (is_signing_) {
         // All are signed before any is counted, which keeps the journal in the machine's order.
         std::vector<Vote> votes;
@@ -119,7 +122,7 @@ void Agreement::propose(Now now, const bft::Effects::Propose& propose) {
 }
 
 void Agreement::note_unknown_signature() {
-    if (ignores_unknown_signatures_) return;
+    if (is_forced_) return;
     is_signing_ = false;
     output_.has_unknown_signature = true;
 }

@@ -46,8 +46,8 @@ class Agreement {
     /// Begins to propose and vote. Requires `is_validator()`.
     void start(Now now, bool is_proposer_down);
     void tick(Now now) { feed(now, bft::Tick{}); }
-    /// Keeps signing even after `has_unknown_signature`.
-    void ignore_unknown_signatures() { ignores_unknown_signatures_ = true; }
+    /// Keeps signing after an unknown signature of its own, and reports no equivocation.
+    void force_voting() { is_forced_ = true; }
 
     /// The messages must be for this height.
     [[nodiscard]] Result<void> receive(Now now, const Votes& message, TokenBucket& budget);
@@ -106,7 +106,7 @@ class Agreement {
     Output output_;
     bool is_active_ = false;
     bool is_signing_ = true;
-    bool ignores_unknown_signatures_ = false;
+    bool is_forced_ = false;
 };
 
 }  // namespace dlog::member

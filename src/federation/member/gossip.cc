@@ -265,6 +265,16 @@ bool Member::is_catching_up() const {
     return state_->validators.includes_correct(power);
 }
 
+bool Member::has_peer_ahead() const {
+    return std::ranges::any_of(peers_.links(),
+                               [this](const auto& entry) { return can_serve_next(entry.second); });
+}
+
+bool Member::can_serve_next(const Link& link) const {
+    return link.stored > state_->height && link.may_send_blocks() &&
+           now_.instant >= link.sync_after;
+}
+
 std::string Member::last_rejection() const {
     return now_.instant < rejected_at_ + kRejectionShown ? rejection_ : std::string();
 }
@@ -273,10 +283,7 @@ void Member::sync_if_behind() {
     if (sync_ && (now_.instant >= sync_->deadline || peers_.find(sync_->link) == nullptr))
         end_sync();
     if (sync_) return;
-    const std::vector<LinkId> ahead = peers_.select([this](const Link& link) {
-        return link.stored > state_->height && link.may_send_blocks() &&
-               now_.instant >= link.sync_after;
-    });
+    const auto ahead = peers_.select([this](const Link& link) { return can_serve_next(link); });
     if (ahead.empty()) return;
     sync_ = {ahead[random_.below(ahead.size())], state_->height + 1, now_.instant + kSyncTimeout};
     peers_.send(sync_->link, GetBlocks{sync_->from});

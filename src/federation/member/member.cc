@@ -50,6 +50,7 @@ Member::Member(Now now, Config config, chain::StatePtr state, Journal journal)
       next_keepalive_(now.instant) {
     scratch_.decompressed_bytes_max = chain::kRunSizeMax;
     journal_.checkpoint = {};
+    first_journal_height_ = journal_.height;
     if (config_.forces_voting) write_journal(Abstention());
     if (!name_.empty()) last_run_ = state_->members.at(name_).last_run;
     begin_height();
@@ -70,7 +71,7 @@ Effects Member::step(Now now, const Input& input) {
     } else if (const auto* const submitted = std::get_if<Submit>(&input)) {
         if (auto added = submit(submitted->transaction); !added) effects_.rejection = added.error();
     } else if (const auto* const discovered = std::get_if<Discovered>(&input)) {
-        peers_.discover(now.instant, discovered->address);
+        peers_.discover(discovered->address);
     }
     if (now.instant >= next_tick_) {
         next_tick_ = now.instant + kTickInterval;
@@ -124,9 +125,8 @@ void Member::begin_height() {
                     "version " + std::to_string(charter.version));
     }
     agreement_.emplace(now_, Agreement::Context{config_.key, pool_, scratch_}, state_, journal_);
-    if (config_.forces_voting && !has_signed_) {
-        agreement_->ignore_unknown_signatures();
-    }
+    if (config_.forces_voting && (!has_signed_ || state_->height < first_journal_height_))
+        agreement_->force_voting();
     const std::int64_t idle_ms = state_->time_ms + charter.idle_ms - now_.wall.ms;
     idle_until_ =
         now_.instant + milliseconds(std::clamp<std::int64_t>(idle_ms, 0, charter.idle_ms));
@@ -150,7 +150,8 @@ void Member::settle() {
 
 void Member::start_if_due() {
     // The blocks before the journal's votes are lost at all members, and are decided anew.
-    if (config_.forces_voting && has_joined_ && is_journal_ahead()) write_checkpoint();
+    if (config_.forces_voting && has_joined_ && is_journal_ahead() && !has_peer_ahead())
+        write_checkpoint();
     const bool is_due = agreement_->is_active() || pool_.has_work() || now_.instant >= idle_until_;
     if (!is_due) return;
     busy_since_ = std::min(busy_since_, now_.instant);

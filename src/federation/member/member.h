@@ -129,6 +129,8 @@ class Member {
     [[nodiscard]] bool is_catching_up() const;
     /// True if the member has voted above the next height, and must first get those blocks.
     [[nodiscard]] bool is_journal_ahead() const { return journal_.height > state_->height + 1; }
+    /// True if a peer claims to have the next block, and has not failed to serve it lately.
+    [[nodiscard]] bool has_peer_ahead() const;
     /// When the last block was decided, or the process started.
     [[nodiscard]] Instant decided_at() const { return decided_at_; }
     /// Why a peer that was dialed has lately closed its link, or empty.
@@ -182,6 +184,7 @@ class Member {
     void check_joined();
     void pull_if_due();
     [[nodiscard]] Instant pull_deadline() const;
+    [[nodiscard]] bool can_serve_next(const Link& link) const;
     void sync_if_behind();
     void end_sync();
     void pay_for_downloads();
@@ -200,6 +203,8 @@ class Member {
     std::optional<Agreement> agreement_;
     std::optional<Decision> last_decision_;
     bool has_signed_ = false;
+    /// Earlier processes have signed up to this height.
+    Height first_journal_height_ = 0;
 
     std::deque<PendingWrite> writes_;
     std::size_t unwritten_bytes_ = 0;

@@ -133,14 +133,10 @@ bool Peers::is_newer(const SignedAddress& address) const {
     return known == observer_addresses_.end() || known->sequence < address.sequence;
 }
 
-void Peers::store(Instant now, const SignedAddress& address) {
+void Peers::store(const SignedAddress& address) {
     if (charter_->role_of(address.key) == Role::kMember) {
         member_addresses_[address.key] = address;
-        if (!relay_after_.emplace(address.key, now + kRelayPause).second) return;
-        const auto is_interested = [&](const Link& link) {
-            return link.is_member() && link.key != address.key;
-        };
-        for (const LinkId id : select(is_interested)) send(id, Addresses{{address}});
+        unrelayed_.insert(address.key);
         return;
     }
     std::erase_if(observer_addresses_, [&](const auto& known) { return known.key == address.key; });
@@ -151,24 +147,34 @@ void Peers::store(Instant now, const SignedAddress& address) {
     }
 }
 
+void Peers::relay_addresses(Instant now) {
+    std::erase_if(unrelayed_, [&](const PublicKey& key) {
+        if (!member_addresses_.contains(key)) return true;
+        if (!relay_after_.emplace(key, now + kRelayPause).second) return false;
+        for (const LinkId id :
+             select([&](const Link& link) { return link.is_member() && link.key != key; })) {
+            send(id, Addresses{{member_addresses_.at(key)}});
+        }
+        return true;
+    });
+}
+
 void Peers::receive(Instant now, LinkId id, const Addresses& message) {
     Link& link = links_.at(id);
     for (const SignedAddress& address : message.addresses) {
         if (link.budget.is_exhausted(now)) break;
         // Anyone may connect to a public federation, and must not be able to flood the sample.
-        const bool is_hearsay = address.key != link.key;
         const bool is_observer = charter_->role_of(address.key) == Role::kObserver;
-        if (is_hearsay && (is_observer ? link.dialed.empty() : relay_after_.contains(address.key)))
-            continue;
+        if (is_observer && address.key != link.key && link.dialed.empty()) continue;
         if (!is_newer(address)) continue;
         link.budget.spend(now, 1);
         if (!address.is_valid(config_.chain_id)) return ban(now, id, "an invalid signed address");
-        store(now, address);
+        store(address);
     }
 }
 
-void Peers::discover(Instant now, const SignedAddress& address) {
-    if (is_newer(address) && address.is_valid(config_.chain_id)) store(now, address);
+void Peers::discover(const SignedAddress& address) {
+    if (is_newer(address) && address.is_valid(config_.chain_id)) store(address);
 }
 
 void Peers::tick(Instant now, bool is_starved) {
@@ -182,6 +188,7 @@ void Peers::tick(Instant now, bool is_starved) {
     std::erase_if(redial_after_, has_expired);
     std::erase_if(banned_until_, has_expired);
     std::erase_if(relay_after_, has_expired);
+    relay_addresses(now);
     if (charter_->role_of(config_.self) == Role::kMember) {
         dial_members(now);
     } else {
@@ -205,7 +212,8 @@ void Peers::dial_members(Instant now) {
 }
 
 void Peers::dial_as_observer(Instant now, bool is_starved) {
-    if (!redial_after_.empty()) return;
+    if (now < dial_after_) return;
+    dial_after_ = now + kRedialPause;
     const auto outbound = select([](const Link& link) { return !link.dialed.empty(); });
     // Observers whose links lead only to each other would never get another block.
     const bool is_rotating = is_starved && now >= rotate_after_;
@@ -232,7 +240,15 @@ void Peers::dial_seeds(Instant now) {
         const auto key = seed_keys_.find(seed);
         const bool is_linked = key != seed_keys_.end() &&
                                (key->second == config_.self || find(key->second) != nullptr);
-        if (!is_linked) dial(now, {seed});
+        // Two links that open at once could each replace the other. The seed is still tried at
+        // times, because the charter may be outdated about who is there.
+        const auto is_being_dialed = [&](const auto& member) {
+            return member.second.address == seed &&
+                   redial_after_.contains({seed, member.second.key});
+        };
+        const bool is_deferred =
+            std::ranges::any_of(charter_->members, is_being_dialed) && random_.chance(7, 8);
+        if (!is_linked && !is_deferred) dial(now, {seed});
     }
 }
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -100,7 +101,7 @@ class Peers {
     [[nodiscard]] bool greet(Instant now, LinkId id, const Hello& hello);
     void receive(Instant now, LinkId id, const Addresses& message);
     /// Stores a member's address from another source, such as the DHT.
-    void discover(Instant now, const SignedAddress& address);
+    void discover(const SignedAddress& address);
     /// Closes silent links, and dials. `is_starved` means that a block is overdue.
     void tick(Instant now, bool is_starved);
 
@@ -132,7 +133,8 @@ class Peers {
     [[nodiscard]] bool is_duplicate(Instant now, LinkId id);
     [[nodiscard]] Addresses sample_addresses();
     [[nodiscard]] bool is_newer(const SignedAddress& address) const;
-    void store(Instant now, const SignedAddress& address);
+    void store(const SignedAddress& address);
+    void relay_addresses(Instant now);
     void dial_members(Instant now);
     void dial_as_observer(Instant now, bool is_starved);
     void dial_seeds(Instant now);
@@ -151,8 +153,11 @@ class Peers {
     std::map<PublicKey, Instant> banned_until_;
     /// A member's address is relayed at a limited rate, however often the member signs a new one.
     std::map<PublicKey, Instant> relay_after_;
+    std::set<PublicKey> unrelayed_;
     /// The buckets of disconnected members, so that reconnecting does not refill them.
     std::map<PublicKey, TokenBucket> budgets_;
+    /// These pace an observer's dials.
+    Instant dial_after_ = {};
     Instant rotate_after_ = {};
 };
 

@@ -67,7 +67,7 @@ void add_problems(const Member& member, Now now, std::vector<std::string>& probl
         const std::string rejection = member.last_rejection();
         if (!rejection.empty()) problems.push_back("this process was rejected by " + rejection);
     }
-    if (member.has_joined() && member.is_journal_ahead() && !member.is_catching_up()) {
+    if (member.has_joined() && member.is_journal_ahead() && !member.has_peer_ahead()) {
         problems.push_back("this member has voted on later blocks, but no peer has block " +
                            to_string(state.height + 1));
     }
