@@ -53,7 +53,7 @@ class Dlog(contextlib.ExitStack):
         self.firms = self.enter_context(Federation(folder, members)).firms
         self.pids = [pid for firm in self.firms for pid in (firm.node.pid, firm.process.pid)]
         self.producers = [confluent_kafka.Producer({"bootstrap.servers": firm.node.bootstrap, "linger.ms": 0,
-                                                    "enable.idempotence": True}) for firm in self.firms]
+                                                    "enable.idempotence": True, "log_level": 0}) for firm in self.firms]
         self.consumer = confluent_kafka.Consumer({"bootstrap.servers": self.firms[0].node.bootstrap, "group.id": "b"})
         self.callback(self.consumer.close)
         self.consumer.assign([confluent_kafka.TopicPartition(TOPIC, 0, 0)])
@@ -74,6 +74,8 @@ class Dlog(contextlib.ExitStack):
                     producer.poll(0.01)
                 for start in range(0, len(data), RECORD_BYTES):
                     producer.produce(f"{TOPIC}.out", data[start : start + RECORD_BYTES])
+        for producer in self.producers:
+            producer.flush(PATIENCE_S)
         self.records += batches * BATCH_RECORDS * len(self.firms)
         for firm in self.firms:
             eventually(lambda: firm.status()["end_offset"], equals=self.records, wait_s=PATIENCE_S, interval_s=0.1)
@@ -145,7 +147,7 @@ class CometBft(contextlib.ExitStack):
 def measure(system: type, members: int, megabytes: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder, system(pathlib.Path(folder), members) as running:
         latencies_ms = []
-        for _ in range(21):
+        for _ in range(11):
             time.sleep(members / 8)  # CometBFT follows each block with an empty one.
             start = time.perf_counter()
             running.commit_one()
