@@ -72,7 +72,7 @@ bool advance_proposal(Execution& execution, std::int64_t id) {
     }
     if (state.time_ms < *proposal.effective_ms) return false;
     auto amended = amend(execution, proposal.changes);
-    if (amended) execution = *std::move(amended);
+    if (amended) execution = std::move(*amended);
     note(amended ? "is in effect" : "has failed: " + amended.error());
     return true;
 }

@@ -1,6 +1,7 @@
 // Rewards for work, storage and bandwidth. A member's process claims them automatically.
 #include <string>
 
+#include "base/assert.h"
 #include "base/result.h"
 #include "chain/actions.h"
 #include "chain/election.h"
