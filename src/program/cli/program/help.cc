@@ -18,14 +18,13 @@ constexpr std::size_t kLineWidth = 100;
 
 /// The top-level commands, grouped by subject.
 constexpr std::pair<const char*, const char*> kSubjects[] = {
-    {"Nodes and clusters", "serve, demo, cluster, config, log"},
+    {"Nodes and clusters", "serve, demo, cluster, federation, config, log"},
     {"Topics and records", "topic, produce, consume, group, txn"},
     {"SQL and schemas", "sql, view, schema, registry"},
     {"Pipelines and actors", "function, trigger, actor"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
     {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
-    {"Federated topics", "federation"},
     {"Disaster recovery", "backup, mirror, tier"},
     {"Monitoring", "top, alerts, bench"},
     {"Client setup", "profile, completion"}};
