@@ -50,6 +50,9 @@ consume lost
 cypher -g social -c 'MATCH (n) RETURN n'
 demo
 facts import kb facts.ttl
+federation prove lost@0
+federation status lost
+federation submit transfer bob 1 --account ann --key ann.key --rpc NODE
 forget lost --key ann
 function delete mask
 function deploy mask.wasm --from lost --to new
@@ -127,8 +130,8 @@ view describe lost
 view list
 whoami
 """
-# It goes on until it is stopped.
-ENDLESS = {"kv watch"}
+# These go on until they are stopped.
+ENDLESS = {"federation run", "kv watch"}
 
 FILES = {
     "facts.ttl": "<http://a.example/ann> <http://a.example/knows> <http://a.example/bob> .\n",
@@ -147,10 +150,12 @@ def run_all(tmp_path):
     """Runs all commands against the given nodes. Returns what became of each."""
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
+    dlog("federation", "key", "ann.key", cwd=tmp_path, check=True)
 
     def run_one(line: str, bootstrap: str) -> subprocess.CompletedProcess | None:
         surroundings = os.environ | {"HOME": str(tmp_path), "DLOG_BOOTSTRAP": bootstrap}
-        words = [*shlex.split(line.replace("SITE", bootstrap)), "--timeout-ms", str(TIMEOUT_MS)]
+        line = line.replace("SITE", bootstrap).replace("NODE", bootstrap.partition(",")[0])
+        words = [*shlex.split(line), "--timeout-ms", str(TIMEOUT_MS)]
         try:
             return dlog(*words, cwd=tmp_path, env=surroundings, timeout=COMMAND_LIMIT_S)
         except subprocess.TimeoutExpired:
