@@ -19,6 +19,8 @@ namespace dlog::client {
 
 /// While a topic has this setting, it rejects producers and accepts `append_copies`.
 inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
+/// Starts that setting's value on a federation's topics.
+inline constexpr std::string_view kFederatedSourcePrefix = "federation:";
 
 struct CopyAppend {
     std::string topic;

@@ -272,24 +272,25 @@ def canary(name: str) -> Outcome:
     return Outcome(failures=[f"the canary '{name}' was not caught"])
 
 
-def raft_canary(name: str) -> Outcome:
-    """A planted bug in a Raft group alone, which is split again and again, must be caught by test_consensus."""
-    program = BUILD / f"release/src/test_consensus_{name}"
-    code, output = execute([program, "--test-case=*split again*"], 600, DLOG_SEEDS="400")
-    if code != 0 and "is NOT correct" in output:
+def unit_canary(description: str, command: list, evidence: str, **environment: str) -> Outcome:
+    """Passes if a unit test program with a planted bug fails, and prints `evidence`."""
+    code, output = execute(command, 600, **environment)
+    if code != 0 and evidence in output:
         return Outcome(1)
     show(output)
-    return Outcome(failures=[f"the Raft canary '{name}' was not caught"])
+    return Outcome(failures=[f"{description} was not caught"])
+
+
+def raft_canary(name: str) -> Outcome:
+    """A planted bug in a Raft group alone, which is split again and again, must be caught by test_consensus."""
+    command = [BUILD / f"release/src/test_consensus_{name}", "--test-case=*split again*"]
+    return unit_canary(f"the Raft canary '{name}'", command, "is NOT correct", DLOG_SEEDS="400")
 
 
 def federation_canary(name: str) -> Outcome:
     """A planted bug in a federation's consensus must violate a property that its simulations check."""
-    program = BUILD / f"release/src/test_{name}"
-    code, output = execute([program, "--test-case=simulation*,*restored*", "--abort-after=1"], 600)
-    if code != 0 and "violates" in output:
-        return Outcome(1)
-    show(output)
-    return Outcome(failures=[f"the federation's canary '{name}' was not caught"])
+    command = [BUILD / f"release/src/test_{name}", "--test-case=simulation*,*restored*", "--abort-after=1"]
+    return unit_canary(f"the federation's canary '{name}'", command, "violates")
 
 
 def canaries() -> list[str]:

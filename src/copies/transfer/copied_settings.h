@@ -60,7 +60,7 @@ inline constexpr std::string_view kNotUpdatedSettings[] = {
 /// True for the `mirror.source` of a federation's topics. Their writer is a process of this
 /// cluster, so they are originals, and another `mirror.source` fences that writer.
 [[nodiscard]] inline bool is_federated(std::string_view mirror_source) {
-    return mirror_source.starts_with("federation:");
+    return mirror_source.starts_with(client::kFederatedSourcePrefix);
 }
 
 }  // namespace dlog::transfer

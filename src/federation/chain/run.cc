@@ -16,10 +16,11 @@ namespace dlog::chain {
 
 namespace {
 
-/// The limits on the rejected records of one run, and on each one whose contents are kept.
+/// One run rejects at most this many records.
 constexpr std::size_t kRejectedMax = 1000;
-/// Of uncompressed records that one run skips or rejects, which bounds the time to build it.
+/// A run ends once it has skipped or rejected this many uncompressed bytes, which bounds its cost.
 constexpr std::int64_t kDroppedBytesMax = 8 << 20;
+/// The contents of a larger rejected record are discarded.
 constexpr std::int64_t kKeptRecordSizeMax = 32 << 20;
 constexpr std::size_t kHalfHashBytes = sizeof(Hash) / 2;
 
@@ -230,13 +231,13 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
                                  : find_violation(*charter_, record);
         is_full = reason.empty() && head_.size + size + record_size(record) > kRunSizeMax;
         if (is_full) break;
+        head_.outbox = {record.offset.value + 1, fingerprint_of(record)};
         if (reason.empty()) {
             builder.append(record.timestamp, record.key, record.value, headers_of(record.headers));
             size += record_size(record);
         } else {
-            DLOG_TRY(reject(record, std::move(reason)));
+            DLOG_TRY(reject(record, head_.outbox.last_record, std::move(reason)));
         }
-        head_.outbox = {record.offset.value + 1, fingerprint_of(record)};
     }
     if (builder.record_count() == 0) return !is_full;
     head_.record_count += builder.record_count();
@@ -250,13 +251,13 @@ Result<bool> RunBuilder::add_records(ByteView batch, Offset from) {
     return !is_full;
 }
 
-Result<void> RunBuilder::reject(const record::Record& record, std::string reason) {
+Result<void> RunBuilder::reject(const record::Record& record, const Hash& fingerprint,
+                                std::string reason) {
     // The topic must accept the batch, or this record would block the outbox forever.
     const bool is_kept = record_size(record) <= kKeptRecordSizeMax;
     if (!is_kept) reason += ", and too large to keep";
     const record::Record kept = is_kept ? record : record::Record();
     const std::string offset = std::to_string(record.offset.value);
-    const Hash fingerprint = fingerprint_of(record);
     const std::string fingerprint_text = hex(fingerprint);
     std::vector<record::RecordHeader> headers = headers_of(kept.headers);
     std::erase_if(headers, [](const auto& header) { return !is_utf8(as_text(header.key)); });

@@ -114,7 +114,8 @@ class RunBuilder {
   private:
     [[nodiscard]] Result<bool> add_records(ByteView batch, Offset from);
     [[nodiscard]] bool has_skipped(Offset first, Offset end) const;
-    [[nodiscard]] Result<void> reject(const record::Record& record, std::string reason);
+    [[nodiscard]] Result<void> reject(const record::Record& record, const Hash& fingerprint,
+                                      std::string reason);
 
     CharterPtr charter_;
     record::ReaderScratch& scratch_;

@@ -70,15 +70,13 @@ Task<Result<void>> reset_settings(client::Cluster& cluster, std::string topic, C
     co_return altered ? altered : unexpected(about_topic(altered.error(), topic));
 }
 
-/// Returns false if the topic exists.
-Task<Result<bool>> create_topic(client::Cluster& cluster, std::string name, Configs configs) {
+/// Also succeeds if the topic exists.
+Task<Result<void>> create_topic(client::Cluster& cluster, std::string name, Configs configs) {
     std::vector<client::NewTopic> topics = {{name, 1, -1, std::move(configs)}};
     DLOG_CO_TRY_ASSIGN(const auto outcomes,
                        co_await client::create_topics(cluster, topics, cluster.default_deadline()));
     const Result<void>& created = outcomes.at(0).result;
-    if (created || created.error().code == ErrorCode::kTopicAlreadyExists) {
-        co_return created.has_value();
-    }
+    if (created || created.error().code == ErrorCode::kTopicAlreadyExists) co_return {};
     co_return unexpected(about_topic(created.error(), name));
 }
 
@@ -146,7 +144,7 @@ bool is_fatal(const client::Error& error) {
 }
 
 std::string mirror_source_for(const std::string& chain_id) {
-    return "federation:" + chain_id;
+    return std::string(client::kFederatedSourcePrefix) + chain_id;
 }
 
 Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr genesis,
@@ -225,8 +223,7 @@ Task<Result<void>> create_outbox(client::Cluster& cluster, chain::CharterPtr cha
     Configs configs = permanent({{"segment.bytes", kShortSegmentBytes}});
     if (std::string rule = outbox_rule(*charter, is_member); !rule.empty())
         configs.emplace_back("rule", std::move(rule));
-    DLOG_CO_TRY(co_await create_topic(cluster, outbox, std::move(configs)));
-    co_return {};
+    co_return co_await create_topic(cluster, outbox, std::move(configs));
 }
 
 Task<Result<void>> set_up_outbox(client::Cluster& cluster, chain::CharterPtr charter,
@@ -335,8 +332,10 @@ Task<Result<Buffer>> compare(client::Cluster& cluster, std::string topic, Buffer
 
 Task<Result<void>> append_exactly(client::Cluster& cluster,
                                   std::vector<client::CopyAppend> appends) {
-    std::erase_if(appends, [](const client::CopyAppend& append) { return append.batches.empty(); });
-    while (!appends.empty()) {
+    for (;;) {
+        std::erase_if(appends,
+                      [](const client::CopyAppend& append) { return append.batches.empty(); });
+        if (appends.empty()) co_return {};
         auto ranges = co_await client::append_copies(cluster, appends, cluster.default_deadline());
         for (std::size_t i = 0; i < appends.size(); ++i) {
             client::CopyAppend& append = appends[i];
@@ -356,10 +355,7 @@ Task<Result<void>> append_exactly(client::Cluster& cluster,
                                co_await compare(cluster, append.topic, append.batches, range));
             append.from = range.end;
         }
-        std::erase_if(appends,
-                      [](const client::CopyAppend& append) { return append.batches.empty(); });
     }
-    co_return {};
 }
 
 Task<Result<client::CopyRange>> range_of(client::Cluster& cluster, std::string topic,

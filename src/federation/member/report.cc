@@ -82,6 +82,10 @@ void add_problems(const Member& member, Now now, std::vector<std::string>& probl
     }
 }
 
+std::string value_json(const cometbft::Vote& vote) {
+    return json_string(vote.value ? hex(*vote.value) : "nil");
+}
+
 /// A vote in the current round: a block's hash, "nil", or null.
 std::string vote_json(const Member& member, const PublicKey& key, cometbft::VoteType type) {
     const auto index = member.state()->validators.find(key);
@@ -90,7 +94,7 @@ std::string vote_json(const Member& member, const PublicKey& key, cometbft::Vote
     const auto round = machine.rounds().find(machine.round());
     const cometbft::Vote* const vote =
         round == machine.rounds().end() ? nullptr : round->second.tally(type).find(*index);
-    return vote == nullptr ? "null" : json_string(vote->value ? hex(*vote->value) : "nil");
+    return vote == nullptr ? "null" : value_json(*vote);
 }
 
 std::string signed_json(const Member& member, const PublicKey& key) {
@@ -135,9 +139,6 @@ std::string proposal_json(const chain::State& state, std::int64_t id,
 
 std::string misbehavior_json(const chain::Misbehavior& misbehavior) {
     const auto& [first, second] = misbehavior.evidence;
-    const auto value_json = [](const cometbft::Vote& vote) {
-        return json_string(vote.value ? hex(*vote.value) : "nil");
-    };
     const bool is_prevote = first.type == cometbft::VoteType::kPrevote;
     return json_object({{"member", json_string(misbehavior.member)},
                         {"height", to_string(first.height)},

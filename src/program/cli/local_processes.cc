@@ -59,15 +59,15 @@ bool is_free_port(int port) {
     return probe_port(port, ::bind);
 }
 
-std::expected<bool, std::string> create_secret_file(const std::string& path,
+std::expected<void, std::string> create_secret_file(const std::string& path,
                                                     std::string_view text) {
     const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (file < 0 && errno == EEXIST) return false;
+    if (file < 0 && errno == EEXIST) return {};
     const bool is_written =
         file >= 0 && files::write_all(file, as_bytes(text)) && ::fsync(file) == 0;
     const int reason = errno;
     if (file >= 0) ::close(file);
-    if (is_written) return true;
+    if (is_written) return {};
     if (file >= 0) ::unlink(path.c_str());
     return std::unexpected("cannot write " + path + ": " + std::strerror(reason));
 }

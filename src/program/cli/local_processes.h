@@ -16,8 +16,8 @@ namespace dlog::cli {
 /// True if a listener could bind this TCP port of the loopback address.
 [[nodiscard]] bool is_free_port(int port);
 
-/// Creates a file that only its owner can read. Returns false if it already exists.
-[[nodiscard]] std::expected<bool, std::string> create_secret_file(const std::string& path,
+/// Creates a file that only its owner can read. An existing file is left as it is.
+[[nodiscard]] std::expected<void, std::string> create_secret_file(const std::string& path,
                                                                   std::string_view text);
 
 /// Blocks the termination signals, so create it before any thread. Each child has its own process

@@ -97,4 +97,11 @@ NewFile::Done NewFile::publish() {
     return {};
 }
 
+NewFile::Done replace_file(const fs::path& path, std::string_view text) {
+    DLOG_TRY_ASSIGN(const auto file, NewFile::create(path));
+    DLOG_TRY(file->append(text));
+    DLOG_TRY(file->close());
+    return file->publish();
+}
+
 }  // namespace dlog::files

@@ -42,4 +42,7 @@ class NewFile {
     std::string unwritten_;
 };
 
+/// Creates or replaces a small file through a `NewFile`.
+[[nodiscard]] NewFile::Done replace_file(const std::filesystem::path& path, std::string_view text);
+
 }  // namespace dlog::files

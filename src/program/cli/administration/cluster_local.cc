@@ -54,8 +54,7 @@ std::string secret_file(const LocalClusterPlan& plan) {
 std::expected<void, std::string> make_secret(const LocalClusterPlan& plan) {
     std::error_code error;
     std::filesystem::create_directories(plan.dir, error);
-    DLOG_TRY(create_secret_file(secret_file(plan), tls::make_cluster_secret() + "\n"));
-    return {};
+    return create_secret_file(secret_file(plan), tls::make_cluster_secret() + "\n");
 }
 
 std::vector<std::string> command_of(const LocalClusterPlan& plan, int node) {

@@ -83,20 +83,14 @@ chain::Result<chain::CharterPtr> read_genesis(const std::string& path) {
     return charter;
 }
 
-chain::Result<void> replace_file(const std::string& path, std::string_view text) {
-    DLOG_TRY_ASSIGN(const auto file, files::NewFile::create(path));
-    DLOG_TRY(file->append(text));
-    DLOG_TRY(file->close());
-    return file->publish();
-}
-
 chain::Result<void> write_genesis(const std::string& path, const chain::Charter& genesis) {
     if (std::error_code error; std::filesystem::exists(path, error)) {
         return unexpected(path + " already exists, and identifies another federation");
     }
-    return replace_file(path, "# The genesis of the federation " + chain::chain_id_of(genesis) +
-                                  ". Editing it makes another federation.\n" +
-                                  chain::settings_text(genesis.settings));
+    return files::replace_file(path, "# The genesis of the federation " +
+                                         chain::chain_id_of(genesis) +
+                                         ". Editing it makes another federation.\n" +
+                                         chain::settings_text(genesis.settings));
 }
 
 chain::Result<chain::CharterPtr> make_genesis(const Invocation& invocation,

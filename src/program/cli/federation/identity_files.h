@@ -23,7 +23,4 @@ struct Invocation;
 [[nodiscard]] chain::Result<chain::CharterPtr> make_genesis(const Invocation& invocation,
                                                             chain::Settings settings);
 
-/// Creates or replaces a file atomically.
-[[nodiscard]] chain::Result<void> replace_file(const std::string& path, std::string_view text);
-
 }  // namespace dlog::cli

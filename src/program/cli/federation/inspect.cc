@@ -19,6 +19,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "federator/archive.h"
+#include "files/new_file.h"
 #include "port/clock.h"
 
 namespace dlog::cli {
@@ -112,7 +113,7 @@ port::Task<int> write_federated_receipt(Session& session, std::string topic, Off
         co_return tell(kFailed, path + " exists, and is not a receipt");
     }
     if (path.empty()) co_return write_out(receipt->to_text()) ? kOk : kFailed;
-    const auto written = replace_file(path, receipt->to_text());
+    const auto written = files::replace_file(path, receipt->to_text());
     co_return written ? kOk : tell(kFailed, written.error());
 }
 

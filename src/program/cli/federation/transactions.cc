@@ -16,6 +16,7 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "files/new_file.h"
 #include "http/client.h"
 #include "port/clock.h"
 #include "reactor/reactor.h"
@@ -123,7 +124,7 @@ std::string describe_file(const std::string& path, const chain::Transaction& tra
 /// Returns the line to print.
 chain::Result<std::string> save_transaction(const std::string& path,
                                             const chain::Transaction& transaction) {
-    DLOG_TRY(replace_file(path, transaction.to_json() + '\n'));
+    DLOG_TRY(files::replace_file(path, transaction.to_json() + '\n'));
     return describe_file(path, transaction);
 }
 

@@ -94,10 +94,7 @@ StateFiles::Read<std::string> StateFiles::read(std::string_view kind) const {
 
 StateFiles::Read<void> StateFiles::replace(std::string_view kind, std::string_view text) const {
     // Without an fsync, a power loss could leave an empty file, which means "no earlier audit".
-    DLOG_TRY_ASSIGN(const auto file, files::NewFile::create(path(kind)));
-    DLOG_TRY(file->append(text));
-    DLOG_TRY(file->close());
-    return file->publish();
+    return files::replace_file(path(kind), text);
 }
 
 }  // namespace dlog::cli
