@@ -170,7 +170,7 @@ def test_members_find_each_other_in_a_private_dht(tmp_path):
         assert federation.agreed(1) == ["found"]
 
 
-def test_strangers_and_garbage_get_nothing(tmp_path):
+def test_untrusted_peers_and_malformed_requests_are_rejected(tmp_path):
     with Federation(tmp_path, 1) as federation:
         firm = federation[0]
         host, port = firm.address.split(":")

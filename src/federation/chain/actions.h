@@ -33,7 +33,7 @@ struct Execution {
 /// Releases unbonded stake, enacts proposals, and elects the next block's validators.
 void end_block(Execution& execution);
 
-/// Who must sign an action.
+/// The signatures that an action requires.
 enum class Authority : std::uint8_t {
     kAccount,        ///< A threshold of the account's keys, with its nonce.
     kMemberAccount,  ///< Like kAccount, and the account must be a member's.

@@ -160,7 +160,7 @@ TEST_CASE("a run counts once, in order, and only after the run that it names") {
     CHECK(!extract_runs(executed.block, make_batch({"a", "x"}).view()));
 }
 
-TEST_CASE("a member's run is checked as a stranger's bytes") {
+TEST_CASE("a member's run is checked as untrusted input") {
     Chain chain(Settings{{"rule", "raw != b'bad'"}});
     const auto error_of = [&](Buffer batches, auto change) {
         Run run = make_run(chain.state->charter, {"abc"});

@@ -153,7 +153,7 @@ std::string Charter::name_of(const PublicKey& key) const {
 
 Role Charter::role_of(const PublicKey& key) const {
     if (!name_of(key).empty()) return Role::kMember;
-    return is_public || observers.contains(key) ? Role::kObserver : Role::kStranger;
+    return is_public || observers.contains(key) ? Role::kObserver : Role::kUntrusted;
 }
 
 Result<CharterPtr> make_charter(Settings settings) {

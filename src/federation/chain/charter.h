@@ -38,7 +38,7 @@ struct MemberTerms {
     std::int64_t stake = 100'000;
 };
 
-enum class Role : std::uint8_t { kStranger, kObserver, kMember };
+enum class Role : std::uint8_t { kUntrusted, kObserver, kMember };
 
 struct Charter {
     Settings settings;

@@ -18,7 +18,7 @@ struct Transaction {
     std::string account;
     /// The account's nonce. It is 0 in the actions that a member's process takes automatically.
     std::int64_t nonce = 0;
-    std::string action = {};  ///< A name from `actions()`.
+    std::string action = {};  ///< A name that `find_action` knows.
     std::vector<std::string> arguments = {};
     Buffer data = {};  ///< A storage proof, or evidence.
     std::map<PublicKey, Signature> signatures = {};

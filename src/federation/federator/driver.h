@@ -20,7 +20,7 @@ class Driver final : private port::Timer {
   public:
     Driver(const port::Ports& ports, member::Config config, Recovered recovered, Archive& archive);
 
-    /// What the caller of `step` must act on.
+    /// The effects that `step` leaves to its caller.
     struct Outcome {
         std::optional<member::Effects::Serve> serve;
         std::optional<std::string> rejection;

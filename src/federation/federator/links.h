@@ -42,7 +42,7 @@ class Links {
         port::ConnectionPtr connection;
         std::deque<Buffer> queue = {};
         std::size_t queued_bytes = 0;
-        /// Nothing more is queued, and `limit` closes the connection.
+        /// A closing link queues no more messages, and `limit` closes its connection.
         bool is_closing = false;
         std::optional<port::CloseAfter> limit = {};
         port::Notifier changed = {};

@@ -38,7 +38,7 @@ client::CopyAppend Store::journal_append(const std::vector<Buffer>& entries) {
     return append;
 }
 
-/// Folds the entries from `*next` on, and advances it to the journal's end.
+/// Replays the entries from `*next` on, and advances it to the journal's end.
 Task<Result<void>> Store::read_journal(member::Journal* journal, Offset* next) {
     const std::string topic = topics_.journal();
     DLOG_CO_TRY_ASSIGN(const auto range, co_await range_of(cluster_, topic, source_));
@@ -170,7 +170,7 @@ Task<Result<chain::State>> Store::replay(chain::State state, Ranges ranges, bool
     co_return state;
 }
 
-/// Checks a block as if a stranger had sent it, unless retention has deleted its records.
+/// Checks a block as untrusted input, unless retention has deleted its records.
 Task<Result<void>> Store::verify(const chain::State* state, const StoredBlock* stored,
                                  const Ranges* ranges) {
     const auto corrupt = [&](const std::string& reason) {

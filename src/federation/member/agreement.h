@@ -54,7 +54,7 @@ class Agreement {
     [[nodiscard]] Result<void> receive(Now now, const cometbft::Proposal& proposal);
     [[nodiscard]] Result<void> receive(Now now, const chain::Block& block);
     /// Checks the verified precommits of a decided block for equivocations and unknown signatures.
-    /// Nothing is signed afterwards.
+    /// The member then signs no more messages at this height.
     void observe(Now now, const std::vector<cometbft::Vote>& precommits);
     /// True if a proposed block lacks this run.
     [[nodiscard]] bool wants(const chain::RunHead& head) const;

@@ -73,7 +73,7 @@ Result<void> Member::dispatch(LinkId id, const Message& message, std::size_t siz
         peers_.receive(now_.instant, id, *addresses);
     } else if (const auto* const wanted = std::get_if<GetBlocks>(&message)) {
         if (wanted->from < 1) return unexpected("a request for blocks before the first");
-        const Height to = link.role == chain::Role::kStranger ? 0 : stored_state_->height;
+        const Height to = link.role == chain::Role::kUntrusted ? 0 : stored_state_->height;
         effects_.serve = {id, wanted->from, to};
     } else if (const auto* const decided = std::get_if<Decided>(&message)) {
         return receive_decided(link, *decided);
@@ -109,7 +109,7 @@ Result<void> Member::dispatch_gossip(LinkId id, const Message& message, std::siz
 
 void Member::greet(LinkId id, const Hello& hello) {
     if (hello.chain_id.empty()) {
-        const bool is_admitted = peers_.find(id)->role != chain::Role::kStranger;
+        const bool is_admitted = peers_.find(id)->role != chain::Role::kUntrusted;
         if (is_admitted) peers_.send(id, Genesis{config_.genesis->settings});
         return peers_.close(id, {});
     }

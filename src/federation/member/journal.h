@@ -47,7 +47,7 @@ struct Takeover {
 using JournalEntry =
     std::variant<cometbft::Vote, cometbft::Proposal, Lock, Abstention, Checkpoint, Takeover>;
 
-/// The fold of a journal's entries.
+/// The state that results from replaying a journal's entries.
 struct Journal {
     /// The member may have signed anything below this height, and nothing above it. The next three
     /// fields are what it has signed at this height.

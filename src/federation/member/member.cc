@@ -149,7 +149,7 @@ void Member::settle() {
 }
 
 void Member::start_if_due() {
-    // The blocks before the journal's votes are lost at all members, and are decided anew.
+    // The blocks before the journal's votes are lost at all members, and are decided again.
     if (config_.forces_voting && has_joined_ && is_journal_ahead() && !has_peer_ahead())
         write_checkpoint();
     const bool is_due = agreement_->is_active() || pool_.has_work() || now_.instant >= idle_until_;

@@ -35,7 +35,7 @@ void Peers::set_charter(chain::CharterPtr charter) {
     for (auto& [id, link] : links_) {
         const Role before = std::exchange(link.role, charter_->role_of(link.key));
         link.is_revoked =
-            link.role == Role::kStranger && (link.is_revoked || before != Role::kStranger);
+            link.role == Role::kUntrusted && (link.is_revoked || before != Role::kUntrusted);
     }
     std::erase_if(member_addresses_,
                   [&](const auto& entry) { return charter_->name_of(entry.first).empty(); });
@@ -60,7 +60,7 @@ void Peers::connect(Instant now, LinkId id, const PublicKey& key, const Dial& di
         (is_seed && find(key) != nullptr)) {
         return close(id, {});
     }
-    if (link.role == Role::kStranger && link.dialed.empty()) {
+    if (link.role == Role::kUntrusted && link.dialed.empty()) {
         return close(id, "the key " + hex(key) + " is neither a member's nor an observer's");
     }
     if (banned_until_.contains(key)) return close(id, {});
@@ -83,8 +83,8 @@ bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
         close(id, {});
         return false;
     }
-    if (link.role != Role::kStranger) send(id, sample_addresses());
-    // In a public federation, strangers must not take the places of the listed observers.
+    if (link.role != Role::kUntrusted) send(id, sample_addresses());
+    // In a public federation, unlisted peers must not take the places of the listed observers.
     const auto is_inbound_observer = [&](const Link& one) {
         return one.role == Role::kObserver && one.dialed.empty() &&
                charter_->observers.contains(one.key) == charter_->observers.contains(link.key);
@@ -124,7 +124,7 @@ Addresses Peers::sample_addresses() {
 
 bool Peers::is_newer(const SignedAddress& address) const {
     const Role role = charter_->role_of(address.key);
-    if (address.key == config_.self || role == Role::kStranger) return false;
+    if (address.key == config_.self || role == Role::kUntrusted) return false;
     if (role == Role::kMember) {
         const auto known = member_addresses_.find(address.key);
         return known == member_addresses_.end() || known->second.sequence < address.sequence;

@@ -21,8 +21,8 @@ using LinkId = std::uint64_t;
 
 struct Dial {
     std::string address;
-    /// Who must answer. Anyone may sign an address that relays to another peer, and would then
-    /// control that link. Unset for a seed, which the operator has chosen.
+    /// The dialed peer must authenticate with this key. Otherwise an attacker could announce a
+    /// proxy to another peer, and control that link. Unset for a seed, which the operator chose.
     std::optional<PublicKey> key = {};
 
     auto operator<=>(const Dial&) const = default;
@@ -32,15 +32,15 @@ struct Dial {
 struct Link {
     PublicKey key = {};
     std::string dialed = {};  ///< The address of an outbound link, otherwise empty.
-    /// A stranger is a dialed peer that the charter does not know yet. It may only send blocks.
-    chain::Role role = chain::Role::kStranger;
+    /// A dialed peer that the charter does not list yet is untrusted. It may only send blocks.
+    chain::Role role = chain::Role::kUntrusted;
     bool is_seed = false;
     bool has_said_hello = false;
     Instant heard_at = {};
     bool is_revoked = false;
     TokenBucket budget = {};
 
-    /// The last block that the peer claims to have, and when it may next be asked for blocks.
+    /// The last block that the peer claims to have, and the earliest time to request blocks.
     Height stored = 0;
     Instant sync_after = {};
     /// Until when a pull is outstanding.
@@ -89,7 +89,7 @@ class Peers {
     /// `effects` and `random` must outlive the object.
     Peers(Config config, chain::CharterPtr charter, NetworkEffects& effects, Random& random);
 
-    /// Makes strangers of the peers that the charter no longer admits.
+    /// Marks the peers that the charter no longer admits as untrusted.
     void set_charter(chain::CharterPtr charter);
     /// Closes their links. Call it once the new charter's block is durable, and so the precommits
     /// have been sent from which a removed member learns of its removal.

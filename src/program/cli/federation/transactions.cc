@@ -25,7 +25,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// What a member has stored about an account.
+/// An account's state, as a member's RPC reports it.
 struct AccountState {
     std::string chain_id;
     std::int64_t nonce = 0;

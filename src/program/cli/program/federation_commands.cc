@@ -42,10 +42,8 @@ Command federation_init_command() {
         .summary = "Write the genesis file of a federated topic",
         .description =
             "A federated topic is shared by organisations that distrust each other. It has the "
-            "same "
-            "records at\neach, while faulty members have less than a third of the voting power. "
-            "Give "
-            "every member the\ngenesis file. docs/federation.md lists its settings.",
+            "same records at\neach, while faulty members have less than a third of the voting "
+            "power. Give every member the\ngenesis file. docs/federation.md lists its settings.",
         .arguments = {federated_topic_argument()},
         .options = {{.name = "member",
                      .value_name = "NAME=KEY[@HOST:PORT]",
@@ -74,7 +72,7 @@ std::vector<Option> peer_options() {
         {.name = "advertise",
          .value_name = "HOST:PORT",
          .documentation =
-             "The address that peers are told. Default: --listen, if it names a host."},
+             "The address to advertise to peers. Default: --listen, if it names a host."},
         {.name = "rpc",
          .value_name = "HOST:PORT",
          .documentation = "The HTTP listener for light clients, transactions and metrics, or none.",
@@ -124,10 +122,8 @@ Command federation_run_command() {
         .summary = "Run a member or observer of a federated topic",
         .description =
             "Forwards the records of TOPIC.out to the other members, and appends the agreed "
-            "records of "
-            "all to\nTOPIC. All state is in topics of the cluster. A key that is no member's runs "
-            "an "
-            "observer.",
+            "records of all to\nTOPIC. All state is in topics of the cluster. A key that is no "
+            "member's runs an observer.",
         .arguments = {{.name = "GENESIS", .documentation = "the genesis file"}},
         .options = std::move(options),
         .examples = {
