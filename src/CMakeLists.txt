@@ -80,6 +80,8 @@ dlog_module(partition TEST_LIBRARIES dlog_sim)
 # cluster
 dlog_module(consensus)
 dlog_module(metadata)
+dlog_module(delivery)
+dlog_module(topology COLD)
 dlog_module(coordination)
 dlog_module(peers TEST_LIBRARIES dlog_sim dlog_reactor)
 dlog_module(replicas TEST_LIBRARIES dlog_sim)
