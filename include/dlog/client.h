@@ -38,10 +38,13 @@ class ActorHost;
 struct ActorOptions;
 class ActorRef;
 class Admin;
+class ClusterCounter;
 struct FactChange;
 class Facts;
 struct HostOptions;
+class IdRange;
 struct KnownFacts;
+class Leases;
 struct ProvenRecord;
 class QueryBytes;
 class QueryRows;
@@ -212,6 +215,18 @@ class Client {
     /// Returns a key-value handle to a compacted topic. It does not check that the topic exists.
     /// Requires <dlog/table.h>.
     [[nodiscard]] Result<Table> table(std::string_view topic);
+
+    /// Returns a counter on the SQL sequence `name`, which it creates if necessary. This and the
+    /// next three functions require <dlog/coordination.h>.
+    [[nodiscard]] Result<ClusterCounter> counter(std::string_view name);
+    /// Returns `count` consecutive Snowflake ids, at most 65,536, from any node. Fails with
+    /// kInvalidRange, kOverflow, kClockBehind or kDuplicateGenerator.
+    [[nodiscard]] Result<IdRange> snowflake_ids(std::int64_t count = 1);
+    /// Returns `count` unique timestamps of the transactions' clock, in nanoseconds since 1970.
+    /// They are greater than `after`, which may come from any node. Fails like `snowflake_ids`.
+    [[nodiscard]] Result<IdRange> timestamps(std::int64_t count = 1, std::int64_t after = 0);
+    /// Returns a handle to the leases, locks and elections of a table without contacting a broker.
+    [[nodiscard]] Leases leases(std::string_view table = "dlog_leases");
 
     /// Creates the missing topics and columns of an actor type, and starts a host for it. Fails
     /// with kBadRequest if they do not fit `State`; see `ActorDefinition`. Requires <dlog/actor.h>.

@@ -29,6 +29,15 @@ enum class ErrorKind : std::uint8_t {
     kRejected,      ///< An actor's handler rejected the message, which had no effect.
     kDeadLetter,    ///< An actor could not process the message, which is now in TYPE.dead.
     kMailboxFull,   ///< An actor's mailbox stayed at `max_lag`, so the message was not sent.
+    kInvalidRange,  ///< A counter or generator was asked for no values, or for too many at once.
+    kOverflow,      ///< A counter or generator has no values left.
+    kClockBehind,   ///< The clock is too far behind an id or timestamp that was already issued.
+    kDuplicateGenerator,  ///< Another generator has the same id.
+    kLeaseHeld,           ///< Another holder has the lease or lock.
+    kLeaseExpired,        ///< The lease has expired or was released, so its token is invalid.
+    kLimitExceeded,       ///< A table or node has its maximum number of leases or waiters.
+    kDiskFull,            ///< The disk or the quota is full.
+    kIo,                  ///< A local file could not be opened, locked or written.
 };
 
 /// A failure, with flags that indicate how to recover from it.

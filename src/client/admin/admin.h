@@ -46,6 +46,7 @@ enum class ConfigOrigin : std::int8_t {
     kDynamicDefaultBroker = 3,
     kStaticBroker = 4,
     kDefault = 5,
+    kClientMetrics = 7,
 };
 
 struct Setting {
@@ -58,9 +59,9 @@ struct Setting {
 /// The topic or broker that settings belong to.
 struct ConfigTarget {
     /// The numbers are Kafka's resource types.
-    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4 };
+    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4, kClientMetrics = 16 };
     Kind kind = Kind::kTopic;
-    /// A topic name, a broker id, or empty for all brokers.
+    /// The name of a topic or subscription, a broker id, or empty for all brokers.
     std::string name;
 
     [[nodiscard]] std::string text() const;
@@ -69,6 +70,10 @@ struct ConfigTarget {
 [[nodiscard]] port::Task<Result<std::vector<Setting>>> describe_settings(Cluster& cluster,
                                                                          ConfigTarget target,
                                                                          Instant deadline);
+
+/// Returns the names of the resources of this kind that have settings (KIP-1142).
+[[nodiscard]] port::Task<Result<std::vector<std::string>>> list_config_resources(
+    Cluster& cluster, ConfigTarget::Kind kind, Instant deadline);
 
 /// The new value of a setting. Without a value, the setting returns to its default.
 struct SettingChange {

@@ -65,6 +65,8 @@ std::string_view origin_name(ConfigOrigin origin) {
             return "start";
         case ConfigOrigin::kDefault:
             return "default";
+        case ConfigOrigin::kClientMetrics:
+            return "subscription";
     }
     return "unknown";
 }

@@ -54,11 +54,21 @@ inline ErrorCode coordinator_error_of(partition::Error error) {
     }
 }
 
+using ErrorMapping = ErrorCode (*)(partition::Error);
+
+template <class Machine>
+constexpr ErrorMapping error_mapping_of() {
+    if constexpr (requires { &Machine::error_of; }) return &Machine::error_of;
+    return coordinator_error_of;
+}
+
 /// Packs the coordinator's records into as few batches as possible, and appends them.
 class BatchWriter {
   public:
-    BatchWriter(partition::Partition& log, Timestamp now)
+    BatchWriter(partition::Partition& log, Timestamp now,
+                ErrorMapping error_of = coordinator_error_of)
         : log_(log),
+          error_of_(error_of),
           now_(now),
           bytes_max_(std::min(static_cast<std::size_t>(log.config().segment_bytes),
                               record::kBatchBytesMax)),
@@ -108,12 +118,13 @@ class BatchWriter {
   private:
     [[nodiscard]] ErrorCode append(Buffer batch, HybridTime above = {}) {
         auto admitted = log_.append(std::move(batch), now_, nullptr, above);
-        if (!admitted) return coordinator_error_of(admitted.error());
+        if (!admitted) return error_of_(admitted.error());
         last_ = *std::move(admitted);
         return ErrorCode::kNone;
     }
 
     partition::Partition& log_;
+    ErrorMapping error_of_;
     Timestamp now_;
     std::size_t bytes_max_;
     record::BatchBuilder builder_;

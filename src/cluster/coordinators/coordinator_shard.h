@@ -44,7 +44,8 @@ struct LedPartition {
 /// - kTopicName, and kSkipsUnreadable: if false, an unreadable record makes it unavailable;
 /// - a constructor that takes the core, the partition's log and its LedPartition;
 /// - replay(batch, record), begin(), step(input), tick() and topics_changed(deleted);
-/// - optionally written(effects), which is called once the records are committed.
+/// - optionally written(effects), which is called once the records are committed;
+/// - optionally a static error_of(partition::Error), which returns the code of a failed write.
 template <class Machine>
 class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Machine>> {
   public:

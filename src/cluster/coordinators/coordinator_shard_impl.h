@@ -187,7 +187,8 @@ port::Task<void> CoordinatorShard<Machine>::write_decided(Self self) {
 template <class Machine>
 port::Task<ErrorCode> CoordinatorShard<Machine>::write(const std::vector<Effects>* decisions) {
     const partition::PartitionPtr log = log_;
-    detail::BatchWriter writer(*log, core_.ports.clock.wall_now());
+    detail::BatchWriter writer(*log, core_.ports.clock.wall_now(),
+                               detail::error_mapping_of<Machine>());
     for (const Effects& decision : *decisions) {
         std::optional<coordination::Producer> producer;
         if constexpr (requires { decision.producer; }) producer = decision.producer;
@@ -215,7 +216,8 @@ port::Task<ErrorCode> CoordinatorShard<Machine>::await_commit(partition::Admitte
     const Instant deadline = clock.now() + detail::kWritePatience;
     while (true) {
         if (const auto outcome = log->outcome_of(last)) {
-            co_return *outcome ? ErrorCode::kNone : detail::coordinator_error_of(outcome->error());
+            if (*outcome) co_return ErrorCode::kNone;
+            co_return detail::error_mapping_of<Machine>()(outcome->error());
         }
         if (phase_ == Phase::kStopped) co_return ErrorCode::kNotCoordinator;
         if (clock.now() >= deadline) co_return ErrorCode::kCoordinatorNotAvailable;

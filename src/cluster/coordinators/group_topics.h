@@ -36,15 +36,25 @@ class SnapshotTopics final : public coordination::Topics {
     [[nodiscard]] coordination::OwnSettings own_settings(std::string_view group_id) const override {
         const metadata::ConfigMap& configs = view_.state().group_configs(group_id);
         return {.consumer_session_timeout = ms_of(configs, metadata::kGroupSessionTimeout),
-                .consumer_heartbeat_interval = ms_of(configs, metadata::kGroupHeartbeatInterval)};
+                .consumer_heartbeat_interval = ms_of(configs, metadata::kGroupHeartbeatInterval),
+                .share_session_timeout = ms_of(configs, metadata::kShareSessionTimeout),
+                .share_heartbeat_interval = ms_of(configs, metadata::kShareHeartbeatInterval),
+                .streams_session_timeout = ms_of(configs, metadata::kStreamsSessionTimeout),
+                .streams_heartbeat_interval = ms_of(configs, metadata::kStreamsHeartbeatInterval),
+                .streams_initial_rebalance_delay = ms_of(configs, metadata::kStreamsInitialDelay),
+                .streams_standby_count = number_of(configs, metadata::kStreamsStandbys)};
     }
 
   private:
-    static std::optional<Duration> ms_of(const metadata::ConfigMap& configs,
-                                         std::string_view name) {
+    static std::optional<std::int32_t> number_of(const metadata::ConfigMap& configs,
+                                                 std::string_view name) {
         const auto found = configs.find(name);
         if (found == configs.end()) return std::nullopt;
-        return metadata::parse_integer(found->second).transform(milliseconds);
+        return metadata::parse_integer(found->second);
+    }
+    static std::optional<Duration> ms_of(const metadata::ConfigMap& configs,
+                                         std::string_view name) {
+        return number_of(configs, name).transform(milliseconds);
     }
     static std::int64_t named_version(const metadata::CatalogEntry& entry) {
         for (const auto& [earlier, configs] : std::views::reverse(entry.history)) {

@@ -183,6 +183,7 @@ class ConfigAlteration {
                 return alter_group(resource);
             case ConfigResource::kRole:
                 return alter_role(resource);
+            case ConfigResource::kClientMetrics:
             case ConfigResource::kCaller:
                 break;
         }

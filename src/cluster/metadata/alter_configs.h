@@ -26,6 +26,7 @@ enum class ConfigOperation : std::int8_t { kSet = 0, kDelete = 1, kAppend = 2, k
 enum class ConfigResource : std::int8_t {
     kTopic = 2,
     kBroker = 4,
+    kClientMetrics = 16,
     kGroup = 32,
     kRole = 100,
     kCaller = 101,

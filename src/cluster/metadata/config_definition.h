@@ -50,6 +50,7 @@ enum class ConfigSource : std::uint8_t {
     kDynamicDefaultBroker = 3,
     kStaticBroker = 4,
     kDefault = 5,
+    kClientMetrics = 7,
     kGroup = 8,
 };
 

@@ -89,8 +89,11 @@ inline constexpr std::int16_t kPackedSamplesLevel = 22;
 /// Adds the setting tunnel.peers, and restricts the topic of WireGuard peers to administrators.
 inline constexpr std::int16_t kTunnelLevel = 23;
 
+/// Adds share groups, streams groups, client metrics, read.quorum, id generators and leases.
+inline constexpr std::int16_t kCoordinationLevel = 24;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 23;
+inline constexpr std::int16_t kLatestFeatureLevel = 24;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

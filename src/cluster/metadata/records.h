@@ -12,13 +12,12 @@
 
 namespace dlog::metadata {
 
-using Record =
-    std::variant<ClusterRecord, NodeRecord, TopicRecord, PartitionRecord, TopicConfigRecord,
-                 RemoveTopicRecord, ProducerIdsRecord, BrokerConfigRecord, ClientQuotaRecord,
-                 GroupConfigRecord, FeatureLevelRecord, SnapshotRecord, AclRecord,
-                 ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
-                 DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord, CatalogEntryRecord,
-                 NextVersionRecord, PrepareRecord, FinishRecord, ExpireHistoryRecord>;
+using Record = std::variant<
+    ClusterRecord, NodeRecord, TopicRecord, PartitionRecord, TopicConfigRecord, RemoveTopicRecord,
+    ProducerIdsRecord, BrokerConfigRecord, ClientQuotaRecord, GroupConfigRecord, FeatureLevelRecord,
+    SnapshotRecord, AclRecord, ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
+    DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord, CatalogEntryRecord, NextVersionRecord,
+    PrepareRecord, FinishRecord, ExpireHistoryRecord, ClientMetricsRecord>;
 
 /// Encodes a record value for the log: the record's id and version as unsigned varints, then its
 /// fields.

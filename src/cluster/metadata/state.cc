@@ -276,6 +276,17 @@ void State::fold(const GroupConfigRecord& record) {
     }
 }
 
+void State::fold(const ClientMetricsRecord& record) {
+    const auto found = client_metrics_.find(record.subscription);
+    ConfigMap settings = found == client_metrics_.end() ? ConfigMap() : found->second;
+    set_config(settings, record);
+    if (settings.empty()) {
+        client_metrics_.erase(record.subscription);
+    } else {
+        client_metrics_.set(record.subscription, std::move(settings));
+    }
+}
+
 void State::fold(const ClientQuotaRecord& record) {
     const QuotaEntity entity = entity_of(record);
     if (entity.empty()) return;

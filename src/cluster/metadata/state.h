@@ -196,6 +196,10 @@ class State {
     [[nodiscard]] const SharedMap<std::string, ConfigMap>& all_group_configs() const {
         return group_configs_;
     }
+    /// The settings of each client metrics subscription (KIP-714), by its name.
+    [[nodiscard]] const SharedMap<std::string, ConfigMap>& client_metrics() const {
+        return client_metrics_;
+    }
     /// Null when no quota is set.
     [[nodiscard]] const ClientQuotasPtr& client_quotas() const { return client_quotas_; }
     /// The ACLs and roles.
@@ -232,6 +236,7 @@ class State {
     void fold(const BrokerConfigRecord& record);
     void fold(const ClientQuotaRecord& record);
     void fold(const GroupConfigRecord& record);
+    void fold(const ClientMetricsRecord& record);
     void fold(const FeatureLevelRecord& record);
     void fold(const AclRecord& record);
     void fold(const ScramCredentialRecord& record);
@@ -271,6 +276,7 @@ class State {
     /// Nodes without dynamic settings have no entry.
     std::map<NodeId, ConfigMap> broker_configs_;
     SharedMap<std::string, ConfigMap> group_configs_;
+    SharedMap<std::string, ConfigMap> client_metrics_;
     std::int64_t next_producer_id_ = 0;
     std::size_t partition_count_ = 0;
     /// Topics that no published copy of the state refers to, so they can be changed in place.

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -118,6 +119,8 @@ struct TopicConfig {
     bool is_copy = false;           ///< mirror.source is set
     bool spreads_records = false;   ///< replication.mode=record
     std::int32_t write_quorum = 0;  ///< Replicas that must hold a record; 0: the majority.
+    /// Replicas that must confirm a read; 0: the majority. Empty for read.quorum=none.
+    std::optional<std::int32_t> read_quorum = {};
     CompactionStrategy compaction_strategy = {};
 
     bool operator==(const TopicConfig&) const = default;

@@ -62,6 +62,59 @@ constexpr ConfigDefinition kNodeSettings[] = {
      1, INT32_MAX},
     {"group.min.session.timeout.ms", ConfigType::kInt, "6000",
      "The minimum session timeout that a member may request.", 1, INT32_MAX},
+    {"group.share.delivery.count.limit", ConfigType::kInt, "5",
+     "The maximum number of times that a share group delivers a record.", 1, 1000},
+    {"group.share.heartbeat.interval.ms", ConfigType::kInt, "5000",
+     "The heartbeat interval given to members of share groups.", 1, INT32_MAX},
+    {"group.share.max.delivery.count.limit", ConfigType::kInt, "10",
+     "The maximum per-group delivery count limit.", 1, 1000},
+    {"group.share.max.heartbeat.interval.ms", ConfigType::kInt, "15000",
+     "The maximum per-group heartbeat interval.", 1, INT32_MAX},
+    {"group.share.max.partition.max.record.locks", ConfigType::kInt, "4000",
+     "The maximum per-group number of record locks.", 1, 10'000},
+    {"group.share.max.record.lock.duration.ms", ConfigType::kInt, "60000",
+     "The maximum per-group record lock duration.", 1, INT32_MAX},
+    {"group.share.max.session.timeout.ms", ConfigType::kInt, "60000",
+     "The maximum per-group session timeout.", 1, INT32_MAX},
+    {"group.share.max.size", ConfigType::kInt, "200",
+     "The maximum number of members in a share group.", 1, 1000},
+    {"group.share.min.delivery.count.limit", ConfigType::kInt, "2",
+     "The minimum per-group delivery count limit.", 1, 1000},
+    {"group.share.min.heartbeat.interval.ms", ConfigType::kInt, "5000",
+     "The minimum per-group heartbeat interval.", 1, INT32_MAX},
+    {"group.share.min.partition.max.record.locks", ConfigType::kInt, "100",
+     "The minimum per-group number of record locks.", 1, 10'000},
+    {"group.share.min.record.lock.duration.ms", ConfigType::kInt, "15000",
+     "The minimum per-group record lock duration.", 1, INT32_MAX},
+    {"group.share.min.session.timeout.ms", ConfigType::kInt, "45000",
+     "The minimum per-group session timeout.", 1, INT32_MAX},
+    {"group.share.partition.max.record.locks", ConfigType::kInt, "2000",
+     "The maximum number of unfinished records of a share group in a partition.", 1, 10'000},
+    {"group.share.record.lock.duration.ms", ConfigType::kInt, "30000",
+     "A share group delivers a record again if it is not acknowledged within this time.", 1,
+     INT32_MAX},
+    {"group.share.session.timeout.ms", ConfigType::kInt, "45000",
+     "A member of a share group is removed after this time without a heartbeat.", 1, INT32_MAX},
+    {"group.streams.heartbeat.interval.ms", ConfigType::kInt, "5000",
+     "The heartbeat interval given to members of streams groups.", 1, INT32_MAX},
+    {"group.streams.initial.rebalance.delay.ms", ConfigType::kInt, "3000",
+     "How long a new streams group waits for more members before it assigns tasks.", 0, INT32_MAX},
+    {"group.streams.max.heartbeat.interval.ms", ConfigType::kInt, "15000",
+     "The maximum per-group heartbeat interval.", 1, INT32_MAX},
+    {"group.streams.max.session.timeout.ms", ConfigType::kInt, "60000",
+     "The maximum per-group session timeout.", 1, INT32_MAX},
+    {"group.streams.max.size", ConfigType::kInt, "1000",
+     "The maximum number of members in a streams group.", 1, INT32_MAX},
+    {"group.streams.max.standby.replicas", ConfigType::kInt, "2",
+     "The maximum per-group number of standby replicas.", 0, 100},
+    {"group.streams.min.heartbeat.interval.ms", ConfigType::kInt, "5000",
+     "The minimum per-group heartbeat interval.", 1, INT32_MAX},
+    {"group.streams.min.session.timeout.ms", ConfigType::kInt, "45000",
+     "The minimum per-group session timeout.", 1, INT32_MAX},
+    {"group.streams.num.standby.replicas", ConfigType::kInt, "0",
+     "The number of standby replicas of each stateful task of a streams group.", 0, 100},
+    {"group.streams.session.timeout.ms", ConfigType::kInt, "45000",
+     "A member of a streams group is removed after this time without a heartbeat.", 1, INT32_MAX},
     {"leader.imbalance.check.interval.seconds", ConfigType::kLong, "300",
      "The maximum delay before a node that failed, even repeatedly, leads its preferred partitions "
      "again.",
@@ -248,6 +301,15 @@ void read_group_settings(const ConfigMap& settings, NodeConfig& config) {
     read_ms(settings, "group.max.session.timeout.ms", groups.session_timeout_max);
     read(settings, "group.max.size", groups.size_max);
     read_ms(settings, "group.min.session.timeout.ms", groups.session_timeout_min);
+    read_ms(settings, "group.share.heartbeat.interval.ms", groups.share.heartbeat_interval);
+    read(settings, "group.share.max.size", groups.share.size_max);
+    read_ms(settings, "group.share.session.timeout.ms", groups.share.session_timeout);
+    read_ms(settings, "group.streams.heartbeat.interval.ms", groups.streams.heartbeat_interval);
+    read_ms(settings, "group.streams.initial.rebalance.delay.ms",
+            groups.streams.initial_rebalance_delay);
+    read(settings, "group.streams.max.size", groups.streams.size_max);
+    read(settings, "group.streams.num.standby.replicas", groups.streams.standby_count);
+    read_ms(settings, "group.streams.session.timeout.ms", groups.streams.session_timeout);
     read(settings, "offset.metadata.max.bytes", groups.metadata_bytes_max);
     read_ms(settings, "offsets.retention.check.interval.ms", groups.offsets_check_interval);
     std::int64_t minutes = groups.offsets_retention.ms() / 60'000;

@@ -47,6 +47,8 @@ struct TopicView {
     std::uint32_t core_count = 1;
     /// True for a topic that only the brokers write.
     bool is_internal = false;
+    /// True for a lease table, which only its partitions' leaders write.
+    bool holds_leases = false;
     /// This node's id in a cluster; unset for a standalone node.
     std::optional<NodeId> self;
     /// The nodes that share a partition of this topic with this node, including this node.

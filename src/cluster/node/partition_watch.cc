@@ -30,6 +30,7 @@ bool has_moved(const Core& owner, const partition::Partition& partition,
            partition.readable_to(watched.isolation) != watched.readable_to ||
            fetch_start(owner, partition, watched.isolation) != watched.log_start_offset ||
            partition.leader_epoch() != watched.leader_epoch ||
+           (watched.changes != nullptr && *watched.changes != watched.changes_seen) ||
            (watched.downloads && partition.tier().downloads() != *watched.downloads);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 
@@ -27,6 +28,10 @@ struct WatchedPartition {
     LeaderEpoch leader_epoch = kNoEpoch;
     /// `TieredLog::downloads`, if the fetch waits for a read of tiered storage.
     std::optional<std::uint64_t> downloads = {};
+    /// Optional: a counter that belongs to the partition's core, and its value at the last read.
+    /// Its owner signals `Partition::progress` after it has changed the counter.
+    std::shared_ptr<const std::uint64_t> changes = {};
+    std::uint64_t changes_seen = 0;
 };
 
 /// Returns when one of `partitions` (grouped by owner) has changed since it was read, when the node

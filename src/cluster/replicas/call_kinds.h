@@ -25,7 +25,8 @@ enum CallKind : std::uint16_t {
     // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
-    kBatchTimesCall = 203,  ///< coordinators/batch_times
+    kBatchTimesCall = 203,     ///< coordinators/batch_times
+    kShareProgressCall = 330,  ///< coordinators/share_progress_calls
     // Handled by snapshots/snapshots.
     kClockCall = 210,
     kCutsCall = 211,
@@ -43,6 +44,7 @@ enum CallKind : std::uint16_t {
     kLocksCall = 311,       ///< lockmanager/lock_manager
     kTierListCall = 320,    ///< tiercoordinator
     kTierStatusCall = 321,  ///< tiermanager
+    kReadQuorumCall = 350,  ///< snapshots/read_quorum
 };
 /// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -67,6 +69,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kJoinCall:
         case kMarkersCall:
         case kBatchTimesCall:
+        case kShareProgressCall:
         case kClockCall:
         case kCutsCall:
         case kPushCall:
@@ -81,6 +84,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kLocksCall:
         case kTierListCall:
         case kTierStatusCall:
+        case kReadQuorumCall:
             return true;
     }
     return false;

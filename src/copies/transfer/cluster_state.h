@@ -53,6 +53,8 @@ struct ClusterState {
     std::optional<Settings> node_settings = {};
     /// Keyed by group id.
     std::optional<std::map<std::string, Settings>> group_settings = {};
+    /// The client metrics subscriptions (KIP-714), by name.
+    std::optional<std::map<std::string, Settings>> client_metrics = {};
     Notes notes = {};
 
     [[nodiscard]] bool has_secrets() const { return credentials || signing_keys; }

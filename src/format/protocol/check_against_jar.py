@@ -19,7 +19,7 @@ from schema_file import BUILT_IN, INTEGER_BITS, NONE, NO_UPPER_BOUND, Range, par
 JAR_VERSION = "4.4.0"
 MESSAGES = "common/message/"
 # The keys of DLog's own APIs.
-OWN_KEYS = range(112, 128)
+OWN_KEYS = range(110, 128)
 
 
 def find_jar():

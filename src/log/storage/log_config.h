@@ -45,6 +45,7 @@ struct LogConfig {
     TimestampType timestamp_type = TimestampType::kCreateTime;  ///< message.timestamp.type
     /// replication.mode=record: the log may have placeholder batches.
     bool spreads_records = false;
+    bool has_read_quorum = false;                         ///< read.quorum is set
     bool is_copy = false;                                 ///< mirror.source is set
     std::int64_t producer_id_expiration_ms = 86'400'000;  ///< producer.id.expiration.ms
     CompactionStrategy strategy = {};                     ///< compaction.strategy

@@ -182,6 +182,29 @@ Result<void> RemoteNode::check_module(std::string_view bytecode) {
     return {};
 }
 
+Result<std::int64_t> RemoteNode::generate(bool is_timestamp, std::int32_t count,
+                                          std::int64_t after) {
+    ipc::GenerateValues request;
+    request.is_timestamp = is_timestamp;
+    request.after = after;
+    request.count = count;
+    DLOG_TRY_ASSIGN(const auto first, call_node<ipc::Number>(request));
+    return first.value;
+}
+
+Result<std::int64_t> RemoteNode::change_lease(const contract::LeaseCall& call) {
+    ipc::ChangeLease request;
+    request.operation = call.operation;
+    request.table = call.table;
+    request.name = call.name;
+    request.holder = call.holder;
+    request.value = call.value;
+    request.token = call.token;
+    request.ttl_ms = call.ttl_ms;
+    DLOG_TRY_ASSIGN(const auto token, call_node<ipc::Number>(request));
+    return token.value;
+}
+
 Result<std::vector<contract::Role>> RemoteNode::roles() {
     DLOG_TRY_ASSIGN(const auto told, call_node<ipc::RoleList>(ipc::ListRoles()));
     if (told.roles.empty()) return std::unexpected(unexpected_response());

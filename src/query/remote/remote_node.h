@@ -52,6 +52,9 @@ class RemoteNode final : public contract::Node {
         std::vector<std::string> topics) override;
     contract::Result<std::string> refresh_views(std::vector<std::string> names) override;
     contract::Result<void> check_module(std::string_view bytecode) override;
+    contract::Result<std::int64_t> generate(bool is_timestamp, std::int32_t count,
+                                            std::int64_t after) override;
+    contract::Result<std::int64_t> change_lease(const contract::LeaseCall& call) override;
     contract::Result<std::vector<contract::Role>> roles() override;
     contract::Result<std::vector<contract::TablePrivileges>> grants() override;
     contract::Result<contract::UserPrivileges> privileges_of(const std::string& role) override;

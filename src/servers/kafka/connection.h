@@ -64,6 +64,7 @@ struct Arrival {
     port::ConnectionPtr connection;
     Buffer unread;                  ///< Received but not yet handled.
     FetchSessionPtr fetch_session;  ///< May be null.
+    std::vector<ShareSessionKey> share_sessions = {};
     guard::Admission admission;
     const node::Listener* listener = nullptr;  ///< the listener that accepted it
     access::Caller caller;
@@ -71,6 +72,7 @@ struct Arrival {
     std::optional<Session> session;
     /// No third party can read the connection, because it is encrypted or local.
     bool is_private = false;
+    ClientSoftware software = {};
 };
 
 /// Belongs to the core that runs it. Requests are handled in order. Produce requests are pipelined:
@@ -95,6 +97,9 @@ class ClientConnection {
     [[nodiscard]] bool begins_sql() const { return begins_sql_; }
     /// Releases the connection for the core that `run` returned, or for SQL.
     [[nodiscard]] Arrival depart();
+    [[nodiscard]] std::vector<ShareSessionKey> take_share_sessions() {
+        return std::move(share_sessions_);
+    }
     /// Makes `run` return promptly.
     void close();
     [[nodiscard]] std::string_view peer() const { return connection_->peer(); }
@@ -166,6 +171,8 @@ class ClientConnection {
     FrameReader reader_;
     Affinity affinity_;
     std::int32_t fetch_session_id_ = 0;
+    std::vector<ShareSessionKey> share_sessions_;
+    ClientSoftware software_;
     std::optional<CoreId> next_home_;
     std::deque<Slot> slots_;
     std::uint64_t first_sequence_ = 0;  // the sequence number of slots_.front()

@@ -31,6 +31,20 @@ struct RequestQuota;
 struct RequestTrace;
 struct Trail;
 
+/// The client library, as the client names it in ApiVersions (KIP-511).
+struct ClientSoftware {
+    std::string name = "unknown";
+    std::string version = "unknown";
+};
+
+/// Names a share session (share/share_sessions.h), which ends with the connection that opened it.
+struct ShareSessionKey {
+    std::string group_id;
+    std::string member_id;
+    /// Distinguishes the session from a later one of the same member.
+    std::uint64_t serial = 0;
+};
+
 /// One request, with the frame that its string and byte views point into. `core` is the
 /// connection's core.
 struct Request {
@@ -60,11 +74,15 @@ struct Request {
     Affinity* affinity = nullptr;
     /// The Fetch handler stores its session id here; lives as long as the connection.
     std::int32_t* fetch_session_id = nullptr;
+    /// The share sessions that the connection has opened; lives as long as the connection.
+    std::vector<ShareSessionKey>* share_sessions = nullptr;
     /// The request's quota accounting; lives until the response is ready.
     RequestQuota* quota = nullptr;
     /// Points to the request's trace, which is empty if the request is not sampled; lives until the
     /// response is ready. Null if the connection is not traced at all.
     std::unique_ptr<RequestTrace>* trace = nullptr;
+    /// Lives as long as the connection. Null for requests forwarded by another node.
+    ClientSoftware* software = nullptr;
 };
 
 /// The encoded response.

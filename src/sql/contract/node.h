@@ -126,6 +126,17 @@ struct AccessChange {
     std::vector<std::string> topics = {};
 };
 
+/// The arguments of a lease function (docs/coordination.md).
+struct LeaseCall {
+    std::int8_t operation = 0;  ///< a `primitives::Operation`
+    std::string table = {};
+    std::string name = {};
+    std::string holder = {};
+    std::string value = {};
+    std::int64_t token = 0;
+    std::int32_t ttl_ms = 0;
+};
+
 /// Notifications are the records of this topic: the key is the channel, the value is the payload.
 inline constexpr std::string_view kNotificationsTopic = "__notifications";
 /// The record header that holds the sender's process ID in decimal.
@@ -183,6 +194,13 @@ class Node {
     /// Compiles a WebAssembly module in a separate process. Fails with 55000 if it is invalid, or
     /// exceeds that process's memory or time. An engine may have only one such call at a time.
     [[nodiscard]] virtual Result<void> check_module(std::string_view bytecode) = 0;
+
+    /// Returns the first of `count` consecutive Snowflake ids, or timestamps above `after`.
+    [[nodiscard]] virtual Result<std::int64_t> generate(bool is_timestamp, std::int32_t count,
+                                                        std::int64_t after) = 0;
+    /// Takes effect immediately, outside any transaction. Returns the lease's fencing token, or 0
+    /// if another holder has the lease.
+    [[nodiscard]] virtual Result<std::int64_t> change_lease(const LeaseCall& call) = 0;
 
     /// Returns the roles that are visible to the user, starting with the session's own.
     [[nodiscard]] virtual Result<std::vector<Role>> roles() = 0;

@@ -93,14 +93,16 @@ Effects Coordinator::begin(const Now& now) {
     state_->resolve_type_conflicts();
     // A group that only has committed offsets has no metadata record.
     const auto create_unless_known = [&](const std::string& group_id) {
-        const bool is_known =
-            state_->classic.find(group_id) != nullptr || state_->consumer.find(group_id) != nullptr;
+        const bool is_known = state_->classic.find(group_id) != nullptr ||
+                              state_->consumer.find(group_id) != nullptr ||
+                              state_->managed.contains(group_id);
         if (!is_known) state_->classic.create(group_id);
     };
     for (const auto& [group_id, topics] : state_->offsets.groups()) create_unless_known(group_id);
     for (const std::string& group_id : state_->pending.group_ids()) create_unless_known(group_id);
     state_->classic.begin_sessions(step);
     state_->consumer.begin_sessions(step);
+    for (const auto& [group_id, group] : state_->managed) group->begin(step);
     state_->next_expiry = step.after(state_->settings.offsets_check_interval);
     effects.wake_at = std::min(state_->timetable.earliest(), state_->next_expiry);
     return effects;
@@ -120,7 +122,8 @@ void Coordinator::set_settings(const GroupSettings& settings) {
 
 GroupCounts Coordinator::counts() const {
     GroupCounts counts{
-        .groups = state_->classic.groups().size() + state_->consumer.groups().size(),
+        .groups = state_->classic.groups().size() + state_->consumer.groups().size() +
+                  state_->managed.size(),
         .offsets = state_->offsets.count(),
         .rebalances = state_->classic.completed_rebalances() + state_->consumer.rebalances()};
     for (const auto& [group_id, group] : state_->classic.groups()) {
@@ -129,6 +132,7 @@ GroupCounts Coordinator::counts() const {
     for (const auto& [group_id, group] : state_->consumer.groups()) {
         counts.members += group->members().size();
     }
+    for (const auto& [group_id, group] : state_->managed) counts.members += group->member_count();
     return counts;
 }
 
@@ -142,10 +146,14 @@ std::vector<GroupOverview> Coordinator::outlines() const {
     for (const auto& [id, group] : state_->consumer.groups()) {
         all.push_back({id, group->state(), group->members().size(), offsets.find(id)});
     }
+    for (const auto& [id, group] : state_->managed) {
+        all.push_back({id, group->state(), group->member_count(), offsets.find(id)});
+    }
     return all;
 }
 
-/// Only corrupt records make a group both classic and consumer. The one with members is kept.
+/// Only corrupt records give a group two types. Of a classic and a consumer group, the one with
+/// members is kept. Either replaces a managed group.
 void Coordinator::State::resolve_type_conflicts() {
     std::vector<std::string> twins;
     for (const auto& [group_id, group] : consumer.groups()) {
@@ -159,6 +167,9 @@ void Coordinator::State::resolve_type_conflicts() {
             classic.erase(*classic.find(group_id));
         }
     }
+    std::erase_if(managed, [&](const auto& entry) {
+        return classic.find(entry.first) != nullptr || consumer.find(entry.first) != nullptr;
+    });
 }
 
 void Coordinator::State::handle(Step& step, const Tick&) {
@@ -166,6 +177,10 @@ void Coordinator::State::handle(Step& step, const Tick&) {
     while (const auto group_id = timetable.due(now)) {
         if (ClassicGroup* const group = classic.find(*group_id)) {
             classic.expire_sessions(step, *group);
+            continue;
+        }
+        if (ManagedGroup* const group = find_managed(*group_id)) {
+            group->check_deadlines(step);
             continue;
         }
         ConsumerGroup* const group = consumer.find(*group_id);
@@ -177,6 +192,13 @@ void Coordinator::State::handle(Step& step, const Tick&) {
 }
 
 void Coordinator::State::handle(Step& step, const Join& join) {
+    if (!yield_to_consumers(step, join.request.group_id)) {
+        protocol::JoinGroupResponse rejection;
+        rejection.error_code = ErrorCode::kInconsistentGroupProtocol;
+        rejection.generation_id = -1;
+        rejection.protocol_name = "";
+        return step.reply(join.ticket, std::move(rejection));
+    }
     ConsumerGroup* const group = consumer.find(join.request.group_id);
     if (group != nullptr && !group->members().empty()) {
         consumer.join(step, *group, join);
@@ -218,9 +240,10 @@ void Coordinator::State::handle(Step& step, const ConsumerHeartbeat& beat) {
         rejection.error_message = std::move(found->message);
         return step.reply(beat.ticket, std::move(rejection));
     }
-    ClassicGroup* const group = classic.find(request.group_id);
     const bool joins = request.member_epoch == kJoiningEpoch;
-    if (group != nullptr && !(joins && upgrade(step, *group, request))) {
+    const bool is_managed = joins && !yield_to_consumers(step, request.group_id);
+    ClassicGroup* const group = classic.find(request.group_id);
+    if (is_managed || (group != nullptr && !(joins && upgrade(step, *group, request)))) {
         rejection.error_code = ErrorCode::kGroupIdNotFound;
         rejection.error_message = "The group is not a consumer group.";
         return step.reply(beat.ticket, std::move(rejection));
@@ -263,6 +286,9 @@ void Coordinator::State::handle(Step& step, const List& list) {
     for (const auto& [group_id, group] : consumer.groups()) {
         add("consumer", group_id, group->state(), "consumer");
     }
+    for (const auto& [group_id, group] : managed) {
+        add(group->type(), group_id, group->state(), group->type());
+    }
     step.reply(list.ticket, std::move(response));
 }
 
@@ -271,11 +297,13 @@ void Coordinator::State::handle(Step& step, const Delete& remove) {
     result.group_id = remove.group_id;
     ClassicGroup* const group = classic.find(remove.group_id);
     ConsumerGroup* const consumer_group = consumer.find(remove.group_id);
-    if (group == nullptr && consumer_group == nullptr) {
+    const ManagedGroup* const managed_group = find_managed(remove.group_id);
+    if (group == nullptr && consumer_group == nullptr && managed_group == nullptr) {
         result.error_code = ErrorCode::kGroupIdNotFound;
         result.error_message = kUnknownGroup;
-    } else if (group != nullptr ? group->state != GroupState::kEmpty
-                                : !consumer_group->members().empty()) {
+    } else if ((group != nullptr && group->state != GroupState::kEmpty) ||
+               (consumer_group != nullptr && !consumer_group->members().empty()) ||
+               (managed_group != nullptr && managed_group->member_count() > 0)) {
         result.error_code = ErrorCode::kNonEmptyGroup;
         result.error_message = "The group still has members.";
     } else {
@@ -284,6 +312,9 @@ void Coordinator::State::handle(Step& step, const Delete& remove) {
         if (group != nullptr) {
             step.effects.records.push_back(tombstone(GroupMetadataKey{.group = result.group_id}));
             classic.erase(*group);
+        } else if (managed_group != nullptr) {
+            managed_group->add_tombstones(step.effects);
+            managed.erase(result.group_id);
         } else {
             consumer_group->add_tombstones(step.effects);
             consumer.erase(*consumer_group);

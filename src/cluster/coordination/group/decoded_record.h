@@ -31,7 +31,9 @@ using DecodedRecord = std::variant<
     Decoded<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>,
     Decoded<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>,
     Decoded<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>,
-    Decoded<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>>;
+    Decoded<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>,
+    Decoded<ShareGroupKey, ShareGroupValue>, Decoded<StreamsGroupKey, StreamsGroupValue>,
+    Decoded<StreamsMemberKey, StreamsMemberValue>>;
 
 /// Returns an error message if the record is unreadable. Views in the result point into `value`,
 /// which is unset for a tombstone.

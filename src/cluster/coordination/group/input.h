@@ -15,6 +15,7 @@
 #include "base/time.h"
 #include "coordination/decision.h"
 #include "coordination/deleted_topic.h"
+#include "coordination/group/share_progress.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
@@ -27,6 +28,10 @@
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_delete.h"
 #include "protocol/messages/offset_fetch.h"
+#include "protocol/messages/share_group_describe.h"
+#include "protocol/messages/share_group_heartbeat.h"
+#include "protocol/messages/streams_group_describe.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 #include "protocol/messages/sync_group.h"
 
 namespace dlog::coordination {
@@ -128,6 +133,24 @@ struct ConsumerDescribe {
     Ticket ticket = 0;
     std::string_view group_id;
 };
+struct ShareHeartbeat {
+    Ticket ticket = 0;
+    Caller caller;
+    const protocol::ShareGroupHeartbeatRequest& request;
+};
+struct ShareDescribe {
+    Ticket ticket = 0;
+    std::string_view group_id;
+};
+struct StreamsHeartbeat {
+    Ticket ticket = 0;
+    Caller caller;
+    const protocol::StreamsGroupHeartbeatRequest& request;
+};
+struct StreamsDescribe {
+    Ticket ticket = 0;
+    std::string_view group_id;
+};
 /// Deletes all committed offsets of these deleted topics.
 struct TopicsDeleted {
     const std::vector<DeletedTopic>& topics;
@@ -137,10 +160,18 @@ struct Tick {};
 
 using Input =
     std::variant<Join, Sync, Heartbeat, Leave, Commit, EndTransaction, FetchOffsets, DeleteOffsets,
-                 Describe, List, Delete, ConsumerHeartbeat, ConsumerDescribe, TopicsDeleted, Tick>;
+                 Describe, List, Delete, ConsumerHeartbeat, ConsumerDescribe, ShareHeartbeat,
+                 ShareDescribe, WriteShareProgress, ReadShareProgress, StreamsHeartbeat,
+                 StreamsDescribe, TopicsDeleted, Tick>;
 
 /// The reply to EndTransaction, sent once the marker is written.
 struct TransactionEnded {};
+
+struct StreamsHeartbeatReply {
+    protocol::StreamsGroupHeartbeatResponse response;
+    /// The internal topics that the driver should create with the member's privileges.
+    std::vector<protocol::StreamsGroupHeartbeatRequest::TopicInfo> missing_topics = {};
+};
 
 /// The response to one request. Its type depends on the request.
 using Message = std::variant<
@@ -149,7 +180,10 @@ using Message = std::variant<
     protocol::OffsetFetchResponse::OffsetFetchResponseGroup, protocol::OffsetDeleteResponse,
     protocol::DescribeGroupsResponse::DescribedGroup, protocol::ListGroupsResponse,
     protocol::DeleteGroupsResponse::DeletableGroupResult, protocol::ConsumerGroupHeartbeatResponse,
-    protocol::ConsumerGroupDescribeResponse::DescribedGroup, TransactionEnded>;
+    protocol::ConsumerGroupDescribeResponse::DescribedGroup, protocol::ShareGroupHeartbeatResponse,
+    protocol::ShareGroupDescribeResponse::DescribedGroup, ShareProgressReply, ShareGroupProgress,
+    StreamsHeartbeatReply, protocol::StreamsGroupDescribeResponse::DescribedGroup,
+    TransactionEnded>;
 
 struct Reply {
     Ticket ticket = 0;
@@ -181,6 +215,12 @@ struct Effects {
 struct OwnSettings {
     std::optional<Duration> consumer_session_timeout;     ///< consumer.session.timeout.ms
     std::optional<Duration> consumer_heartbeat_interval;  ///< consumer.heartbeat.interval.ms
+    std::optional<Duration> share_session_timeout = {};
+    std::optional<Duration> share_heartbeat_interval = {};
+    std::optional<Duration> streams_session_timeout = {};
+    std::optional<Duration> streams_heartbeat_interval = {};
+    std::optional<Duration> streams_initial_rebalance_delay = {};
+    std::optional<std::int32_t> streams_standby_count = {};
 };
 
 /// The current topic metadata and per-group settings.

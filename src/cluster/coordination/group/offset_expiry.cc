@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "coordination/group/coordinator_state.h"
+#include "coordination/group/share_group.h"
 
 namespace dlog::coordination {
 namespace {
@@ -28,6 +29,7 @@ void Coordinator::State::expire_offsets(Step& step) {
     if (to_expire.empty()) {
         for (const auto& [group_id, group] : classic.groups()) to_expire.push_back(group_id);
         for (const auto& [group_id, group] : consumer.groups()) to_expire.push_back(group_id);
+        for (const auto& [group_id, group] : managed) to_expire.push_back(group_id);
     }
     for (std::size_t seen = 0; seen < kExpiredInOneStep && !to_expire.empty(); ++seen) {
         seen += expire_offsets_of(step, to_expire.back());
@@ -41,12 +43,16 @@ void Coordinator::State::expire_offsets(Step& step) {
 std::size_t Coordinator::State::expire_offsets_of(Step& step, const std::string& group_id) {
     ClassicGroup* const group = classic.find(group_id);
     ConsumerGroup* const consumer_group = consumer.find(group_id);
-    if (group == nullptr && consumer_group == nullptr) return 0;
+    const ManagedGroup* const managed_group = find_managed(group_id);
+    if (group == nullptr && consumer_group == nullptr && managed_group == nullptr) return 0;
+    // As in Kafka, a share group keeps its offsets: a queue must not skip records after a pause.
+    const bool is_share = managed_group != nullptr && managed_group->type() == ShareGroup::kType;
     const std::size_t records_before = step.effects.records.size();
     std::size_t seen = 0;
     std::vector<std::pair<std::string, std::int32_t>> expired;
-    const bool is_empty =
-        group != nullptr ? group->state == GroupState::kEmpty : consumer_group->members().empty();
+    const bool is_empty = group != nullptr           ? group->state == GroupState::kEmpty
+                          : managed_group != nullptr ? managed_group->member_count() == 0
+                                                     : consumer_group->members().empty();
     // A classic group keeps all offsets while it rebalances or if its subscriptions are unreadable.
     const bool may_expire =
         is_empty || group == nullptr ||
@@ -55,12 +61,11 @@ std::size_t Coordinator::State::expire_offsets_of(Step& step, const std::string&
     if (topics != nullptr && may_expire) {
         std::vector<std::string_view> names;
         for (const auto& [name, partitions] : *topics) names.push_back(name);
-        const std::vector<bool> is_subscribed =
-            group != nullptr ? group->subscribed(names) : consumer_group->subscribed(names);
+        const std::vector<bool> is_subscribed = subscribed(group_id, names);
         std::size_t index = 0;
         for (const auto& [name, partitions] : *topics) {
             seen += partitions.size();
-            const bool is_read = is_subscribed[index++];
+            const bool is_read = is_subscribed[index++] || is_share;
             for (const auto& [partition, offset] : partitions) {
                 if (pending.has(group_id, name, partition)) continue;
                 const bool is_gone = has_lost_topic(offset, name, step.now.topics);
@@ -84,7 +89,10 @@ std::size_t Coordinator::State::expire_offsets_of(Step& step, const std::string&
         step.effects.records.push_back(offset_tombstone(group_id, name, partition));
     }
     if (!is_empty || offsets.find(group_id) != nullptr || pending.has(group_id)) return seen;
-    if (group == nullptr) {
+    if (managed_group != nullptr) {
+        managed_group->add_tombstones(step.effects);
+        managed.erase(group_id);
+    } else if (group == nullptr) {
         consumer_group->add_tombstones(step.effects);
         consumer.erase(*consumer_group);
     } else if (group->pending.empty()) {

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "coordination/group/coordinator_state.h"
 
 namespace dlog::coordination {
@@ -75,6 +76,9 @@ ErrorCode Coordinator::State::admit_commit(Step& step, const Commit& commit) {
         const std::int16_t version =
             is_in_transaction ? kFirstVersionWithGroupIdNotFound : commit.version;
         return ConsumerGroups::check_commit(*group, request, version);
+    }
+    if (const ManagedGroup* const group = find_managed(request.group_id)) {
+        return group->check_commit(commit);
     }
     if (request.generation_id_or_member_epoch >= 0) {
         return commit.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
@@ -202,12 +206,23 @@ void Coordinator::State::handle(Step& step, const FetchOffsets& fetch) {
     step.reply(fetch.ticket, std::move(response));
 }
 
+std::vector<bool> Coordinator::State::subscribed(std::string_view group_id,
+                                                 const std::vector<std::string_view>& names) {
+    if (const ClassicGroup* const group = classic.find(group_id)) return group->subscribed(names);
+    if (const ConsumerGroup* const group = consumer.find(group_id)) return group->subscribed(names);
+    const ManagedGroup* const group = find_managed(group_id);
+    DLOG_ASSERT(group != nullptr, group_id);
+    std::vector<bool> flags;
+    for (const std::string_view name : names) flags.push_back(group->is_subscribed(name));
+    return flags;
+}
+
 void Coordinator::State::handle(Step& step, const DeleteOffsets& remove) {
     const auto& request = remove.request;
     protocol::OffsetDeleteResponse response;
     const ClassicGroup* const group = classic.find(request.group_id);
-    const ConsumerGroup* const consumer_group = consumer.find(request.group_id);
-    if (group == nullptr && consumer_group == nullptr) {
+    if (group == nullptr && consumer.find(request.group_id) == nullptr &&
+        !managed.contains(request.group_id)) {
         response.error_code = ErrorCode::kGroupIdNotFound;
     } else if (group != nullptr && group->state != GroupState::kEmpty &&
                group->protocol_type != "consumer") {
@@ -220,11 +235,11 @@ void Coordinator::State::handle(Step& step, const DeleteOffsets& remove) {
     }
     std::vector<std::string_view> names;
     for (const auto& topic : request.topics) names.push_back(topic.name);
-    const std::vector<bool> is_subscribed =
-        group != nullptr ? group->subscribed(names) : consumer_group->subscribed(names);
+    const std::vector<bool> is_subscribed = subscribed(request.group_id, names);
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         auto& out = response.topics.emplace_back();
         out.name = request.topics[i].name;
+        if (!is_subscribed[i]) forget_share_topic(step, request.group_id, out.name);
         for (const auto& partition : request.topics[i].partitions) {
             auto& outcome = out.partitions.emplace_back();
             outcome.partition_index = partition.partition_index;

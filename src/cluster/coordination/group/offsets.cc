@@ -79,6 +79,9 @@ GroupRecord offset_record(std::string_view group_id, std::string_view topic, std
     value.topic_id = offset.topic_id;
     value.topic_version = offset.topic_version;
     value.expires_ms = offset.expires_at.ms;
+    value.share_token = offset.share.token;
+    value.share_sequence = offset.share.sequence;
+    value.share_progress = as_bytes(offset.share.state);
     const bool needs_old_version = offset.expires_at != kNoTimestamp && offset.topic_version < 0;
     return make_record(
         OffsetCommitKey{
@@ -100,7 +103,10 @@ CommittedOffset offset_from_record(const OffsetCommitValue& value) {
             .committed_at = Timestamp{value.commit_timestamp},
             .expires_at = expires_ms < 0 ? kNoTimestamp : Timestamp{expires_ms},
             .topic_id = value.topic_id,
-            .topic_version = value.topic_version};
+            .topic_version = value.topic_version,
+            .share = {.token = value.share_token,
+                      .sequence = value.share_sequence,
+                      .state = std::string(as_text(value.share_progress))}};
 }
 
 }  // namespace dlog::coordination

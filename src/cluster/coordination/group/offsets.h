@@ -1,4 +1,4 @@
-/// The committed offsets of both classic and consumer groups.
+/// The committed offsets of all types of groups.
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,7 @@ struct CommittedOffset {
     TopicId topic_id;
     /// `Topics::Topic::version` at the commit.
     std::int64_t topic_version = -1;
+    ShareFields share = {};
     bool operator==(const CommittedOffset&) const = default;
     /// Returns false if the offset was committed for another topic with the same name.
     [[nodiscard]] bool may_be_of(TopicId topic) const {

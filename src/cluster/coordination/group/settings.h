@@ -14,6 +14,20 @@ namespace dlog::coordination {
 /// The protocol migrations allowed for a group that has members (KIP-848).
 enum class MigrationPolicy : std::uint8_t { kDisabled, kUpgrade, kDowngrade, kBidirectional };
 
+struct ShareGroupSettings {
+    Duration session_timeout = seconds(45);    ///< group.share.session.timeout.ms
+    Duration heartbeat_interval = seconds(5);  ///< group.share.heartbeat.interval.ms
+    std::int32_t size_max = 200;               ///< group.share.max.size
+};
+
+struct StreamsGroupSettings {
+    Duration session_timeout = seconds(45);         ///< group.streams.session.timeout.ms
+    Duration heartbeat_interval = seconds(5);       ///< group.streams.heartbeat.interval.ms
+    Duration initial_rebalance_delay = seconds(3);  ///< group.streams.initial.rebalance.delay.ms
+    std::int32_t standby_count = 0;                 ///< group.streams.num.standby.replicas
+    std::int32_t size_max = 1000;                   ///< group.streams.max.size
+};
+
 struct GroupSettings {
     Duration initial_rebalance_delay = seconds(3);   ///< group.initial.rebalance.delay.ms
     Duration session_timeout_min = seconds(6);       ///< group.min.session.timeout.ms
@@ -30,6 +44,9 @@ struct GroupSettings {
     std::vector<std::string> consumer_assignors = {"uniform", "range"};
     /// group.consumer.migration.policy
     MigrationPolicy migration_policy = MigrationPolicy::kBidirectional;
+
+    ShareGroupSettings share = {};
+    StreamsGroupSettings streams = {};
 
     /// The maximum record size in bytes. Kafka instead limits all records of a step to the offsets
     /// topic's max.message.bytes.

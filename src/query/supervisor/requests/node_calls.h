@@ -67,6 +67,8 @@ class NodeCalls {
     ReplyTask answer(ipc::FindWatched request);
     ReplyTask answer(ipc::RefreshViews request);
     ReplyTask answer(ipc::CheckModule request);
+    ReplyTask answer(ipc::GenerateValues request);
+    ReplyTask answer(ipc::ChangeLease request);
     ReplyTask answer(ipc::ListRoles question);
     ReplyTask answer(ipc::ListGrants question);
     ReplyTask answer(ipc::ListPrivileges question);

@@ -46,7 +46,7 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
 
 /// The first key of DLog's extension APIs. They are advertised only to DLog clients, because other
 /// clients may not handle unknown keys.
-constexpr std::int16_t kFirstOwnKey = 112;
+constexpr std::int16_t kFirstOwnKey = 110;
 constexpr std::string_view kOwnSoftware = "dlog";
 
 }  // namespace

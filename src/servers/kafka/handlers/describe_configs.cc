@@ -165,8 +165,11 @@ void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
     for (const metadata::GroupConfigDefinition& entry : metadata::group_config_table()) {
         const std::string_view name = entry.definition.name;
         if (!is_asked(asked, name)) continue;
+        const node::BrokerSetting only_for_groups{.definition = entry.definition};
         const node::BrokerSetting* const setting =
-            metadata::find_setting(node::broker_settings(), entry.node_setting);
+            entry.node_setting.empty()
+                ? &only_for_groups
+                : metadata::find_setting(node::broker_settings(), entry.node_setting);
         DLOG_ASSERT(setting != nullptr, entry.node_setting);
         Line line = broker_line(*setting, core.view->broker(), body);
         line.name = name;
