@@ -80,7 +80,7 @@ dlog_module(partition TEST_LIBRARIES dlog_sim)
 # cluster
 dlog_module(consensus)
 dlog_module(metadata)
-dlog_module(delivery)
+dlog_module(delivery TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(topology COLD)
 dlog_module(coordination)
 dlog_module(peers TEST_LIBRARIES dlog_sim dlog_reactor)
@@ -183,7 +183,7 @@ dlog_module(publisher COLD)
 
 # servers
 dlog_module(guard)
-dlog_module(kafka SPLIT_AT handlers/j TEST_LIBRARIES dlog_sim)
+dlog_module(kafka SPLIT_AT handlers/j share/ TEST_LIBRARIES dlog_sim)
 dlog_module(web)
 dlog_module(deployments COLD)
 dlog_module(actors COLD)

@@ -1,6 +1,8 @@
 #include "client/admin/groups.h"
 
 #include <algorithm>
+#include <map>
+#include <type_traits>
 #include <utility>
 
 #include "base/result.h"
@@ -15,6 +17,8 @@
 #include "protocol/messages/list_groups.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
+#include "protocol/messages/share_group_describe.h"
+#include "protocol/messages/streams_group_describe.h"
 
 namespace dlog::client {
 
@@ -84,24 +88,26 @@ port::Task<Result<GroupDescription>> describe_classic(Cluster& cluster, std::str
     co_return description;
 }
 
-port::Task<Result<GroupDescription>> describe_consumer(Cluster& cluster, std::string group,
+/// Describes a consumer group or a share group, whose responses have the same fields.
+template <class Request>
+port::Task<Result<GroupDescription>> describe_assigned(Cluster& cluster, std::string group,
                                                        Instant deadline) {
-    protocol::ConsumerGroupDescribeRequest request;
+    constexpr bool kIsShare = std::is_same_v<Request, protocol::ShareGroupDescribeRequest>;
+    Request request;
     request.group_ids = {group};
-    DLOG_CO_TRY_ASSIGN(
-        const auto answer,
-        co_await call_key_coordinator(cluster, group, std::move(request),
-                                      &protocol::ConsumerGroupDescribeResponse::groups, deadline));
-    const auto& found = answer->groups.front();
+    DLOG_CO_TRY_ASSIGN(const auto response,
+                       co_await call_key_coordinator(cluster, group, std::move(request),
+                                                     &Request::Response::groups, deadline));
+    const auto& found = response->groups.front();
     DLOG_CO_TRY(outcome(found.error_code, found.error_message, "group " + group));
     GroupDescription description{.id = group,
                                  .state = found.group_state,
-                                 .type = "consumer",
+                                 .type = kIsShare ? "share" : "consumer",
                                  .assignor = found.assignor_name};
     for (const auto& member : found.members) {
         MemberDescription& out = description.members.emplace_back();
         out.id = member.member_id;
-        out.instance_id = member.instance_id;
+        if constexpr (!kIsShare) out.instance_id = member.instance_id;
         out.client_id = member.client_id;
         out.host = member.client_host;
         for (const auto& topic : member.assignment.topic_partitions) {
@@ -111,18 +117,63 @@ port::Task<Result<GroupDescription>> describe_consumer(Cluster& cluster, std::st
     co_return description;
 }
 
+/// A member is assigned the partitions that its active tasks read.
+port::Task<Result<GroupDescription>> describe_streams(Cluster& cluster, std::string group,
+                                                      Instant deadline) {
+    protocol::StreamsGroupDescribeRequest request;
+    request.group_ids = {group};
+    DLOG_CO_TRY_ASSIGN(
+        const auto response,
+        co_await call_key_coordinator(cluster, group, std::move(request),
+                                      &protocol::StreamsGroupDescribeResponse::groups, deadline));
+    const auto& found = response->groups.front();
+    DLOG_CO_TRY(outcome(found.error_code, found.error_message, "group " + group));
+    std::multimap<std::string, std::string> inputs;
+    if (found.topology && found.topology->subtopologies) {
+        for (const auto& one : *found.topology->subtopologies) {
+            for (const auto& name : one.source_topics) inputs.emplace(one.subtopology_id, name);
+            for (const auto& topic : one.repartition_source_topics) {
+                inputs.emplace(one.subtopology_id, topic.name);
+            }
+        }
+    }
+    GroupDescription description{
+        .id = group, .state = found.group_state, .type = "streams", .assignor = "sticky"};
+    for (const auto& member : found.members) {
+        description.members.push_back(
+            {.id = member.member_id, .client_id = member.client_id, .host = member.client_host});
+        for (const auto& tasks : member.assignment.active_tasks) {
+            for (auto [at, end] = inputs.equal_range(tasks.subtopology_id); at != end; ++at) {
+                // A task has no partition in an input that has fewer than the other inputs.
+                const auto shape = co_await cluster.shape_of(at->second, deadline);
+                if (!shape) continue;
+                auto& assigned = description.members.back().assigned[at->second] = tasks.partitions;
+                std::erase_if(assigned,
+                              [&](auto n) { return n >= std::ssize((*shape)->partitions); });
+            }
+        }
+    }
+    co_return description;
+}
+
 }  // namespace
 
 port::Task<Result<GroupDescription>> describe_group(Cluster& cluster, std::string group,
                                                     Instant deadline) {
-    auto description = co_await describe_consumer(cluster, group, deadline);
-    if (description) co_return description;
-    const Error& error = description.error();
-    const bool may_be_classic = error.kind == ErrorKind::kUnsupported ||
-                                error.code == ErrorCode::kGroupIdNotFound ||
-                                error.code == ErrorCode::kUnsupportedVersion;
-    if (!may_be_classic) co_return description;
-    co_return co_await describe_classic(cluster, std::move(group), deadline);
+    Error unknown = broker_error(ErrorCode::kGroupIdNotFound, "group " + group);
+    for (const auto describe :
+         {describe_assigned<protocol::ConsumerGroupDescribeRequest>, describe_classic,
+          describe_assigned<protocol::ShareGroupDescribeRequest>, describe_streams}) {
+        auto description = co_await describe(cluster, group, deadline);
+        if (description) co_return description;
+        const Error& error = description.error();
+        const bool may_have_other_type = error.kind == ErrorKind::kUnsupported ||
+                                         error.code == ErrorCode::kGroupIdNotFound ||
+                                         error.code == ErrorCode::kUnsupportedVersion;
+        if (!may_have_other_type) co_return description;
+        if (describe == describe_classic) unknown = error;
+    }
+    co_return unexpected(std::move(unknown));
 }
 
 namespace {

@@ -6,6 +6,7 @@
 #include "coordinators/group_metrics.h"
 #include "coordinators/join_transaction.h"
 #include "coordinators/partition_of.h"
+#include "coordinators/share_progress_calls.h"
 #include "coordinators/state_topic.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -31,6 +32,10 @@ std::optional<Coordinator> coordinator_of(const node::Core& home, std::string_vi
 }
 
 }  // namespace
+
+std::vector<node::Call> Groups::calls() {
+    return {{replicas::kShareProgressCall, serve_share_progress_call}};
+}
 
 void Groups::measure(node::MetricSums& sums) const {
     coordination::GroupCounts sum;

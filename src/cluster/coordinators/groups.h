@@ -31,6 +31,7 @@ class Groups final : public node::Part {
     }
     void leadership_changed(TopicId topic) override { shards_.leadership_changed(topic); }
     [[nodiscard]] port::Task<void> stop() override { return shards_.stop(); }
+    [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
     [[nodiscard]] port::Task<GroupResult> ask(PartitionId partition, coordination::Input input) {

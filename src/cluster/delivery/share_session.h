@@ -32,6 +32,7 @@ class ShareSession {
     [[nodiscard]] bool update(std::span<const TopicPartition> added,
                               std::span<const TopicPartition> forgotten, std::size_t size_max);
 
+    [[nodiscard]] bool is_fetched(TopicPartition one) const { return fetched_.contains(one); }
     /// Returns the partitions to fetch. Each call starts at another one, so that none starves.
     [[nodiscard]] std::vector<TopicPartition> fetch_order();
     /// Includes forgotten partitions, in which the member may still hold locks.

@@ -13,6 +13,7 @@
 #include "guard/core_guard.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
+#include "kafka/share/share_service.h"
 #include "kafka/topic_traffic.h"
 #include "keyrings/keyrings.h"
 #include "ledger/ledgers.h"
@@ -60,6 +61,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);
     core.parts.add<coordinators::Groups>(core);
+    core.parts.add<kafka::ShareService>(core);
     core.parts.add<definitions::LeaderChecks>(core);
     core.parts.add<definitions::Recovery>(core);
     core.parts.add<snapshots::Snapshots>(core);

@@ -6,6 +6,8 @@
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/transaction_handlers.h"
+#include "kafka/share/share_handlers.h"
+#include "kafka/streams/streams_handlers.h"
 #include "protocol/messages/api_table.h"
 
 namespace dlog::kafka {
@@ -278,6 +280,49 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},
+    {.key = ApiKey::kShareGroupHeartbeat,
+     .handler = handle_share_group_heartbeat,
+     .on_topics = Operation::kDescribe,
+     .on_groups = Operation::kRead,
+     .limits = "Members join again after a failover of their coordinator."},
+    {.key = ApiKey::kShareGroupDescribe,
+     .handler = handle_share_group_describe,
+     .on_groups = Operation::kDescribe},
+    {.key = ApiKey::kShareFetch,
+     .handler = handle_share_fetch,
+     .byte_quota = ByteQuota::kConsumer,
+     .on_topics = Operation::kRead,
+     .on_groups = Operation::kRead,
+     .limits = "Also requires Write on the group's dead-letter topic. Responds as soon as it has "
+               "acquired records, whatever MinBytes is."},
+    {.key = ApiKey::kShareAcknowledge,
+     .handler = handle_share_acknowledge,
+     .on_topics = Operation::kRead,
+     .on_groups = Operation::kRead},
+    {.key = ApiKey::kStreamsGroupHeartbeat,
+     .handler = handle_streams_group_heartbeat,
+     .version_max = 0,
+     .on_topics = Operation::kDescribe,
+     .on_groups = Operation::kRead,
+     .limits = "No static members, topic patterns, warm-up tasks or rack awareness. The topology "
+               "can change only while the group is empty."},
+    {.key = ApiKey::kStreamsGroupDescribe,
+     .handler = handle_streams_group_describe,
+     .version_max = 0,
+     .on_groups = Operation::kDescribe},
+    {.key = ApiKey::kDescribeShareGroupOffsets,
+     .handler = handle_describe_share_group_offsets,
+     .on_topics = Operation::kDescribe,
+     .on_groups = Operation::kDescribe},
+    {.key = ApiKey::kAlterShareGroupOffsets,
+     .handler = handle_alter_share_group_offsets,
+     .on_topics = Operation::kRead,
+     .on_groups = Operation::kRead,
+     .limits = "A new group is listed as a classic group until its first member joins."},
+    {.key = ApiKey::kDeleteShareGroupOffsets,
+     .handler = handle_delete_share_group_offsets,
+     .on_topics = Operation::kRead,
+     .on_groups = Operation::kDelete},
     {.key = ApiKey::kDescribeSchemas,
      .handler = handle_describe_schemas,
      .on_topics = Operation::kDescribe,

@@ -66,8 +66,10 @@ struct Family {
 
 const std::vector<Family>& families() {
     static const std::vector<Family> kFamilies = {
-        {"Share groups", {"Share"}, "Not implemented yet."},
-        {"Streams groups", {"Streams"}, "Not implemented yet."},
+        {"Share coordinator",
+         {"Share"},
+         "Internal to Kafka. The group coordinator stores this state."},
+        {"Topology descriptions", {"Streams"}, "Not implemented yet."},
         {"Transactions", {"Txn", "Transaction"}, "Not implemented yet."},
         {"Authentication and ACLs",
          {"Sasl", "Acls", "DelegationToken", "Scram"},

@@ -150,6 +150,7 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
     // HTTP request that they serve may already hold all of it.
     if (listener_ != &inner_listener()) reader_.charge_to(guard::share_of(caller_));
     reader_.begin_with(std::move(arrival.unread));
+    share_sessions_ = std::move(arrival.share_sessions);
     if (arrival.fetch_session != nullptr) {
         fetch_session_id_ = arrival.fetch_session->id();
         gateway_.sessions().insert(std::move(arrival.fetch_session), core_.ports.clock.now());
@@ -377,6 +378,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     request.body = rest.rest();
     request.affinity = &affinity_;
     request.fetch_session_id = &fetch_session_id_;
+    request.share_sessions = &share_sessions_;
     core_.metrics.request_bytes += frame.bytes.size();
     ++core_.metrics.requests[static_cast<std::size_t>(key)];
     request.frame = std::move(frame);

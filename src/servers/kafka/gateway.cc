@@ -15,6 +15,7 @@
 #include "kafka/handshake.h"
 #include "kafka/internal_net.h"
 #include "kafka/internal_produce.h"
+#include "kafka/share/share_service.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -73,6 +74,7 @@ Task<void> Gateway::serve(Gateway* self, Arrival arrival) {
     const port::Gate::Hold hold = core.work.enter();
     std::optional<CoreId> next_home;
     std::optional<Arrival> departure;
+    std::vector<ShareSessionKey> share_sessions;
     {
         ClientConnection connection(*self, std::move(arrival));
         {
@@ -82,6 +84,12 @@ Task<void> Gateway::serve(Gateway* self, Arrival arrival) {
         }
         const bool leaves = next_home || connection.begins_sql();
         if (leaves && !core.stopping.is_raised()) departure = connection.depart();
+        share_sessions = connection.take_share_sessions();
+    }
+    if (departure && next_home) {
+        departure->share_sessions = std::move(share_sessions);
+    } else if (!share_sessions.empty() && !core.stopping.is_raised()) {
+        co_await close_share_sessions(&core, std::move(share_sessions));
     }
     if (departure && !next_home) {
         const Instant ends = departure->session ? departure->session->ends : kNever;

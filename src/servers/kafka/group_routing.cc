@@ -6,6 +6,7 @@
 #include "kafka/authorization.h"
 #include "kafka/core_affinity.h"
 #include "node/core.h"
+#include "node/peer_address.h"
 
 namespace dlog::kafka {
 
@@ -21,6 +22,10 @@ port::Task<coordinators::GroupResult> reject_group() {
 }
 
 }  // namespace
+
+std::string host_of(std::string_view peer) {
+    return "/" + node::address_of_peer(peer);
+}
 
 port::Task<coordinators::GroupResult> route_member_request(const Request& request,
                                                            std::string_view group_id,

@@ -1,6 +1,7 @@
 /// Routes requests to a consumer group's coordinator.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "coordinators/groups.h"
@@ -8,6 +9,9 @@
 #include "port/task.h"
 
 namespace dlog::kafka {
+
+/// Returns a member's host as Kafka shows it, which is how Java prints an address.
+[[nodiscard]] std::string host_of(std::string_view peer);
 
 // Unauthorized operations are rejected with kGroupAuthorizationFailed.
 

@@ -194,6 +194,22 @@ Task<NetResult<port::ConnectionPtr>> InternalNet::connect(port::Endpoint endpoin
     co_return std::make_unique<CalledNode>(core, *node, caller_);
 }
 
+Task<std::optional<Buffer>> exchange_on(port::Connection* connection, Buffer frame) {
+    std::vector<port::OutPart> request;
+    request.emplace_back(std::move(frame));
+    const auto written = co_await connection->write(std::move(request));
+    if (!written) co_return std::nullopt;
+    std::uint8_t head[kLengthBytes];
+    const auto has_head = co_await port::read_exactly(*connection, head);
+    if (!has_head || !*has_head) co_return std::nullopt;
+    Buffer response = Buffer::allocate(*frame_size(head));
+    std::memcpy(response.mutable_data(), head, kLengthBytes);
+    const auto has_rest =
+        co_await port::read_exactly(*connection, response.mutable_view().subspan(kLengthBytes));
+    if (!has_rest || !*has_rest) co_return std::nullopt;
+    co_return response;
+}
+
 Task<std::optional<Buffer>> answer_inner_call(node::Core& core, Buffer question) {
     auto call = replicas::decode_body<control::InnerCall>(question.view());
     auto principal = call ? access::parse_principal(call->principal) : std::nullopt;
@@ -201,19 +217,7 @@ Task<std::optional<Buffer>> answer_inner_call(node::Core& core, Buffer question)
     if (frame_size(call->frame) != call->frame.size()) co_return std::nullopt;
     const port::ConnectionPtr connection =
         open_pipe(core.part<Gateway>(), control::take_caller(*call, *std::move(principal)));
-    std::vector<port::OutPart> request;
-    request.emplace_back(question.slice_of(call->frame));
-    const auto written = co_await connection->write(std::move(request));
-    if (!written) co_return std::nullopt;
-    std::uint8_t head[kLengthBytes];
-    const auto has_head = co_await port::read_exactly(*connection, head);
-    if (!has_head || !*has_head) co_return std::nullopt;
-    Buffer answer = Buffer::allocate(*frame_size(head));
-    std::memcpy(answer.mutable_data(), head, kLengthBytes);
-    const auto has_rest =
-        co_await port::read_exactly(*connection, answer.mutable_view().subspan(kLengthBytes));
-    if (!has_rest || !*has_rest) co_return std::nullopt;
-    co_return answer;
+    co_return co_await exchange_on(connection.get(), question.slice_of(call->frame));
 }
 
 }  // namespace dlog::kafka

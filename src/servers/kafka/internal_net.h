@@ -46,6 +46,11 @@ class InternalNet final : public port::Net {
     const access::Caller caller_;
 };
 
+/// Writes one request frame, and returns the response frame with its length. Returns nullopt if the
+/// connection fails or is closed.
+[[nodiscard]] port::Task<std::optional<Buffer>> exchange_on(port::Connection* connection,
+                                                            Buffer frame);
+
 /// Handles a request from another node's InternalNet. Returns nothing to reject it.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_inner_call(node::Core& core,
                                                                   Buffer question);

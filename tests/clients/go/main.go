@@ -9,6 +9,7 @@
 //	probe CLIENT signin BOOTSTRAP TOPIC MECHANISM USER SECRET  signs in and writes a record
 //	probe CLIENT group BOOTSTRAP TOPIC GROUP           a member until the input ends, as member.py prints it
 //	probe CLIENT copy BOOTSTRAP FROM TO GROUP ID       copies exactly once until it is stopped, as copier.py does
+//	probe franz share BOOTSTRAP TOPIC GROUP            a share consumer until it is stopped
 //
 // CLIENT is franz or sarama.
 package main
@@ -105,6 +106,8 @@ func run(args []string) error {
 		return c.topics(topic)
 	case "administer":
 		return franz{args[2]}.administer(topic)
+	case "share":
+		return franz{args[2]}.share(topic, args[4])
 	case "times":
 		offset, err := c.offsetAt(topic, number(args[4]))
 		fmt.Println(offset)

@@ -37,9 +37,10 @@ std::expected<void, HeartbeatError> ShareGroup::check(const Request& request) {
     const auto& topics = request.subscribed_topic_names;
     if (request.member_epoch == 0 && !topics) return invalid("A new member must subscribe.");
     const auto is_long = [](const std::string& name) { return name.size() > kMemberNameBytesMax; };
-    if (is_long(request.member_id) || is_long(request.rack_id.value_or("")) ||
+    if (is_long(request.group_id) || is_long(request.member_id) ||
+        is_long(request.rack_id.value_or("")) ||
         (topics && std::ranges::any_of(*topics, is_long))) {
-        return invalid("A member id, rack or topic name is longer than 256 bytes.");
+        return invalid("A group id, member id, rack or topic name is longer than 256 bytes.");
     }
     if (topics && topics->size() > kShareTopicsMax) {
         return invalid("A member of a share group can subscribe to at most 1,000 topics.");

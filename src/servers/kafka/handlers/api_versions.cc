@@ -23,6 +23,9 @@ bool is_software_name(std::string_view text) {
                                [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
 }
 
+/// Kafka's features for share groups and streams groups, which follow the cluster's feature level.
+constexpr const char* kGroupFeatures[] = {"share.version", "streams.version"};
+
 /// Adds the features that this node supports and those that the cluster has finalized (KIP-584).
 void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     const std::string name(metadata::kFeatureName);
@@ -32,12 +35,21 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     const std::string transactions(metadata::kTransactionFeatureName);
     body.supported_features.push_back(
         {.name = transactions, .min_version = 0, .max_version = metadata::kTransactionVersion});
+    for (const char* const group_feature : kGroupFeatures) {
+        body.supported_features.push_back(
+            {.name = group_feature, .min_version = 0, .max_version = 1});
+    }
     const std::int16_t level = core.view == nullptr ? 0 : core.view->state().feature_level();
     if (level == 0) return;
     body.finalized_features_epoch = level;
     body.finalized_features.push_back(
         {.name = name, .max_version_level = level, .min_version_level = level});
     // KIP-584: a feature at level 0 is not in use and is not reported.
+    for (const char* const group_feature : kGroupFeatures) {
+        if (level < metadata::kCoordinationLevel) break;
+        body.finalized_features.push_back(
+            {.name = group_feature, .max_version_level = 1, .min_version_level = 1});
+    }
     const std::int16_t version = metadata::transaction_version(level);
     if (version == 0) return;
     body.finalized_features.push_back(

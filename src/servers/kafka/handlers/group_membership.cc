@@ -8,7 +8,6 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/topic_privileges.h"
-#include "node/peer_address.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"
@@ -18,11 +17,6 @@
 namespace dlog::kafka {
 
 namespace {
-
-/// Kafka shows a member's host as Java prints an address.
-std::string host_of(std::string_view peer) {
-    return "/" + node::address_of_peer(peer);
-}
 
 /// Encodes the coordinator's reply, or a response that contains only the error code.
 template <class Message>

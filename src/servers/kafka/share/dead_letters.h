@@ -1,0 +1,43 @@
+/// Writes the records that a share group could not deliver to its dead-letter topic (KIP-1191).
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <vector>
+
+#include "access/principal.h"
+#include "delivery/progress.h"
+#include "partition/partition.h"
+#include "port/task.h"
+
+namespace dlog::node {
+struct Core;
+}
+
+namespace dlog::kafka {
+
+/// A consumer that may read the group's records and write to `topic`. Dead letters are written with
+/// its privileges, so that a group's settings cannot move records to where it could not.
+struct DeadLetterWriter {
+    access::Caller caller;
+    std::string topic;
+    bool operator==(const DeadLetterWriter&) const = default;
+};
+
+struct DeadLetters {
+    partition::PartitionPtr log;
+    std::string group_id;
+    DeadLetterWriter writer;
+    bool wants_copies = false;
+    /// Ascending and not empty.
+    std::vector<delivery::RecordRange> ranges;
+};
+
+/// Writes the first of the dead letters, and returns the offset up to which, inclusively, all are
+/// committed. Otherwise it returns an error message, and some may be written. Call it on the log's
+/// core.
+[[nodiscard]] port::Task<std::expected<std::int64_t, std::string>> write_dead_letters(
+    node::Core* core, DeadLetters letters);
+
+}  // namespace dlog::kafka
