@@ -36,6 +36,7 @@ nav:
       - Run a cluster:
           - install.md
           - cluster.md
+          - quorums.md
           - kubernetes.md
           - security.md
           - capabilities.md
@@ -94,6 +95,7 @@ nav:
           - client.md
       - Store and query telemetry:
           - telemetry.md
+          - client-metrics.md
           - promql.md
           - traces-and-logs.md
           - alerts.md
@@ -218,4 +220,5 @@ nav:
           - decisions/0071-packed-samples.md
           - decisions/0072-post-quantum-cryptography.md
           - decisions/0073-federated-topics.md
+          - decisions/0076-read-quorums.md
   - FAQ: faq.md

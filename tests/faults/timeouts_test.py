@@ -46,6 +46,7 @@ cluster status
 cluster upgrade
 config get --topic lost
 config set --topic lost retention.ms=1000
+config subscriptions
 consume lost
 cypher -g social -c 'MATCH (n) RETURN n'
 demo

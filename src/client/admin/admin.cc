@@ -17,6 +17,7 @@
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
+#include "protocol/messages/list_config_resources.h"
 
 namespace dlog::client {
 
@@ -132,6 +133,7 @@ port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic, 
 
 std::string ConfigTarget::text() const {
     if (kind == Kind::kTopic) return "topic " + name;
+    if (kind == Kind::kClientMetrics) return "subscription " + name;
     return name.empty() ? "every node" : "node " + name;
 }
 
@@ -180,6 +182,19 @@ port::Task<Result<std::vector<Setting>>> describe_settings(Cluster& cluster, Con
         }
     }
     co_return settings;
+}
+
+port::Task<Result<std::vector<std::string>>> list_config_resources(Cluster& cluster,
+                                                                   ConfigTarget::Kind kind,
+                                                                   Instant deadline) {
+    protocol::ListConfigResourcesRequest request;
+    request.resource_types = {std::to_underlying(kind)};
+    DLOG_CO_TRY_ASSIGN(const auto response,
+                       co_await cluster.call_any(std::move(request), deadline));
+    DLOG_CO_TRY(outcome(response->error_code, std::nullopt));
+    std::vector<std::string> names;
+    for (const auto& one : response->config_resources) names.push_back(one.resource_name);
+    co_return names;
 }
 
 port::Task<Result<void>> alter_settings(Cluster& cluster, ConfigTarget target,

@@ -26,6 +26,7 @@
 #include "metadata/pipeline_settings.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
+#include "metadata/settings/client_metrics.h"
 #include "metadata/settings/external_settings.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
@@ -184,12 +185,14 @@ class ConfigAlteration {
             case ConfigResource::kRole:
                 return alter_role(resource);
             case ConfigResource::kClientMetrics:
+                return alter_subscription(resource);
             case ConfigResource::kCaller:
                 break;
         }
         return reject(ErrorCode::kInvalidRequest,
                       "Unknown resource type " + std::to_string(static_cast<int>(resource.type)) +
-                          ": only topics (2), brokers (4) and groups (32) can be altered.");
+                          ": only topics (2), brokers (4), client metrics (16) and groups (32) can "
+                          "be altered.");
     }
     [[nodiscard]] std::vector<Record> take_records() { return std::move(records_); }
 
@@ -364,6 +367,43 @@ class ConfigAlteration {
         return {};
     }
 
+    std::expected<void, Rejection> alter_subscription(const AlteredResource& resource) {
+        constexpr std::size_t kNameBytesMax = 249;
+        if (resource.name.empty() || resource.name.size() > kNameBytesMax) {
+            return reject(ErrorCode::kInvalidRequest, "A subscription name has 1 to 249 bytes.");
+        }
+        const auto found = state_.client_metrics().find(resource.name);
+        const ConfigMap now = found == state_.client_metrics().end() ? ConfigMap() : found->second;
+        const auto find = [&now](std::string_view name) -> std::optional<Setting> {
+            const auto table = subscription_config_table();
+            const auto entry = std::ranges::find(table, name, &ConfigDefinition::name);
+            if (entry == table.end()) return std::nullopt;
+            const auto value = now.find(name);
+            return Setting{entry->type, value == now.end() ? "" : value->second};
+        };
+        DLOG_TRY_ASSIGN(const ConfigMap next,
+                        changed(replaces_all_ ? ConfigMap() : now, resource, find));
+        const bool is_new = now.empty() && !next.empty();
+        if (is_new && state_.client_metrics().size() + new_subscriptions_ >= kSubscriptionsMax) {
+            return reject(ErrorCode::kPolicyViolation,
+                          "A cluster has at most 100 client metrics subscriptions: delete one.");
+        }
+        if (auto valid = parse_subscription(next); !valid) {
+            return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
+        }
+        if (is_new) {
+            std::string fault =
+                feature_level_error(state_, kCoordinationLevel, "A client metrics subscription");
+            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
+            ++new_subscriptions_;
+        }
+        record_difference(now, next, [&](const std::string& name, auto value) {
+            records_.emplace_back(ClientMetricsRecord{
+                .subscription = resource.name, .name = name, .value = std::move(value)});
+        });
+        return {};
+    }
+
     std::expected<void, Rejection> alter_role(const AlteredResource& resource) {
         if (replaces_all_ || resource.changes.size() != 1 ||
             resource.changes.front().name != kMembersSetting) {
@@ -475,6 +515,7 @@ class ConfigAlteration {
     const BrokerRules& rules_;
     BrokerConfigs broker_;
     std::vector<Record> records_;
+    std::size_t new_subscriptions_ = 0;
 };
 
 static_assert(static_cast<int>(ConfigOperation::kSet) == static_cast<int>(RoleChange::kCreate));

@@ -47,6 +47,7 @@ constexpr NewSetting kNewSettings[] = {
     {"metrics.pack.source", kPackedSamplesLevel},
     {"mirror.writer", kMirrorWriterLevel},
     {"pipeline.definition", kRulesLevel},
+    {"read.quorum", kCoordinationLevel},
     {"rule", kRulesLevel},
     {"sql.object", kNamespacesLevel},
     {"sql.row.ids", kNamespacesLevel},

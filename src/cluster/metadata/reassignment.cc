@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "metadata/assignment.h"
 #include "metadata/controller.h"
+#include "metadata/settings/quorums.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -65,6 +66,18 @@ std::expected<void, Rejection> check_quorum_stays_majority(const TopicState& top
                       std::to_string(factor) + " replicas: set write.quorum=majority first.");
 }
 
+/// Rejects a reassignment after which reads could miss acknowledged writes.
+std::expected<void, Rejection> check_quorums_still_intersect(const TopicState& topic,
+                                                             const PartitionState& partition,
+                                                             std::size_t factor) {
+    const TopicConfig config = effective_topic_config(topic.configs, {});
+    const std::size_t present = std::max(partition.replicas.size(), partition.full_replicas.size());
+    if (do_quorums_intersect(config, factor) || !do_quorums_intersect(config, present)) return {};
+    return reject(ErrorCode::kInvalidReplicaAssignment,
+                  "The topic's read.quorum and write.quorum would no longer overlap with " +
+                      std::to_string(factor) + " replicas: set read.quorum=majority first.");
+}
+
 std::expected<void, Rejection> check_target(const State& state, const TopicState& topic,
                                             const PartitionState& partition, const Nodes& target) {
     if (auto check = check_replicas(state, target, partition.holders()); !check) return check;
@@ -73,6 +86,7 @@ std::expected<void, Rejection> check_target(const State& state, const TopicState
         return reject(ErrorCode::kInvalidReplicaAssignment, std::move(check.error()));
     }
     DLOG_TRY(check_quorum_stays_majority(topic, partition, target.size()));
+    DLOG_TRY(check_quorums_still_intersect(topic, partition, target.size()));
     return check_spread(topic, partition, target.size());
 }
 

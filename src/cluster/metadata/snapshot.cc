@@ -81,6 +81,12 @@ void add_configs(std::vector<Record>& records, const State& state) {
             records.emplace_back(std::move(record));
         }
     }
+    for (const auto& [subscription, configs] : state.client_metrics()) {
+        for (const auto& [name, value] : configs) {
+            records.emplace_back(
+                ClientMetricsRecord{.subscription = subscription, .name = name, .value = value});
+        }
+    }
 }
 
 void add_quotas(std::vector<Record>& records, const State& state) {
@@ -216,6 +222,10 @@ struct Growth {
         const ConfigMap& settings = state.group_configs(record.group_id);
         if (record.value && !settings.contains(record.name)) bytes += std::ssize(record.group_id);
         replace(settings, record);
+    }
+    void operator()(const ClientMetricsRecord& record) {
+        const auto found = state.client_metrics().find(record.subscription);
+        replace(found == state.client_metrics().end() ? ConfigMap() : found->second, record);
     }
     void operator()(const BrokerConfigRecord& record) {
         // These have their own limit, and must not fail a deletion or the end of a change.

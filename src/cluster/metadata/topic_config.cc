@@ -97,6 +97,7 @@ CompressionType compression_type_of(std::string_view text) {
     return CompressionType::kProducer;
 }
 
+constexpr std::string_view kReadQuorum = "read.quorum";
 constexpr std::string_view kWriteQuorum = "write.quorum";
 constexpr std::string_view kReplicationMode = "replication.mode";
 constexpr std::string_view kUncleanElection = "unclean.leader.election.enable";
@@ -230,7 +231,8 @@ std::expected<void, std::string> check_unclean_election(const ConfigMap& topic) 
     return {};
 }
 
-std::int32_t write_quorum_of(std::string_view text) {
+/// Returns 0 for the majority.
+std::int32_t quorum_of(std::string_view text) {
     return static_cast<std::int32_t>(parse_integer(text).value_or(0));
 }
 
@@ -375,31 +377,35 @@ std::expected<void, std::string> check_replication(const ConfigMap& topic, std::
     if (spreads_records(topic) && !is_clustered) {
         return std::unexpected("Configuration replication.mode=record needs a cluster.");
     }
-    const auto found = topic.find(kWriteQuorum);
-    if (found == topic.end()) return {};
-    const auto quorum = static_cast<std::size_t>(write_quorum_of(found->second));
-    if (quorum <= replicas) return {};
-    return std::unexpected("Invalid value " + found->second +
-                           " for configuration write.quorum: it must be at most the topic's "
-                           "number of replicas, which is " +
-                           std::to_string(replicas));
+    for (const std::string_view name : {kWriteQuorum, kReadQuorum}) {
+        const auto found = topic.find(name);
+        if (found == topic.end() || std::cmp_less_equal(quorum_of(found->second), replicas))
+            continue;
+        return std::unexpected("Invalid value " + found->second + " for configuration " +
+                               std::string(name) +
+                               ": it must be at most the topic's number of replicas, which is " +
+                               std::to_string(replicas));
+    }
+    return {};
 }
 
 std::expected<void, std::string> check_new_quorum(const ConfigMap& present, const ConfigMap& next,
                                                   std::size_t replicas) {
     const auto quorum_in = [](const ConfigMap& topic) {
         const auto found = topic.find(kWriteQuorum);
-        return found == topic.end() ? 0 : write_quorum_of(found->second);
+        return found == topic.end() ? 0 : quorum_of(found->second);
     };
     const auto quorum = static_cast<std::size_t>(quorum_in(next));
     const bool is_minority = quorum > 0 && quorum <= replicas / 2;
-    if (!is_minority || spreads_records(next) || quorum_in(present) == quorum_in(next)) return {};
+    const bool is_kept = quorum_in(present) == quorum_in(next) && !sets_unclean_election(present);
+    if (!is_minority || spreads_records(next) || sets_unclean_election(next) || is_kept) return {};
     return std::unexpected(
         "Invalid value " + std::to_string(quorum) +
         " for configuration write.quorum: a new leader would need the votes of " +
         std::to_string(replicas - quorum + 1) + " of the " + std::to_string(replicas) +
         " replicas, so the topic would be less available. For the lowest latency, produce with "
-        "acks=1. To survive losing most replicas, set unclean.leader.election.enable=true.");
+        "acks=1. To accept writes on both sides of a network partition, and lose those of one "
+        "side, also set unclean.leader.election.enable=true.");
 }
 
 bool sets_unclean_election(const ConfigMap& topic) {
@@ -459,7 +465,10 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     if (!config.verification && !config.spreads_records) {
         values.read(kUncleanElection, config.unclean_leader_election);
     }
-    config.write_quorum = write_quorum_of(values.text(kWriteQuorum));
+    config.write_quorum = quorum_of(values.text(kWriteQuorum));
+    if (const std::string reads = values.text(kReadQuorum); trim(reads) != "none") {
+        config.read_quorum = quorum_of(reads);
+    }
     config.compaction_strategy = strategy_of(topic);
     return config;
 }

@@ -192,6 +192,8 @@ constexpr ConfigDefinition kNodeSettings[] = {
      "The maximum request size; a larger request closes its connection.", 1, INT32_MAX},
     {"super.users", ConfigType::kString, "",
      "Users who have all privileges regardless of ACLs, such as `User:ann;User:bob`."},
+    {"telemetry.max.bytes", ConfigType::kInt, "1048576",
+     "The maximum compressed size of the metrics that a client pushes at once.", 1, INT32_MAX},
     {"transaction.abort.timed.out.transaction.cleanup.interval.ms", ConfigType::kInt, "10000",
      "How often open transactions are checked, and aborted if they have timed out.", 1, INT32_MAX},
     {"transaction.max.timeout.ms", ConfigType::kInt, "900000",

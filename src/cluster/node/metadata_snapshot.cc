@@ -161,6 +161,7 @@ storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
     log.flush_ms = config.flush_ms;
     log.write_caching = config.write_caching;
     log.spreads_records = config.spreads_records;
+    log.has_read_quorum = config.read_quorum.has_value();
     log.is_copy = config.is_copy;
     log.max_message_bytes = config.max_message_bytes;
     log.timestamp_type = config.message_timestamp_type == metadata::TimestampType::kLogAppendTime

@@ -20,6 +20,7 @@
 #include "snapshots/coverage.h"
 #include "snapshots/node_call.h"
 #include "snapshots/push.h"
+#include "snapshots/read_quorum.h"
 #include "snapshots/snapshots.h"
 
 namespace dlog::snapshots {
@@ -95,6 +96,8 @@ struct CutSlot {
     Finality finality = Finality::kFinal;
     /// The start of an excluded transaction whose coordinator did not respond to the last push.
     std::optional<Offset> unconfirmed = {};
+
+    [[nodiscard]] bool needs_quorum() const { return log && log->config().has_read_quorum; }
 };
 
 /// Runs the steps in the header for one request, on the partitions' core.
@@ -107,6 +110,7 @@ class CoreCutter {
 
   private:
     Task<void> advance(CutSlot* slot);
+    Task<void> confirm_quorums(std::vector<CutSlot>* slots);
     void check_definition(CutSlot& slot);
     Task<void> try_cut(CutSlot* slot);
     Task<void> add_last_batch(CutSlot* slot);
@@ -130,6 +134,7 @@ Task<void> CoreCutter::run(std::vector<CutSlot> slots) {
     std::vector<Task<void>> advances;
     for (CutSlot& slot : slots) advances.push_back(advance(&slot));
     co_await port::run_all(&owner_.ports.spawn, std::move(advances));
+    if (std::ranges::any_of(slots, &CutSlot::needs_quorum)) co_await confirm_quorums(&slots);
     port::TimeSlice slice;
     for (std::optional<Instant> next_push;;) {
         doubtful_.clear();
@@ -179,6 +184,21 @@ Task<void> CoreCutter::advance(CutSlot* slot) {
     if (!advanced) co_return fail(*slot, advanced.error());
     slot->finality = *advanced;
     if (slot->partition.definition_version >= 0) check_definition(*slot);
+}
+
+Task<void> CoreCutter::confirm_quorums(std::vector<CutSlot>* slots) {
+    std::vector<CutSlot*> needy;
+    std::vector<QuorumRead> reads;
+    for (CutSlot& slot : *slots) {
+        if (!slot.needs_quorum()) continue;
+        needy.push_back(&slot);
+        reads.push_back({slot.partition.topic, slot.partition.partition});
+    }
+    co_await confirm_reads(&owner_, reads);
+    for (std::size_t i = 0; i < reads.size(); ++i) {
+        if (reads[i].error == ErrorCode::kNone) continue;
+        fail(*needy[i], reads[i].error, "cannot reach the replicas that its read.quorum requires");
+    }
 }
 
 void CoreCutter::check_definition(CutSlot& slot) {

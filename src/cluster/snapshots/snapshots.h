@@ -15,6 +15,8 @@ class Snapshots final : public node::Part {
         std::uint64_t snapshots = 0;
         std::uint64_t pushes = 0;
         std::uint64_t retries = 0;
+        std::uint64_t confirmed_reads = 0;
+        std::uint64_t unconfirmed_reads = 0;
     };
 
     explicit Snapshots(node::Core& core) : poll_(core) {}

@@ -95,6 +95,9 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
     if (saved.group_settings && present.group_settings) {
         for (const auto& [group, own] : *present.group_settings) saved.group_settings->erase(group);
     }
+    if (saved.client_metrics && present.client_metrics) {
+        for (const auto& [name, own] : *present.client_metrics) saved.client_metrics->erase(name);
+    }
 }
 
 /// Returns the name that `needed` gets when the topic that needs it is restored as `new_name`.

@@ -81,7 +81,11 @@ class Application {
         if (wanted_.rules || wanted_.roles) DLOG_CO_TRY(co_await apply_access());
         if (wanted_.has_secrets()) DLOG_CO_TRY(co_await apply_secrets());
         if (wanted_.node_settings) DLOG_CO_TRY(co_await apply_node_settings());
-        if (wanted_.group_settings) DLOG_CO_TRY(co_await apply_group_settings());
+        DLOG_CO_TRY(co_await apply_named_settings(&ClusterState::group_settings, kGroupResource,
+                                                  "group settings"));
+        DLOG_CO_TRY(co_await apply_named_settings(&ClusterState::client_metrics,
+                                                  ConfigTarget::Kind::kClientMetrics,
+                                                  "client metrics subscriptions"));
         if (wanted_.quotas) DLOG_CO_TRY(co_await apply_quotas());
         co_return std::move(outcome_);
     }
@@ -255,6 +259,8 @@ class Application {
         const auto all =
             co_await client::alter_settings(cluster_, target, changes, false, deadline_);
         if (all || !is_rejection(all.error())) co_return count(all, "", changes.size());
+        // A subscription without its `match` would select all clients.
+        if (target.kind == ConfigTarget::Kind::kClientMetrics) co_return count(all, target.text());
         const std::string owner = target.name.empty() ? "nodes" : "group " + target.name;
         for (const client::SettingChange& change : changes) {
             const std::vector<client::SettingChange> one(1, change);
@@ -304,21 +310,25 @@ class Application {
         co_return co_await alter(every_node, std::move(changes));
     }
 
-    Task<Result<void>> apply_group_settings() {
-        if (!present_.group_settings) {
-            note_unreadable("group settings");
+    using NamedSettings = std::optional<std::map<std::string, Settings>> ClusterState::*;
+
+    Task<Result<void>> apply_named_settings(NamedSettings part, ConfigTarget::Kind kind,
+                                            const char* what) {
+        if (!(wanted_.*part)) co_return Result<void>();
+        auto& wanted = *(wanted_.*part);
+        auto earlier = (earlier_.*part).value_or(std::map<std::string, Settings>());
+        if (!(present_.*part)) {
+            if (kind == kGroupResource || !wanted.empty()) note_unreadable(what);
             co_return Result<void>();
         }
-        auto& wanted = *wanted_.group_settings;
-        auto earlier = earlier_.group_settings.value_or(std::map<std::string, Settings>());
-        for (const auto& [group, settings] : earlier) wanted.try_emplace(group);
-        for (const auto& [group, settings] : wanted) {
+        for (const auto& [owner, settings] : earlier) wanted.try_emplace(owner);
+        for (const auto& [owner, settings] : wanted) {
             std::vector<client::SettingChange> changes;
             for (const auto& [name, value] :
-                 changes_of((*present_.group_settings)[group], settings, earlier[group])) {
+                 changes_of((*(present_.*part))[owner], settings, earlier[owner])) {
                 changes.push_back({name, value});
             }
-            const ConfigTarget target{.kind = kGroupResource, .name = group};
+            const ConfigTarget target{.kind = kind, .name = owner};
             DLOG_CO_TRY(co_await alter(target, std::move(changes)));
         }
         co_return Result<void>();

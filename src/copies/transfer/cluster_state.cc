@@ -10,7 +10,6 @@
 #include "client/outcome.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/export_secrets.h"
-#include "protocol/messages/list_config_resources.h"
 #include "protocol/messages/prove_leaves.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
@@ -96,19 +95,16 @@ Task<Result<Settings>> read_node_settings(client::Cluster* cluster, Instant dead
     co_return std::move(found[""].own);
 }
 
-Task<Result<std::map<std::string, Settings>>> read_group_settings(client::Cluster* cluster,
+Task<Result<std::map<std::string, Settings>>> read_named_settings(client::Cluster* cluster,
+                                                                  client::ConfigTarget::Kind kind,
                                                                   Instant deadline) {
-    protocol::ListConfigResourcesRequest request;
-    request.resource_types = {std::to_underlying(kGroupResource)};
-    DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster->call_any(std::move(request), deadline));
-    DLOG_CO_TRY(client::outcome(answer->error_code, std::nullopt));
-    std::vector<std::string> groups;
-    for (const auto& one : answer->config_resources) groups.push_back(one.resource_name);
-    DLOG_CO_TRY_ASSIGN(
-        auto found, co_await describe_all(*cluster, kGroupResource, std::move(groups), deadline));
+    DLOG_CO_TRY_ASSIGN(auto names,
+                       co_await client::list_config_resources(*cluster, kind, deadline));
+    DLOG_CO_TRY_ASSIGN(auto found,
+                       co_await describe_all(*cluster, kind, std::move(names), deadline));
     std::map<std::string, Settings> settings;
-    for (auto& [group, described] : found) {
-        if (!described.own.empty()) settings[group] = std::move(described.own);
+    for (auto& [name, described] : found) {
+        if (!described.own.empty()) settings[name] = std::move(described.own);
     }
     co_return settings;
 }
@@ -188,8 +184,13 @@ Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster, Instant 
     DLOG_CO_TRY(keep(co_await read_quotas(&cluster, deadline), state.quotas, "quotas", notes));
     DLOG_CO_TRY(keep(co_await read_node_settings(&cluster, deadline), state.node_settings,
                      "node settings", notes));
-    DLOG_CO_TRY(keep(co_await read_group_settings(&cluster, deadline), state.group_settings,
-                     "group settings", notes));
+    DLOG_CO_TRY(keep(co_await read_named_settings(&cluster, kGroupResource, deadline),
+                     state.group_settings, "group settings", notes));
+    // Listing subscriptions needs the same privilege and API version as listing groups.
+    if (!state.group_settings) co_return state;
+    constexpr auto kSubscriptions = client::ConfigTarget::Kind::kClientMetrics;
+    DLOG_CO_TRY(keep(co_await read_named_settings(&cluster, kSubscriptions, deadline),
+                     state.client_metrics, "client metrics subscriptions", notes));
     co_return state;
 }
 

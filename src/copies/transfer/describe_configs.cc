@@ -21,6 +21,9 @@ constexpr std::size_t kResourcesPerRequest = 200;
 
 std::int8_t own_source_of(ConfigTarget::Kind kind) {
     if (kind == ConfigTarget::Kind::kTopic) return std::to_underlying(client::ConfigOrigin::kTopic);
+    if (kind == ConfigTarget::Kind::kClientMetrics) {
+        return std::to_underlying(client::ConfigOrigin::kClientMetrics);
+    }
     if (kind == kGroupResource) return static_cast<std::int8_t>(metadata::ConfigSource::kGroup);
     return std::to_underlying(client::ConfigOrigin::kDynamicDefaultBroker);
 }

@@ -87,6 +87,10 @@ json group_json(const std::pair<const std::string, Settings>& group) {
     return {{"group", text_json(group.first)}, {"settings", settings_json(group.second)}};
 }
 
+json subscription_json(const std::pair<const std::string, Settings>& one) {
+    return {{"subscription", text_json(one.first)}, {"settings", settings_json(one.second)}};
+}
+
 // The code below parses JSON.
 
 /// Remembers the first missing or invalid member, and continues with empty values.
@@ -243,6 +247,10 @@ client::Quota read_quota(JsonReader& reader, const json& quota) {
             .values = reader.list(quota, "values", read_value)};
 }
 
+std::pair<std::string, Settings> read_subscription(JsonReader& reader, const json& one) {
+    return {reader.text(one, "subscription"), read_settings(reader, one, "settings")};
+}
+
 std::pair<std::string, Settings> read_group(JsonReader& reader, const json& one) {
     return {reader.text(one, "group"), read_settings(reader, one, "settings")};
 }
@@ -301,6 +309,8 @@ std::string cluster_state_json(const ClusterState& state) {
     if (state.node_settings) object["node_settings"] = settings_json(*state.node_settings);
     if (state.group_settings)
         object["group_settings"] = list_json(*state.group_settings, group_json);
+    if (state.client_metrics && !state.client_metrics->empty())
+        object["client_metrics"] = list_json(*state.client_metrics, subscription_json);
     return object.dump(2) + '\n';
 }
 
@@ -326,6 +336,10 @@ Result<ClusterState> parse_cluster_state(std::string_view text) {
     if (root.contains("group_settings")) {
         const auto groups = reader.list(root, "group_settings", read_group);
         state.group_settings.emplace(groups.begin(), groups.end());
+    }
+    if (root.contains("client_metrics")) {
+        const auto subscriptions = reader.list(root, "client_metrics", read_subscription);
+        state.client_metrics.emplace(subscriptions.begin(), subscriptions.end());
     }
     if (reader.fault().empty()) return state;
     return refused("the cluster state is corrupt: " + reader.fault());

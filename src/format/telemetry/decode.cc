@@ -52,17 +52,20 @@ codec::Result<ByteView> decompress_snappy_stream(ByteView stream, Bytes& storage
     return ByteView(storage);
 }
 
-std::expected<std::string_view, Rejection> decompress(const Request& request, Bytes& storage) {
+std::expected<std::string_view, Rejection> decompress(const Request& request, const Rules& rules,
+                                                      Bytes& storage) {
     if (request.compression == codec::Compression::kNone || request.body.empty()) {
         return request.body;
     }
     const ByteView body = as_bytes(request.body);
     codec::Decompressor decompressor;
-    const bool is_stream = request.compression == codec::Compression::kSnappy &&
+    const std::size_t limit = rules.client == nullptr ? kRequestBytesMax : KafkaClient::kBytesMax;
+    const bool is_stream = rules.client == nullptr &&
+                           request.compression == codec::Compression::kSnappy &&
                            request.body.starts_with(kSnappyStream);
-    const auto plain = is_stream ? decompress_snappy_stream(body, storage)
-                                 : codec::decompress_all(decompressor, request.compression, body,
-                                                         kRequestBytesMax, storage);
+    const auto plain =
+        is_stream ? decompress_snappy_stream(body, storage)
+                  : codec::decompress_all(decompressor, request.compression, body, limit, storage);
     if (plain) return as_text(*plain);
     if (plain.error() == codec::Error::kTooLarge) {
         return unexpected(Rejection{true, "The request has more than 32 MiB after decompression."});
@@ -90,7 +93,7 @@ std::expected<Outcome, Rejection> decode(const Request& request, const Rules& ru
     DLOG_ASSERT((request.signal == Table::kMetrics) == (rules.series != nullptr));
     DLOG_ASSERT(rules.earliest.ms >= 0, rules.earliest.ms);
     Bytes plain;
-    DLOG_TRY_ASSIGN(std::string_view bytes, decompress(request, plain));
+    DLOG_TRY_ASSIGN(std::string_view bytes, decompress(request, rules, plain));
     std::string transcoded;
     if (request.format == Format::kOtlpJson) {
         auto protobuf = protobuf_of_json(request.signal, bytes);

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,6 +34,17 @@ inline constexpr std::size_t kReasonCount = 7;
 /// The value of the `reason` label in the node's metrics.
 [[nodiscard]] std::string_view name_of(Reason reason);
 
+/// A Kafka client that pushes metrics (KIP-714). Its metric names get the prefix `kafka_client_`.
+struct KafkaClient {
+    /// The limit of a push after decompression, and of its rows.
+    static constexpr std::size_t kBytesMax = 8 << 20;
+
+    /// These replace the client's own labels of the same names.
+    std::vector<Label> labels;
+    /// Only metrics with one of these name prefixes are stored. "*" matches all.
+    std::span<const std::string> prefixes;
+};
+
 /// The limits that apply to one request.
 struct Rules {
     Timestamp now;
@@ -51,6 +63,8 @@ struct Rules {
     /// True if every node adds `otel_resource_id`. Otherwise a sender's samples would alternate
     /// between two series, depending on the node that receives them.
     bool identifies_resources = true;
+    /// Null for other senders.
+    const KafkaClient* client = nullptr;
 };
 
 /// The result of decoding a request. Its items are spans, log lines, samples or OTLP's data points.
@@ -93,7 +107,8 @@ class Intake {
     /// Charges work that produced no row against the request's limit.
     void spend(std::size_t bytes) { spent_bytes_ += bytes; }
     [[nodiscard]] bool is_too_large() const {
-        return spent_bytes_ + rows.offered_bytes() > kWorkBytesMax;
+        return spent_bytes_ + rows.offered_bytes() >
+               (rules.client == nullptr ? kWorkBytesMax : KafkaClient::kBytesMax);
     }
 
     const Rules rules;

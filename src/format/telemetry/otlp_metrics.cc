@@ -218,6 +218,7 @@ class MetricsReader {
     explicit MetricsReader(Intake& intake) : intake_(intake), writer_(intake) {}
 
     void read_resource(std::string_view bytes) {
+        if (intake_.rules.client != nullptr) return read_client_resource(bytes);
         LabelSet resource;
         resource.add_attributes(last_field(bytes, 1), 1, "");
         const std::string service = resource.take("service_name");
@@ -247,6 +248,34 @@ class MetricsReader {
     }
 
   private:
+    /// A Kafka client's few resource attributes, such as its group, are labels of all its series.
+    void read_client_resource(std::string_view bytes) {
+        intake_.spend(kResourceWorkBytes);
+        if (intake_.is_too_large()) return;
+        client_resource_ = {};
+        client_resource_.add_attributes(last_field(bytes, 1), 1, "");
+        target_ = {};
+        for (const Label& label : intake_.rules.client->labels) {
+            target_.add(std::string(label.name), label.value);
+        }
+        for_each_field(bytes, 2, [this](std::string_view scope) { read_scope(scope); });
+    }
+
+    /// Returns nullopt for a metric that a Kafka client was not requested to push.
+    std::optional<std::string> stored_name(std::string_view name, std::string_view unit,
+                                           MetricType type) const {
+        if (name.size() > kNameBytesMax) return "";
+        const KafkaClient* const client = intake_.rules.client;
+        if (client == nullptr) return prometheus_name(name, unit, type);
+        const auto selects = [name](std::string_view prefix) {
+            return prefix == "*" || name.starts_with(prefix);
+        };
+        if (std::ranges::none_of(client->prefixes, selects)) return std::nullopt;
+        constexpr std::string_view kStandard = "org.apache.kafka.";
+        if (name.starts_with(kStandard)) name.remove_prefix(kStandard.size());
+        return "kafka_client_" + prometheus_name(name, unit, type);
+    }
+
     void read_scope(std::string_view bytes) {
         const std::string_view scope = last_field(bytes, 1);
         scope_ = {};
@@ -276,8 +305,9 @@ class MetricsReader {
         const std::string_view own_name = last_field(metric, 1);
         const std::string_view unit = last_field(metric, 3).substr(0, kNameBytesMax);
         const auto [type, type_name] = type_of(data, points);
-        const std::string name =
-            own_name.size() > kNameBytesMax ? "" : prometheus_name(own_name, unit, type);
+        const std::optional<std::string> stored = stored_name(own_name, unit, type);
+        if (!stored) return;
+        const std::string& name = *stored;
         const bool is_delta = varint_of(points, 2) == kDeltaTemporality;
         const std::uint32_t name_hash = codec::crc32c(as_bytes(own_name));
         const std::uint64_t accepted_before = intake_.outcome.accepted;
@@ -311,6 +341,7 @@ class MetricsReader {
         target_.list_in(labels_);
         own.list_in(labels_);
         scope_.list_in(labels_);
+        client_resource_.list_in(labels_);
         writer_.set_series(name, labels_);
         std::vector<Exemplar> exemplars;
         for_each_field(bytes, fields.exemplars, [&exemplars](std::string_view one) {
@@ -351,6 +382,7 @@ class MetricsReader {
     SeriesWriter writer_;
     LabelSet target_;  ///< job, instance and otel_resource_id
     LabelSet scope_;
+    LabelSet client_resource_;
     std::vector<Label> labels_;
     // The time range of the resource's accepted points.
     Timestamp earliest_;

@@ -197,7 +197,9 @@ void Partition::set_config(const storage::LogConfig& config) {
         state_.kept_for_tier = {};
         tier().set_listed_end({});
     }
+    const bool ends_lease_reads = config.has_read_quorum && !log_.config().has_read_quorum;
     log_.set_config(config);
+    if (ends_lease_reads) state_.bounds.notify_all();
     // Compaction or uploads now depend on the replicas' synced offsets. Request them without
     // waiting for a write.
     if (begins_to_wait && state_.consensus != nullptr) state_.consensus->stored();

@@ -11,6 +11,7 @@
 #include "definitions/leader_checks.h"
 #include "definitions/recovery.h"
 #include "guard/core_guard.h"
+#include "kafka/client_metrics.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "kafka/topic_traffic.h"
@@ -50,6 +51,7 @@ registry::KafkaAccess registry_access(node::Core& core) {
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
     core.parts.add<kafka::TopicTraffic>(core);
+    core.parts.add<kafka::ClientMetrics>(core);
     core.parts.add<kafka::Gateway>(core);
     core.parts.add<registry::Lookup>(core, registry_access(core));
     core.parts.add<subjects::TopicSubjects>(core);

@@ -9,6 +9,8 @@
 #include "base/nearest.h"
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "base/split.h"
+#include "base/trim.h"
 #include "port/net.h"
 #include "server/config_keys.h"
 #include "server/listeners.h"
@@ -330,6 +332,49 @@ std::string Config::as_toml() const {
     return out;
 }
 
+/// A `cluster.nodes` without addresses is a cluster on this machine. Each node's ports then follow
+/// from its id, and equal those of `dlog cluster local`.
+ConfigResult<void> place_on_loopback(Config& config) {
+    constexpr int kIdMax = 50;
+    struct Listener {
+        const char* key;
+        int first_port;
+        int step;
+    };
+    static constexpr Listener kListeners[] = {{"listen", 9092, 1},
+                                              {"postgres", 9392, 1},
+                                              {"http", 9644, 1},
+                                              {"otlp.grpc", 4317, 2},
+                                              {"otlp.http", 4318, 2}};
+    const auto address = [](const Listener& listener, std::int64_t id) {
+        return "127.0.0.1:" + std::to_string(listener.first_port + (id - 1) * listener.step);
+    };
+    const std::string ids = config.text("cluster.nodes");
+    if (ids.empty() || ids.contains('=')) return {};
+    std::string nodes;
+    for (const std::string_view text : split_at(ids, ',')) {
+        const auto id = parse_integer(trim(text));
+        if (!id || *id < 1 || *id > kIdMax) {
+            return unexpected(ConfigError{
+                "cluster.nodes has \"" + std::string(text) +
+                "\", which is not ID=HOST:PORT; a cluster on one machine may instead list only "
+                "ids from 1 to 50, such as 1,2,3"});
+        }
+        nodes += (nodes.empty() ? "" : ",") + std::to_string(*id) + '=' +
+                 address({"cluster.nodes", 9192, 1}, *id);
+    }
+    DLOG_TRY(config.set("cluster.nodes", nodes, config.source("cluster.nodes"), "cluster.nodes"));
+    // An id that is not in the list is reported later.
+    const std::int64_t self = std::clamp<std::int64_t>(config.integer("node.id"), 1, kIdMax);
+    for (const Listener& listener : kListeners) {
+        const std::string_view key = listener.key;
+        if (config.source(key) != ConfigSource::kDefault) continue;
+        if (key == "listen" && config.is_set("listeners")) continue;
+        DLOG_TRY(config.set(key, address(listener, self), ConfigSource::kCluster, "cluster.nodes"));
+    }
+    return {};
+}
+
 /// In a cluster, the replication factors default to three, or to the node count if that is smaller.
 ConfigResult<void> replicate_by_default(Config& config) {
     constexpr std::ptrdiff_t kReplicas = 3;
@@ -360,6 +405,7 @@ ConfigResult<Config> load_config(std::span<const NamedValue> flags,
     }
     DLOG_TRY(apply_environment(config, environment));
     DLOG_TRY(apply_flags(config, flags));
+    DLOG_TRY(place_on_loopback(config));
     DLOG_TRY(replicate_by_default(config));
     return config;
 }

@@ -78,6 +78,13 @@ std::vector<ConfigKey> node_keys() {
              "Maximum number of distinct time series that this node accepts within an hour.",
          .minimum = 1,
          .maximum = 1'000'000'000},
+        {.name = "telemetry.clients.bytes.per.second",
+         .type = KeyType::kBytes,
+         .default_value = "16384",
+         .value_name = "BYTES",
+         .documentation = "The rate at which this node stores the metrics that Kafka clients push, "
+                          "after compression. One principal may use half of it.",
+         .minimum = 1},
         {.name = "telemetry.histograms.classic",
          .type = KeyType::kBoolean,
          .default_value = "true",
@@ -293,8 +300,9 @@ std::vector<ConfigKey> cluster_keys() {
          .default_value = "",
          .value_name = "ID=HOST:PORT,...",
          .documentation = "All nodes of the cluster, including this one, with their inter-node "
-                          "addresses, as in `1=10.0.0.1:9190,2=10.0.0.2:9190,3=10.0.0.3:9190`. If "
-                          "unset, the node runs standalone."},
+                          "addresses, as in `1=10.0.0.1:9190,2=10.0.0.2:9190,3=10.0.0.3:9190`. Ids "
+                          "alone, as in `1,2,3`, form a cluster on this machine, with ports that "
+                          "follow from `node.id`. If unset, the node runs standalone."},
         {.name = "cluster.listen",
          .type = KeyType::kEndpoint,
          .default_value = "",

@@ -197,3 +197,19 @@ TEST_CASE("a list grows by each flag of its name, and may be one in the file") {
 }
 
 }  // namespace dlog::server
+
+TEST_CASE("a list of node ids gives each node its own loopback ports, unless they are set") {
+    const NamedValue flags[] = {
+        {"node-id", "2"}, {"cluster-nodes", "1,2,3"}, {"postgres", "127.0.0.1:5432"}};
+    const Config config = load_config(flags, {}).value();
+    CHECK(config.text("cluster.nodes") == "1=127.0.0.1:9192,2=127.0.0.1:9193,3=127.0.0.1:9194");
+    CHECK(config.text("listen") == "127.0.0.1:9093");
+    CHECK(config.text("http") == "127.0.0.1:9645");
+    CHECK(config.text("otlp.grpc") == "127.0.0.1:4319");
+    CHECK(config.text("postgres") == "127.0.0.1:5432");
+    CHECK(config.integer("default.replication.factor") == 3);
+    for (const char* const nodes : {"1,,2", "0,1", "1,51", "a.example.org:9190"}) {
+        const NamedValue bad[] = {{"cluster-nodes", nodes}};
+        CHECK(load_config(bad, {}).error().message.contains("ids from 1 to 50"));
+    }
+}

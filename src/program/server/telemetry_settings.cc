@@ -16,7 +16,7 @@ namespace {
 constexpr std::string_view kPortKeys[] = {"otlp.grpc", "otlp.http"};
 
 bool is_open(const Config& config, std::string_view key) {
-    const bool is_wanted = config.boolean("otlp") || config.source(key) != ConfigSource::kDefault;
+    const bool is_wanted = config.boolean("otlp") || config.source(key) > ConfigSource::kCluster;
     return is_wanted && config.text(key) != "off";
 }
 
@@ -36,7 +36,8 @@ otlp::Config make_otlp_config(const Config& config) {
             .sampling = {.keep_percent = config.integer("telemetry.traces.keep.percent"),
                          .slow_span = milliseconds(config.integer("telemetry.traces.slow.ms")),
                          .wait = milliseconds(config.integer("telemetry.traces.wait.ms"))},
-            .adds_classic_histograms = config.boolean("telemetry.histograms.classic")};
+            .adds_classic_histograms = config.boolean("telemetry.histograms.classic"),
+            .client_bytes_per_second = count_of("telemetry.clients.bytes.per.second")};
 }
 
 ConfigResult<std::vector<otlp::Port>> make_otlp_ports(const Config& config,

@@ -48,10 +48,11 @@ void SharedMemoryWriter::Follower::write() {
         caught_up_ = partition->leader_epoch();
     }
     if (until == Instant{} || partition->leader_epoch() != caught_up_ ||
-        partition->config().is_copy) {
+        partition->config().is_copy || partition->config().has_read_quorum) {
         // This node has no leader lease, or may lack a change of the catalog, or the log's end is
-        // not its cut (requests/mirror_cuts.h). The engine now requests the range from the node
-        // instead, and such a request republishes it if this node becomes leader again.
+        // not its cut (requests/mirror_cuts.h), or each read needs a quorum. The engine now
+        // requests the range from the node instead, and such a request republishes it if this node
+        // becomes leader again.
         stop_listening();
         return writer_.page_.write(unknown_);
     }

@@ -2,6 +2,7 @@
 
 #include <iterator>
 
+#include "kafka/client_metrics.h"
 #include "kafka/handlers/access_handlers.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
@@ -271,10 +272,16 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kConsumerGroupDescribe,
      .handler = handle_consumer_group_describe,
      .on_groups = Operation::kDescribe},
+    {.key = ApiKey::kGetTelemetrySubscriptions,
+     .handler = handle_get_telemetry_subscriptions,
+     .limits = "Requests cumulative metrics, and is not throttled."},
+    {.key = ApiKey::kPushTelemetry,
+     .handler = handle_push_telemetry,
+     .limits = "The metrics are stored in dlog_metrics (client-metrics.md); no plugin is needed."},
     {.key = ApiKey::kListConfigResources,
      .handler = handle_list_config_resources,
      .on_cluster = Operation::kDescribeConfigs,
-     .limits = "There are no loggers and no client metrics to configure."},
+     .limits = "There are no loggers to configure."},
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},

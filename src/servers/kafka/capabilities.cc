@@ -23,7 +23,7 @@ bool is_open_to_holders(std::int16_t key) {
         kJoinGroup, kHeartbeat, kLeaveGroup, kSyncGroup, kDescribeGroups, kListGroups,
         kSaslHandshake, kSaslAuthenticate, kApiVersions, kInitProducerId, kOffsetForLeaderEpoch,
         kDescribeConfigs, kDescribeCluster, kConsumerGroupHeartbeat, kConsumerGroupDescribe,
-        kDescribeTopicPartitions, kDescribeSchemas,
+        kDescribeTopicPartitions, kDescribeSchemas, kGetTelemetrySubscriptions, kPushTelemetry,
         // These always fail, but with an error code instead of a closed connection.
         kCreateTopics, kDeleteTopics, kDeleteRecords, kDescribeAcls, kCreateAcls, kDeleteAcls,
         kIncrementalAlterConfigs, kAlterUserScramCredentials, kCreateDelegationToken,

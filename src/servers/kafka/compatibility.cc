@@ -72,7 +72,6 @@ const std::vector<Family>& families() {
         {"Authentication and ACLs",
          {"Sasl", "Acls", "DelegationToken", "Scram"},
          "Not implemented yet."},
-        {"Client metrics", {"Telemetry"}, "Not implemented yet."},
         {"Inter-broker and controller APIs", {""}, "DLog nodes use their own RPC protocol."},
     };
     return kFamilies;

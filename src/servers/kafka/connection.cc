@@ -142,6 +142,7 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
       tracer_(listener_ == &inner_listener() ? nullptr : gateway.tracer()),
       throttle_(gateway.guard(), node::address_of_peer(connection_->peer())),
       watchdog_(*this) {
+    software_ = std::move(arrival.software);
     if (arrival.session) {
         member_.emplace(gateway.guard(), is_private_, *arrival.session, caller_);
     }
@@ -194,7 +195,8 @@ Arrival ClientConnection::depart() {
             .listener = listener_,
             .caller = std::move(caller_),
             .session = member_ ? std::optional(member_->session) : std::nullopt,
-            .is_private = is_private_};
+            .is_private = is_private_,
+            .software = std::move(software_)};
 }
 
 void ClientConnection::close() {
@@ -377,6 +379,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     request.body = rest.rest();
     request.affinity = &affinity_;
     request.fetch_session_id = &fetch_session_id_;
+    request.software = &software_;
     core_.metrics.request_bytes += frame.bytes.size();
     ++core_.metrics.requests[static_cast<std::size_t>(key)];
     request.frame = std::move(frame);

@@ -60,6 +60,7 @@ Task<void> Gateway::meet(Gateway* self, Arrival arrival) {
     arrival.caller = std::move(client->caller);
     arrival.session = client->session;
     arrival.unread = std::move(client->unread);
+    arrival.software = std::move(client->software);
     co_await serve(self, std::move(arrival));
 }
 

@@ -64,6 +64,8 @@ class FirstRequests {
         }
     }
 
+    [[nodiscard]] const ClientSoftware& software() const { return software_; }
+
   private:
     template <class Response>
     static Parts frame_of(const protocol::RequestStart& start, const Response& response) {
@@ -93,7 +95,8 @@ class FirstRequests {
                                                           .version = start.api_version,
                                                           .correlation_id = start.correlation_id,
                                                           .body = body,
-                                                          .quota = &quota});
+                                                          .quota = &quota,
+                                                          .software = &software_});
         co_return Said{.parts = std::move(response.parts), .end = std::move(response.broken)};
     }
 
@@ -136,6 +139,7 @@ class FirstRequests {
     Gateway& gateway_;
     Authenticator sign_in_;
     bool is_bare_ = false;
+    ClientSoftware software_;
 };
 
 }  // namespace
@@ -170,6 +174,7 @@ port::Task<std::optional<Authenticated>> authenticate_client(Gateway* gateway,
         }
         if (said.client && end.empty()) {
             said.client->unread = reader.take_unread();
+            said.client->software = requests.software();
             co_return std::move(said.client);
         }
     }

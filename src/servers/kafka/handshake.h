@@ -6,6 +6,7 @@
 
 #include "base/buffer.h"
 #include "kafka/authentication.h"
+#include "kafka/request.h"
 #include "port/net.h"
 #include "port/task.h"
 
@@ -18,6 +19,7 @@ struct Authenticated {
     Session session;
     /// Bytes that were received but not yet handled.
     Buffer unread;
+    ClientSoftware software = {};
 };
 
 /// Authenticates the client. On failure or timeout it logs the reason and returns nothing, and the

@@ -7,6 +7,7 @@
 #include "port/spawn.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
+#include "snapshots/read_quorum.h"
 
 namespace dlog::kafka {
 
@@ -59,6 +60,11 @@ port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_lat
     };
     while (is_settling() && clock.now() < deadline) {
         (void)co_await partition->progress().wait_until(clock, deadline);
+    }
+    if (partition->config().has_read_quorum && partition->leadership().is_here) {
+        snapshots::QuorumRead reads[] = {{topic, number}};
+        co_await snapshots::confirm_reads(&owner, reads);
+        if (reads[0].error != protocol::ErrorCode::kNone) co_return std::unexpected(reads[0].error);
     }
     const bool is_latest = partition->leadership().is_here && partition->may_serve_reads();
     if (!is_latest) co_return std::unexpected(protocol::ErrorCode::kNotLeaderOrFollower);

@@ -31,6 +31,8 @@ struct Config {
     telemetry::SeriesLimit::Config series;
     telemetry::SamplingConfig sampling;
     bool adds_classic_histograms = true;
+    /// telemetry.clients.bytes.per.second
+    std::size_t client_bytes_per_second = 16 << 10;
 };
 
 /// Confined to one core. Must outlive its routes.

@@ -33,7 +33,10 @@ Service::Service(node::Core& home, const Config& config, std::vector<Port> ports
       is_serving_(std::move(is_serving)),
       store_(home),
       receiver_(home, store_, counts_, config),
-      sampler_(home, store_, counts_, config.sampling) {
+      sampler_(home, store_, counts_, config.sampling),
+      pushed_(home, store_, counts_, config) {
+    home.part<kafka::ClientMetrics>().set_writer(
+        std::bind_front(&PushedMetricsWriter::accept, &pushed_));
     const std::function<void()> look = [this] {
         if (is_serving_()) sampler_.look();
     };

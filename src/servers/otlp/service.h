@@ -10,6 +10,7 @@
 
 #include "node/core.h"
 #include "otlp/counts.h"
+#include "otlp/pushed_metrics.h"
 #include "otlp/receiver.h"
 #include "otlp/sampler.h"
 #include "otlp/store.h"
@@ -56,6 +57,7 @@ class Service {
     Store store_;
     Receiver receiver_;
     Sampler sampler_;
+    PushedMetricsWriter pushed_;
     std::vector<std::unique_ptr<web::Gateway>> gateways_;
 };
 

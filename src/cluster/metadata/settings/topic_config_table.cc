@@ -263,6 +263,13 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Whether a new segment file is preallocated at its full size.", kNoMinimum,
                     kNoMaximum, "", "true=segment preallocation is not supported"},
      .synonyms = {{"log.preallocate"}}},
+    {.definition =
+         {"read.quorum", kString, "none",
+          "The number of replicas that must confirm a partition's end offset before a read is "
+          "served. If it and write.quorum together exceed the replication factor, every read sees "
+          "all acknowledged writes. none: leaders rely on their lease, and followers may lag.",
+          kNoMinimum, kNoMaximum, "none|majority|1|2|3|4|5|6|7|8|9|10|11|12|13|14|15|16"},
+     .synonyms = {}},
     {.definition = {"remote.copy.lag.bytes", kLong, "-1",
                     "Records are uploaded once this many newer bytes follow them, or after "
                     "remote.copy.lag.ms; -1 means local.retention.bytes.",
@@ -379,8 +386,9 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
          {"write.quorum", kString, "majority",
           "The number of replicas that must have a record on stable storage before it is "
           "acknowledged. majority: records survive the loss of fewer than half of the replicas. "
-          "Lower values are rejected unless replication.mode is record, because elections would "
-          "need more than a majority. With all replicas, no record is lost while one survives, but "
+          "Lower values need unclean.leader.election.enable=true or replication.mode=record, "
+          "because elections would need more than a majority. With all replicas, no record is lost "
+          "while one survives, but "
           "any replica that is down blocks all writes.",
           kNoMinimum, kNoMaximum, "majority|1|2|3|4|5|6|7|8|9|10|11|12|13|14|15|16"},
      .synonyms = {}},

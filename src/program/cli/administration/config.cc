@@ -1,6 +1,7 @@
 #include "cli/administration/config.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <vector>
 
@@ -19,11 +20,17 @@ namespace dlog::cli {
 
 namespace {
 
-/// The topic or broker that --topic or --broker names.
+/// The target that --topic, --broker or --client-metrics names.
 std::expected<client::ConfigTarget, std::string> config_target(const Invocation& invocation) {
-    if (invocation.is_given("topic") == invocation.is_given("broker")) {
+    const auto is_given = [&](const char* option) { return invocation.is_given(option); };
+    if (std::ranges::count_if(std::array{"topic", "broker", "client-metrics"}, is_given) != 1) {
         return unexpected(
-            "no target: use --topic NAME, --broker ID, or --broker default for all nodes");
+            "no target: use --topic NAME, --broker ID, or --broker default for all nodes, or "
+            "--client-metrics NAME");
+    }
+    if (invocation.is_given("client-metrics")) {
+        return client::ConfigTarget{client::ConfigTarget::Kind::kClientMetrics,
+                                    invocation.option("client-metrics")};
     }
     if (invocation.is_given("topic")) {
         return client::ConfigTarget{client::ConfigTarget::Kind::kTopic, invocation.option("topic")};
@@ -91,6 +98,31 @@ port::Task<int> print_settings(Session& session, GetPlan plan) {
     co_return kOk;
 }
 
+port::Task<int> print_subscriptions(Session& session, bool is_json) {
+    constexpr auto kKind = client::ConfigTarget::Kind::kClientMetrics;
+    const auto names =
+        co_await client::list_config_resources(session.cluster, kKind, session.deadline());
+    if (!names) co_return tell("client metrics subscriptions", names.error());
+    std::string lines;
+    std::vector<std::string> values;
+    for (const std::string& name : *names) {
+        const client::ConfigTarget target{kKind, name};
+        const auto settings =
+            co_await client::describe_settings(session.cluster, target, session.deadline());
+        if (!settings) co_return tell(target.text(), settings.error());
+        lines += printable(name) + '\n';
+        std::vector<std::string> described;
+        for (const client::Setting& setting : *settings) {
+            lines += "  " + setting_line(setting);
+            described.push_back(client::setting_json(setting));
+        }
+        values.push_back(
+            json_object({{"name", json_string(name)}, {"settings", json_array(described)}}));
+    }
+    static_cast<void>(write_out(is_json ? json_array(values) + '\n' : lines));
+    co_return kOk;
+}
+
 struct SetPlan {
     client::ConfigTarget target;
     std::vector<client::SettingChange> changes;
@@ -133,6 +165,12 @@ int config_get(const Invocation& invocation) {
                  .is_json = invocation.is_on("json")};
     return run_session(invocation,
                        [&](Session& session) { return print_settings(session, std::move(plan)); });
+}
+
+int config_subscriptions(const Invocation& invocation) {
+    return run_session(invocation, [&](Session& session) {
+        return print_subscriptions(session, invocation.is_on("json"));
+    });
 }
 
 int config_set(const Invocation& invocation) {

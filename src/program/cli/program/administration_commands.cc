@@ -384,6 +384,25 @@ Option config_broker() {
             .documentation = "Select this node's settings, or \"default\" for all nodes."};
 }
 
+Option config_client_metrics() {
+    return {.name = "client-metrics",
+            .value_name = "NAME",
+            .documentation = "Select this client metrics subscription."};
+}
+
+Command config_subscriptions_command() {
+    return {
+        .name = "config subscriptions",
+        .summary = "List the client metrics subscriptions",
+        .description =
+            "A subscription makes Kafka clients push their metrics into dlog_metrics. Create one "
+            "with\n`dlog config set --client-metrics NAME`, and delete it by deleting its "
+            "settings.",
+        .options = {json_option(), bootstrap_option(), timeout_option()},
+        .examples = {{"dlog config subscriptions", "Show each subscription with its settings"}},
+    };
+}
+
 Command config_get_command() {
     return {
         .name = "config get",
@@ -399,6 +418,7 @@ Command config_get_command() {
                        .is_repeated = true}},
         .options = {config_topic(),
                     config_broker(),
+                    config_client_metrics(),
                     {.name = "all",
                      .letter = 'a',
                      .documentation = "Include settings that have their default value."},
@@ -425,6 +445,7 @@ Command config_set_command() {
                        .is_repeated = true}},
         .options = {config_topic(),
                     config_broker(),
+                    config_client_metrics(),
                     {.name = "delete",
                      .letter = 'd',
                      .value_name = "KEY",
@@ -438,7 +459,9 @@ Command config_set_command() {
                      {"dlog config set --broker default message.max.bytes=4MiB",
                       "Allow larger batches on all nodes"},
                      {"dlog config set --broker 1 --delete log.retention.ms",
-                      "Revert to the cluster-wide value"}},
+                      "Revert to the cluster-wide value"},
+                     {"dlog config set --client-metrics all 'metrics=*'",
+                      "Collect all clients' metrics"}},
     };
 }
 
@@ -581,13 +604,17 @@ Command quota_delete_command() {
 }  // namespace
 
 std::vector<Command> administration_commands() {
-    return {topic_create_command(), topic_list_command(),        topic_describe_command(),
-            topic_alter_command(),  topic_infer_command(),       topic_import_command(),
-            topic_export_command(), topic_delete_command(),      topic_erase_command(),
-            topic_rewind_command(), topic_repartition_command(), config_get_command(),
-            config_set_command(),   group_list_command(),        group_describe_command(),
-            group_reset_command(),  group_delete_command(),      quota_list_command(),
-            quota_set_command(),    quota_delete_command()};
+    return {topic_create_command(),      topic_list_command(),
+            topic_describe_command(),    topic_alter_command(),
+            topic_infer_command(),       topic_import_command(),
+            topic_export_command(),      topic_delete_command(),
+            topic_erase_command(),       topic_rewind_command(),
+            topic_repartition_command(), config_get_command(),
+            config_set_command(),        config_subscriptions_command(),
+            group_list_command(),        group_describe_command(),
+            group_reset_command(),       group_delete_command(),
+            quota_list_command(),        quota_set_command(),
+            quota_delete_command()};
 }
 
 }  // namespace dlog::cli

@@ -192,6 +192,7 @@ constexpr CommandHandler kHandlers[] = {
     {"topic rewind", topic_rewind},
     {"config get", config_get},
     {"config set", config_set},
+    {"config subscriptions", config_subscriptions},
     {"cluster status", cluster_status},
     {"cluster add", cluster_add},
     {"cluster drain", cluster_drain},

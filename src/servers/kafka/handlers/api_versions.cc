@@ -65,6 +65,11 @@ port::Task<Response> handle_api_versions(Request request) {
                                     is_software_name(asked->client_software_version));
         is_own_client = asked->client_software_name == kOwnSoftware;
         if (!names_itself) body.error_code = ErrorCode::kInvalidRequest;
+        if (names_itself && request.version >= 3 && request.software != nullptr) {
+            constexpr std::size_t kBytesMax = 128;
+            *request.software = {asked->client_software_name.substr(0, kBytesMax),
+                                 asked->client_software_version.substr(0, kBytesMax)};
+        }
     }
     if (body.error_code != ErrorCode::kInvalidRequest) {
         for (const ApiEntry& api : api_table()) {

@@ -38,6 +38,7 @@
 #include "replicas/cluster.h"
 #include "replicas/member.h"
 #include "replicas/messages/cluster_calls.h"
+#include "snapshots/read_quorum.h"
 
 namespace dlog::kafka {
 
@@ -63,6 +64,9 @@ struct FetchPart {
     TopicId topic_id;
     CoreId owner;
     bool is_encrypted = false;
+    /// The topic has a read quorum, which has not been requested to confirm this fetch yet.
+    bool needs_quorum = false;
+    ErrorCode quorum_error = ErrorCode::kNone;
     ErrorCode error = ErrorCode::kNone;
     partition::EpochEnd diverging;
     std::int64_t high_watermark = -1;
@@ -166,6 +170,7 @@ std::vector<FetchPart> resolve(const Request& request, const node::MetadataSnaps
         if (part.error == ErrorCode::kNone) {
             part.topic_id = named.topic->topic->id;
             part.owner = named.topic->owner(item->key.partition);
+            part.needs_quorum = named.topic->config.read_quorum.has_value();
             part.is_encrypted =
                 named.topic->config.encrypts_values && request.client_id != protocol::kCopyClientId;
         }
@@ -261,7 +266,8 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
         part.error = ErrorCode::kNotLeaderOrFollower;
         co_return;
     }
-    if (!check_epochs(*partition, part)) co_return;
+    part.error = part.quorum_error;
+    if (part.error != ErrorCode::kNone || !check_epochs(*partition, part)) co_return;
     const Offset from(part.item->fetch_offset);
     const Offset start = node::fetch_start(owner, *partition, pass.isolation);
     if (!check_range(*partition, part, start, pass.isolation)) co_return;
@@ -321,8 +327,28 @@ std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node:
     return route;
 }
 
+/// One confirmation serves the whole long poll, because later passes only add committed records.
+port::Task<void> confirm_parts(node::Core& home, std::span<FetchPart* const> route,
+                               BusyTime* busy) {
+    std::vector<snapshots::QuorumRead> reads;
+    for (const FetchPart* const part : route) {
+        if (!part->needs_quorum) continue;
+        reads.push_back({part->topic_id, PartitionId(part->item->key.partition)});
+    }
+    busy->pause(home.ports.clock);
+    co_await snapshots::confirm_reads(&home, reads);
+    busy->resume(home.ports.clock);
+    auto read = reads.begin();
+    for (FetchPart* const part : route) {
+        if (std::exchange(part->needs_quorum, false)) part->quorum_error = (read++)->error;
+    }
+}
+
 /// Reads every partition. Each core applies the full byte limit to its own partitions.
 port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, Pass pass) {
+    if (std::ranges::any_of(route, &FetchPart::needs_quorum)) {
+        co_await confirm_parts(home, route, pass.busy);
+    }
     node::Core* here = &home;
     port::TimeSlice slice;
     for (FetchPart* const part : route) {

@@ -84,6 +84,9 @@ port::Task<Response> handle_list_config_resources(Request request) {
             return true;
         });
     }
+    if (request.version < kFirstTypedVersion || is_asked(kClientMetrics)) {
+        for (const auto& [name, configs] : state.client_metrics()) add(name, kClientMetrics);
+    }
     if (is_asked(kGroups)) {
         for (const auto& [group, configs] : state.all_group_configs()) add(group, kGroups);
     }

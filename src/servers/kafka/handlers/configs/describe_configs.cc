@@ -22,6 +22,7 @@
 #include "metadata/alter_configs.h"
 #include "metadata/group_config.h"
 #include "metadata/roles.h"
+#include "metadata/settings/client_metrics.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/broker_config.h"
@@ -42,6 +43,7 @@ using Line = DescribeConfigsResponse::DescribeConfigsResourceResult;
 // Kafka's ConfigResource types.
 constexpr std::int8_t kTopicResource = 2;
 constexpr std::int8_t kBrokerResource = 4;
+constexpr std::int8_t kSubscriptionResource = 16;
 constexpr std::int8_t kGroupResource = 32;
 constexpr auto kRoleResource = static_cast<std::int8_t>(metadata::ConfigResource::kRole);
 constexpr auto kCallerResource = static_cast<std::int8_t>(metadata::ConfigResource::kCaller);
@@ -186,6 +188,32 @@ void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
             }
         }
         answer.configs.push_back(std::move(line));
+    }
+}
+
+/// As in Kafka, a subscription that does not exist has the default settings.
+void describe_subscription(const node::Core& core, const DescribeConfigsRequest& body,
+                           const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                           ConfigsResult& answer) {
+    if (asked.resource_name.empty()) {
+        return reject_resource(answer, ErrorCode::kInvalidRequest,
+                               "Client metrics subscription name must not be empty.");
+    }
+    const auto& all = core.view->state().client_metrics();
+    const auto found = all.find(asked.resource_name);
+    const metadata::ConfigMap own = found == all.end() ? metadata::ConfigMap() : found->second;
+    for (const metadata::ConfigDefinition& definition : metadata::subscription_config_table()) {
+        if (!is_asked(asked, definition.name)) continue;
+        Line& line = answer.configs.emplace_back(
+            broker_line({.definition = definition, .is_dynamic = true}, {}, body));
+        const auto value = own.find(definition.name);
+        if (value == own.end()) continue;
+        line.value = value->second;
+        line.config_source = static_cast<std::int8_t>(ConfigSource::kClientMetrics);
+        if (!body.include_synonyms) continue;
+        line.synonyms.insert(
+            line.synonyms.begin(),
+            {.name = line.name, .value = line.value, .source = line.config_source});
     }
 }
 
@@ -370,6 +398,9 @@ port::Task<Response> handle_describe_configs(Request request) {
             case kBrokerResource:
                 describe_broker(core, *body, asked, answer);
                 break;
+            case kSubscriptionResource:
+                describe_subscription(core, *body, asked, answer);
+                break;
             case kGroupResource:
                 describe_group(core, *body, asked, answer);
                 break;
@@ -381,7 +412,8 @@ port::Task<Response> handle_describe_configs(Request request) {
                 break;
             default:
                 reject_resource(answer, ErrorCode::kInvalidRequest,
-                                "Only topics (2), brokers (4) and groups (32) can be described.");
+                                "Only topics (2), brokers (4), client metrics (16) and groups (32) "
+                                "can be described.");
         }
     }
     co_return co_await respond_with_settings(&request, std::move(response), body->resources.size());
