@@ -78,6 +78,7 @@ nav:
       - Use other data models:
           - keyvalue.md
           - conditional-records.md
+          - coordination.md
           - rules.md
           - table-files.md
           - graphs.md
@@ -142,6 +143,7 @@ nav:
           - formats/serde.md
           - formats/pipelines.md
           - formats/actors.md
+          - formats/coordination.md
           - formats/tunnel.md
           - formats/federation.md
       - Design decisions:
@@ -218,4 +220,5 @@ nav:
           - decisions/0071-packed-samples.md
           - decisions/0072-post-quantum-cryptography.md
           - decisions/0073-federated-topics.md
+          - decisions/0075-coordination-primitives.md
   - FAQ: faq.md

@@ -6,7 +6,7 @@ include(CMakePackageConfigHelpers)
 
 set(DLOG_CLIENT_MODULES base schema codec record protocol pattern access digest proof leaves sasl port
     cel rules reactor tls unicode jsonpath sparql histograms telemetry hashing tablefile files client mapped actors
-    hosting sdk actorpatterns blake3)
+    primitives hosting sdk actorpatterns blake3)
 list(TRANSFORM DLOG_CLIENT_MODULES REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES

@@ -7,7 +7,7 @@ find_package(dlog REQUIRED)
 
 foreach(program
         distributed_log multi_model functional_query verification knowledge_base stream_processing observability
-        produce consume deliveries group sign_in transactions copy arrow seats lookup)
+        produce consume deliveries group sign_in transactions copy arrow seats lookup coordination)
     add_executable(${program} ${program}.cc)
     target_link_libraries(${program} PRIVATE dlog::client)
 endforeach()

@@ -24,7 +24,8 @@ var (
 	// ErrConflict means that another client changed the same data first, or that a group rebalanced. Nothing was
 	// written: read again and retry.
 	ErrConflict = errors.New("conflict")
-	// ErrFenced means that a newer producer has taken the transactional ID, or that the transaction has timed out.
+	// ErrFenced means that a newer producer has taken the transactional ID, that the transaction has timed out, or that
+	// a lease has expired.
 	ErrFenced = errors.New("fenced")
 	// ErrAuthentication means that the node rejected the credentials.
 	ErrAuthentication = errors.New("authentication failed")
@@ -99,7 +100,7 @@ var kindsByCode = func() map[string]error {
 		ErrOutcomeUnknown: "08007 40003",
 		ErrAuthentication: "28 SASL_AUTHENTICATION_FAILED UNSUPPORTED_SASL_MECHANISM ILLEGAL_SASL_STATE",
 		ErrConflict:       "40001 40P01 REBALANCE_IN_PROGRESS ILLEGAL_GENERATION UNKNOWN_MEMBER_ID STALE_MEMBER_EPOCH",
-		ErrFenced:         "PRODUCER_FENCED INVALID_PRODUCER_EPOCH",
+		ErrFenced:         "55D03 PRODUCER_FENCED INVALID_PRODUCER_EPOCH",
 		ErrPermissionDenied: `42501 TOPIC_AUTHORIZATION_FAILED GROUP_AUTHORIZATION_FAILED CLUSTER_AUTHORIZATION_FAILED
 			TRANSACTIONAL_ID_AUTHORIZATION_FAILED`,
 		ErrNotFound: `42P01 UNKNOWN_TOPIC_OR_PARTITION UNKNOWN_TOPIC_ID OFFSET_OUT_OF_RANGE GROUP_ID_NOT_FOUND

@@ -535,6 +535,13 @@ def test_the_example_takes_a_seat_once(example, broker):
     assert run([*command, "bob"]) == "ann sits there\n7A: ann\n"
 
 
+def test_the_example_holds_a_lock_and_restores_its_order(example):
+    with Node(settings={"node-id": "7"}) as node:
+        lines = run([str(example / "coordination"), node.bootstrap]).splitlines()
+    invoices = [f"invoice {number + 1} in {number % 3}" for number in range(5)]
+    assert lines == ["leader: host1:8080", "no second one", *invoices, "generator 7"]
+
+
 def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_path):
     def put(value: str) -> None:
         run([str(BINARY), "kv", "put", "users", "7", value, "--bootstrap", node.bootstrap])

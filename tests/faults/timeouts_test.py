@@ -47,6 +47,7 @@ cluster upgrade
 config get --topic lost
 config set --topic lost retention.ms=1000
 consume lost
+counter next lost
 cypher -g social -c 'MATCH (n) RETURN n'
 demo
 facts import kb facts.ttl
@@ -65,10 +66,18 @@ group delete billing
 group describe billing
 group list
 group reset billing --to beginning --topic lost
+id next
+id timestamp
 kv erase lost a
 kv get lost a
 kv put lost a b
 kv scan lost
+lease acquire a --table lost
+lease create-table new
+lease describe a --table lost
+lease release a 1 --table lost
+lease renew a 1 --table lost
+lock a --table lost
 mirror --from SITE --to SITE --once
 mirror failback --from SITE --to SITE --once
 mirror status --from SITE --to SITE

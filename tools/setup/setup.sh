@@ -5,7 +5,8 @@
 # nanoarrow.sh (into .cache/nanoarrow), *requirements.txt (wheels, into .venv, .cache/ml or .cache/applications),
 # *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm), unpacked.txt (packages that are not installed, into
 # .cache/unpacked). The console lists its own, in console/package-lock.json (into .cache/console), and gitea.txt,
-# kubernetes.txt, minio.txt, mongodb.txt, pgvector.txt and psqlodbc.txt have packages of conda-forge (into .cache/NAME).
+# etcd.txt, kubernetes.txt, minio.txt, mongodb.txt, pgvector.txt and psqlodbc.txt have packages of conda-forge
+# (into .cache/NAME).
 # A stamp in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
 # milliseconds.
 # Every level also runs usearch.sh (into .cache/usearch).
@@ -233,7 +234,7 @@ fi
 case $level in
 kubernetes) conda_lists=(kubernetes) ;;
 full) conda_lists=(gitea minio pgvector psqlodbc) ;;
-bench) conda_lists=(mongodb pgvector) ;;
+bench) conda_lists=(etcd mongodb pgvector) ;;
 *) conda_lists=() ;;
 esac
 for list in "${conda_lists[@]}"; do

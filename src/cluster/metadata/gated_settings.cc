@@ -43,6 +43,7 @@ constexpr NewSetting kNewSettings[] = {
     {"external.definition", kLakehouseLevel},
     {"format", kRulesLevel},
     {"key.format", kRulesLevel},
+    {"lease.table", kCoordinationLevel},
     {"metrics.pack.after.ms", kPackedSamplesLevel},
     {"metrics.pack.source", kPackedSamplesLevel},
     {"mirror.writer", kMirrorWriterLevel},

@@ -11,6 +11,7 @@
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
 #include "metadata/settings/external_settings.h"
+#include "metadata/settings/lease_table.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
 #include "rules/record_rule.h"
@@ -303,6 +304,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     if (auto check = check_unclean_election(topic); !check) return check;
     if (auto check = check_pipeline_settings(topic); !check) return check;
     if (auto check = check_external_settings(topic); !check) return check;
+    if (auto check = check_lease_table(topic, config); !check) return check;
     if (auto check = check_tiering(topic, broker); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
@@ -354,6 +356,7 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
     if (is_verified(present) != is_verified(next)) changed = "verification";
     if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
+    if (is_lease_table(present) != is_lease_table(next)) changed = "lease.table";
     for (const std::string_view name : {schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
         const auto before = present.find(name);
         const auto after = next.find(name);

@@ -7,6 +7,7 @@
 #include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
 #include "metadata/features.h"
+#include "metadata/settings/lease_table.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_name.h"
 
@@ -69,6 +70,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
+    view->holds_leases = metadata::is_lease_table(topic->configs);
     view->core_count = viewer.core_count;
     view->self = viewer.self;
     if (viewer.self) view->neighbours = neighbours_of(*topic, *viewer.self);

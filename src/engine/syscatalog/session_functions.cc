@@ -511,6 +511,7 @@ void add_session_functions(duckdb::DatabaseInstance& database) {
         const LogicalType process = LogicalType::INTEGER;
         add_advisory_lock_functions(context);
         add_address_functions(context);
+        add_coordination_functions(context);
         add_node_function(context, {"pg_notify", {{text, text}}, text, notify, true, true});
         add_node_function(context, {"dlog_channels", {{}}, LogicalType::LIST(text), channel_list});
         add_channels_macro(context);

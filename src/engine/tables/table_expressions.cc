@@ -61,8 +61,9 @@ constexpr std::array kCircumstances = {"now",
                                        "clock_timestamp",
                                        "current_user"};
 /// Functions that return a different value for each row.
-constexpr std::array kGenerators = {"nextval", "random", "gen_random_uuid", "uuid_generate_v4",
-                                    "uuid",    "uuidv4", "uuidv7"};
+constexpr std::array kGenerators = {"nextval",          "random",       "gen_random_uuid",
+                                    "uuid_generate_v4", "uuid",         "uuidv4",
+                                    "uuidv7",           "snowflake_id", "hybrid_timestamp"};
 /// Name prefixes of the functions that read the catalog or session state.
 constexpr std::array kCatalogReaders = {
     "pg_",         "dlog_",         "has_",        "to_reg",          "current_",

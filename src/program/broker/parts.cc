@@ -11,6 +11,8 @@
 #include "definitions/leader_checks.h"
 #include "definitions/recovery.h"
 #include "guard/core_guard.h"
+#include "issuers/generators.h"
+#include "issuers/leases.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "kafka/topic_traffic.h"
@@ -63,6 +65,8 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<definitions::LeaderChecks>(core);
     core.parts.add<definitions::Recovery>(core);
     core.parts.add<snapshots::Snapshots>(core);
+    core.parts.add<issuers::Generators>(core);
+    core.parts.add<issuers::Leases>(core);
     core.parts.add<lockmanager::LockManager>(core);
     objects::Store* const store = core.parts.add<tiermanager::TierStore>(core).get();
     core.parts.add<tiercoordinator::SegmentLists>(core).set_store(store);

@@ -40,6 +40,7 @@
 #include "protocol/messages/end_txn.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/forget_keys.h"
+#include "protocol/messages/generate_ids.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/init_producer_id.h"
@@ -64,6 +65,7 @@
 #include "protocol/messages/txn_offset_commit.h"
 #include "protocol/messages/unregister_broker.h"
 #include "protocol/messages/update_features.h"
+#include "protocol/messages/update_lease.h"
 #include "protocol/messages/write_txn_markers.h"
 
 namespace dlog::broker {
@@ -310,6 +312,12 @@ const Case kCases[] = {
      [](Wire* wire) {
          return request_error(wire, protocol::DescribeSchemasRequest{.topic = kTopic});
      },
+     kNoTopic},
+    {"GenerateIds",
+     [](Wire* wire) { return request_error(wire, protocol::GenerateIdsRequest{.count = 1}); },
+     kNoCluster},
+    {"UpdateLease",
+     [](Wire* wire) { return request_error(wire, protocol::UpdateLeaseRequest{.table = kTopic}); },
      kNoTopic},
     {"ForgetKeys",
      [](Wire* wire) { return request_error(wire, protocol::ForgetKeysRequest{.topic = kTopic}); },

@@ -5,6 +5,7 @@
 #include "kafka/handlers/access_handlers.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
+#include "kafka/handlers/primitives/handlers.h"
 #include "kafka/handlers/transaction_handlers.h"
 #include "protocol/messages/api_table.h"
 
@@ -278,6 +279,18 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kDescribeTopicPartitions,
      .handler = handle_describe_topic_partitions,
      .on_topics = Operation::kDescribe},
+    {.key = ApiKey::kUpdateLease,
+     .handler = handle_update_lease,
+     .byte_quota = ByteQuota::kProducer,
+     .on_topics = Operation::kWrite,
+     .limits = "DLog extension, advertised only to DLog clients. Acquires, renews or releases a "
+               "lease. Describing one requires Read instead."},
+    {.key = ApiKey::kGenerateIds,
+     .handler = handle_generate_ids,
+     .on_topics = Operation::kWrite,
+     .on_cluster = Operation::kIdempotentWrite,
+     .limits = "DLog extension, advertised only to DLog clients. Returns Snowflake ids or "
+               "timestamps. Either privilege suffices, on any topic."},
     {.key = ApiKey::kDescribeSchemas,
      .handler = handle_describe_schemas,
      .on_topics = Operation::kDescribe,

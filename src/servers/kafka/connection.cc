@@ -70,6 +70,7 @@ std::size_t request_bytes_max_of(std::int16_t api_key) {
     switch (static_cast<protocol::ApiKey>(api_key)) {
         case protocol::ApiKey::kSaslAuthenticate:
         case protocol::ApiKey::kAlterUserScramCredentials:
+        case protocol::ApiKey::kUpdateLease:
         case protocol::ApiKey::kRenewDelegationToken:
         case protocol::ApiKey::kExpireDelegationToken:
             return 1 << 20;

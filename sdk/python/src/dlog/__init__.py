@@ -3,6 +3,7 @@
 from ._admin import Admin, Partition
 from ._client import Client, connect
 from ._consumer import Consumer, Record
+from ._coordination import Counter, Lease, Leases, Lock
 from ._encoding import encode_key, partition_for
 from ._facts import Fact, FactChange, Facts
 from ._producer import Position, Producer, TransactionalProducer
@@ -14,6 +15,7 @@ from ._subscription import Change, Subscription
 from ._table import ABSENT, Entry, Table, Watch
 from ._terms import Term, entity
 from ._tree import VerifiedLog
+from ._vlsn import VlsnReader, VlsnWriter
 from .errors import (
     AlreadyExistsError,
     AuthenticationError,
@@ -43,6 +45,7 @@ __all__ = [
     "Client",
     "ConflictError",
     "Consumer",
+    "Counter",
     "Entry",
     "Error",
     "Fact",
@@ -50,6 +53,9 @@ __all__ = [
     "Facts",
     "FencedError",
     "ForkError",
+    "Lease",
+    "Leases",
+    "Lock",
     "NotFoundError",
     "OutcomeUnknownError",
     "Partition",
@@ -71,6 +77,8 @@ __all__ = [
     "UsageError",
     "VerificationError",
     "VerifiedLog",
+    "VlsnReader",
+    "VlsnWriter",
     "Watch",
     "blake3",
     "connect",

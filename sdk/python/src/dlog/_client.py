@@ -15,10 +15,11 @@ import psycopg
 import pyarrow as pa
 from confluent_kafka import KafkaException
 
-from . import _discovery, errors
+from . import _coordination, _discovery, errors
 from ._admin import Admin, Start
 from ._config import Config, resolve
 from ._consumer import Consumer, Record
+from ._coordination import Counter, Leases
 from ._encoding import Key, Value, encode_value, key_bytes, to_json
 from ._facts import Fact, FactChange, Facts
 from ._frames import Columns, Frame
@@ -334,6 +335,31 @@ class Client(Resource):
 
         options = Options(partitions, host_id, session_timeout, concurrency, actors_max, idle_timeout)
         return Host(self, actor, name, options)
+
+    # Coordination
+
+    def counter(self, name: str) -> Counter:
+        """Returns a counter on the SQL sequence `name`, without contacting a node."""
+        return Counter(self, name)
+
+    def snowflake_ids(self, count: int = 1) -> list[int]:
+        """Returns 1 to 65,536 unique, increasing 64-bit ids.
+
+        Raises `RequestError` with the code 55D01 if the node's clock is far behind, or 55D02 if another node has its
+        generator id.
+        """
+        return _coordination.snowflake_ids(self, count)
+
+    def timestamps(self, count: int = 1, *, after: int = 0) -> range:
+        """Returns unique timestamps of the transactions' clock, in nanoseconds since 1970.
+
+        They are greater than `after`, which may come from any node. It has the errors of `snowflake_ids`.
+        """
+        return _coordination.timestamps(self, count, after)
+
+    def leases(self, table: str = "dlog_leases") -> Leases:
+        """Returns the leases, locks and elections of a table, without contacting a node."""
+        return Leases(self, table)
 
     # Queries
 

@@ -49,6 +49,7 @@ _CLASSES: dict[str, type[errors.Error]] = {
     "42P01": errors.NotFoundError,
     "42P07": errors.AlreadyExistsError,
     "53300": errors.UnavailableError,
+    "55D03": errors.FencedError,
     "57": errors.UnavailableError,
     "57014": errors.RequestError,
 }

@@ -24,7 +24,10 @@ __all__ = [
     "Admin",
     "Client",
     "Consumer",
+    "Counter",
     "Facts",
+    "Leases",
+    "Lock",
     "Producer",
     "Result",
     "SqlTransaction",
@@ -295,6 +298,36 @@ class Facts(_Wrapper[dlog.Facts]):
     history = _threaded(dlog.Facts.history)
 
 
+class Counter(_Wrapper[dlog.Counter]):
+    """See `dlog.Counter`."""
+
+    next = _threaded(dlog.Counter.next)
+    take = _threaded(dlog.Counter.take)
+
+
+class Lock(_Closing[dlog.Lock]):
+    """See `dlog.Lock`."""
+
+    @property
+    def token(self) -> int:
+        return self.sync.token
+
+    @property
+    def is_held(self) -> bool:
+        return self.sync.is_held
+
+
+class Leases(_Wrapper[dlog.Leases]):
+    """See `dlog.Leases`. Waiting for a lease occupies a thread."""
+
+    acquire = _threaded(dlog.Leases.acquire)
+    renew = _threaded(dlog.Leases.renew)
+    release = _threaded(dlog.Leases.release)
+    describe = _threaded(dlog.Leases.describe)
+    lock = _wrapped(dlog.Leases.lock, Lock)
+    campaign = _wrapped(dlog.Leases.campaign, Lock)
+
+
 class Admin(_Closing[dlog.Admin]):
     """See `dlog.Admin`."""
 
@@ -330,6 +363,10 @@ class Client(_Closing[dlog.Client]):
     history = _threaded(dlog.Client.history)
     dataset = _threaded(dlog.Client.dataset)  # The dataset's own methods block, but its stores are asynchronous.
     host = _wrapped(dlog.Client.host, Host)
+    counter = _wrapped(dlog.Client.counter, Counter)
+    snowflake_ids = _threaded(dlog.Client.snowflake_ids)
+    timestamps = _threaded(dlog.Client.timestamps)
+    leases = _wrapped(dlog.Client.leases, Leases)
     execute = _wrapped(dlog.Client.execute, Result)
     query_sql = _wrapped(dlog.Client.query_sql, Result)
     query_cypher = _wrapped(dlog.Client.query_cypher, Result)

@@ -42,7 +42,7 @@ class ConflictError(Error):
 
 
 class FencedError(Error):
-    """A newer producer has taken the transactional ID, or the transaction has timed out."""
+    """A newer producer has taken the transactional ID, the transaction has timed out, or a lease has expired."""
 
 
 class RequestError(Error):

@@ -158,6 +158,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
      .synonyms = {}},
     {.definition = {"leader.replication.throttled.replicas", kList, "", kThrottled},
      .synonyms = {}},
+    {.definition = {"lease.table", kBoolean, "false",
+                    "Whether the table's rows are leases, which only the node writes. Set by `dlog "
+                    "lease create-table`, or by the first grant. Fixed at topic creation."},
+     .synonyms = {}},
     {.definition =
          {"live.error", kString, "",
           "The error that stopped this live view from updating. Set and cleared by the node."},

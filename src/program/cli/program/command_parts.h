@@ -47,6 +47,8 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> view_commands();
 /// The commands `function` and `trigger`.
 [[nodiscard]] std::vector<Command> pipeline_commands();
+/// The commands `id`, `counter`, `lease` and `lock`.
+[[nodiscard]] std::vector<Command> coordination_commands();
 /// The command `actor`.
 [[nodiscard]] std::vector<Command> actor_commands();
 /// The commands `produce`, `consume`, `forget`, `bench` and `top`.

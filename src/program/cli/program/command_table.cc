@@ -322,9 +322,9 @@ const std::vector<Command>& commands() {
         for (const auto& family :
              {administration_commands(), transaction_commands(), access_commands(),
               record_commands(), sql_commands(), view_commands(), registry_commands(),
-              pipeline_commands(), actor_commands(), graph_commands(), key_value_commands(),
-              table_commands(), proof_commands(), federation_commands(), backup_commands(),
-              mirror_commands(), tier_commands(), nodes}) {
+              pipeline_commands(), actor_commands(), coordination_commands(), graph_commands(),
+              key_value_commands(), table_commands(), proof_commands(), federation_commands(),
+              backup_commands(), mirror_commands(), tier_commands(), nodes}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

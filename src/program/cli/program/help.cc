@@ -22,6 +22,7 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"Topics and records", "topic, produce, consume, group, txn"},
     {"SQL and schemas", "sql, view, schema, registry"},
     {"Pipelines and actors", "function, trigger, actor"},
+    {"Coordination", "id, counter, lease, lock"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
     {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},

@@ -47,6 +47,10 @@ std::vector<Option> produce_options() {
          .value_name = "N",
          .documentation = "Write to this partition. By default, keys are partitioned as in Kafka's "
                           "Java client, and each batch of keyless records goes to one partition."},
+        {.name = "vlsn",
+         .value_name = "WRITER",
+         .documentation = "Number the records under this new name, and spread them over the "
+                          "partitions. `dlog consume --vlsn` restores their order."},
         {.name = "header",
          .letter = 'H',
          .value_name = "NAME=VALUE",
@@ -125,6 +129,8 @@ std::vector<Option> consume_options() {
                               "at the first open transaction.",
              .default_value = "read_uncommitted",
              .choices = "read_uncommitted|read_committed"},
+            {.name = "vlsn",
+             .documentation = "Print each writer's records in the order of their VLSNs."},
             {.name = "format",
              .value_name = "TEXT",
              .documentation = "The output format of a record.",

@@ -31,6 +31,7 @@
 #include "cli/backup/backup.h"
 #include "cli/bench/bench.h"
 #include "cli/command.h"
+#include "cli/coordination/commands.h"
 #include "cli/demo/demo.h"
 #include "cli/exit_code.h"
 #include "cli/federation/commands.h"
@@ -230,6 +231,16 @@ constexpr CommandHandler kHandlers[] = {
     {"actor restart", actor_restart},
     {"actor stop", actor_stop},
     {"actor replay", actor_replay},
+    {"id next", id_next},
+    {"id timestamp", id_timestamp},
+    {"id decode", id_decode},
+    {"counter next", counter_next},
+    {"lease acquire", lease_acquire},
+    {"lease renew", lease_renew},
+    {"lease release", lease_release},
+    {"lease describe", lease_describe},
+    {"lease create-table", lease_create_table},
+    {"lock", hold_lock},
     {"registry list", registry_list},
     {"registry describe", registry_describe},
     {"registry get", registry_get},

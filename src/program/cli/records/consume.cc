@@ -60,6 +60,8 @@ port::Task<int> read_alone(Session& session, ConsumePlan plan) {
     auto outcome = co_await add_topics(session, &plan, &reader);
     while (outcome && reader.has_work() && !reader.is_full()) outcome = co_await reader.step();
     co_await reader.close();
+    if (const std::string failure = reader.vlsn_failure(); outcome && !failure.empty())
+        co_return tell(kFailed, failure);
     co_return outcome ? reader.exit_code() : tell(outcome.error());
 }
 

@@ -68,6 +68,13 @@ std::expected<ConsumePlan, std::string> plan_consume(const Invocation& invocatio
     if (invocation.option("isolation") == "read_committed") {
         plan.isolation = client::Isolation::kReadCommitted;
     }
+    plan.orders_by_vlsn = invocation.is_on("vlsn");
+    if (plan.orders_by_vlsn &&
+        (plan.topics.size() != 1 || !plan.group.empty() || !plan.partitions.empty() ||
+         invocation.option("from") != "beginning")) {
+        return unexpected<std::string>(
+            "--vlsn reads all of one topic, so it excludes --group, --partition and --from");
+    }
     if (plan.is_json && invocation.is_given("format")) {
         return unexpected<std::string>("--json and --format are mutually exclusive");
     }

@@ -30,6 +30,7 @@ struct ConsumePlan {
     bool follows = false;
     bool is_json = false;
     bool is_raw = false;
+    bool orders_by_vlsn = false;
     client::Isolation isolation = client::Isolation::kReadUncommitted;
     std::uint64_t count_max = UINT64_MAX;
 };

@@ -48,6 +48,7 @@ class PartitionReader {
     [[nodiscard]] bool has_work() const { return fetcher_.has_work(); }
     /// kOk, or the exit code of the last failure.
     [[nodiscard]] int exit_code() const { return exit_code_; }
+    [[nodiscard]] std::string vlsn_failure() const { return printer_.vlsn_failure(); }
 
   private:
     struct Place {

@@ -20,6 +20,7 @@
 #include "client/producer/transactions.h"
 #include "codec/compression.h"
 #include "port/clock.h"
+#include "primitives/vlsn.h"
 
 namespace dlog::cli {
 
@@ -31,6 +32,7 @@ struct ProducePlan {
     std::string key_separator;
     std::optional<std::string> null_marker;
     std::int32_t partition = -1;
+    std::string vlsn_writer;
     std::vector<std::pair<std::string, std::string>> headers;
     client::ProducerConfig producer;
     std::int64_t transaction_records = 0;  ///< 0 means a single transaction for all records
@@ -77,6 +79,9 @@ std::expected<ProducePlan, std::string> plan_produce(const Invocation& invocatio
                         whole_number("partition", invocation.option("partition"), 0, INT32_MAX));
         plan.partition = static_cast<std::int32_t>(partition);
     }
+    plan.vlsn_writer = invocation.option("vlsn");
+    if (!plan.vlsn_writer.empty() && plan.partition >= 0)
+        return unexpected<std::string>("--vlsn and --partition are mutually exclusive");
     for (const std::string& header : invocation.all("header")) {
         const std::size_t equals = header.find('=');
         if (equals == std::string::npos) {
@@ -173,16 +178,31 @@ port::Task<client::Result<void>> send_lines(Session& session, Production& produc
     for (const auto& [name, value] : production.plan.headers) {
         headers.push_back({as_bytes(name), production.plan.bytes_of(value)});
     }
-    for (;;) {
+    const ProducePlan& plan = production.plan;
+    std::int32_t vlsn_partitions = 0;
+    if (!plan.vlsn_writer.empty()) {
+        DLOG_CO_TRY_ASSIGN(const auto info,
+                           co_await session.cluster.topic(plan.topic, true, session.deadline()));
+        vlsn_partitions = static_cast<std::int32_t>(info->partitions.size());
+        headers.push_back({as_bytes(primitives::kVlsnHeader), {}});
+    }
+    for (std::int64_t number = 0;;) {
         const auto is_more = co_await production.source.read_more();
         if (!is_more) {
             production.read_error = is_more.error();
             co_return client::Result<void>();
         }
         while (const auto line = production.source.next_line()) {
-            const KeyAndValue record = split(production.plan, *line);
+            const KeyAndValue record = split(plan, *line);
+            std::int32_t partition = plan.partition;
+            std::string vlsn;
+            if (vlsn_partitions > 0) {
+                partition = primitives::vlsn_partition(number, record.key, vlsn_partitions);
+                vlsn = primitives::vlsn_text(number++, plan.vlsn_writer);
+                headers.back().value = as_bytes(vlsn);
+            }
             DLOG_CO_TRY(co_await production.producer.send({.topic = production.plan.topic,
-                                                           .partition = production.plan.partition,
+                                                           .partition = partition,
                                                            .key = record.key,
                                                            .value = record.value,
                                                            .headers = headers}));

@@ -70,6 +70,7 @@ record::Result<bool> RecordPrinter::append(record::BatchReader& reader,
             held_ = record;
             return true;
         }
+        const std::size_t start = out_.size();
         if (plan_.is_json) {
             out_ += record_json(fetched.topic, fetched.partition, record) + '\n';
         } else {
@@ -77,8 +78,31 @@ record::Result<bool> RecordPrinter::append(record::BatchReader& reader,
         }
         next = record.offset + 1;
         ++printed_;
+        if (plan_.orders_by_vlsn) order_by_vlsn(record, start);
     }
     return true;
+}
+
+void RecordPrinter::order_by_vlsn(const record::Record& record, std::size_t start) {
+    std::optional<std::string_view> vlsn;
+    for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
+        const record::RecordHeader header = rest.next();
+        if (as_text(header.key) == primitives::kVlsnHeader)
+            vlsn = as_text(header.value.value_or(ByteView()));
+    }
+    if (!vlsn) return;
+    std::vector<std::string> ready;
+    const auto added = order_.add(*vlsn, out_.substr(start), ready);
+    if (!added) order_error_ = added.error().message;
+    out_.resize(start);
+    --printed_;
+    for (std::size_t i = 0; i < ready.size() && !is_done(); ++i, ++printed_) out_ += ready[i];
+}
+
+std::string RecordPrinter::vlsn_failure() const {
+    if (is_done() || order_.pending() == 0) return order_error_;
+    return std::to_string(order_.pending()) +
+           " records were not printed, because earlier VLSNs of their writers are missing";
 }
 
 bool RecordPrinter::decode(const std::string& topic, record::Record& record) {

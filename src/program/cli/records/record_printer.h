@@ -11,6 +11,7 @@
 #include "client/consumer/fetcher.h"
 #include "decoding/record_decoder.h"
 #include "port/task.h"
+#include "primitives/vlsn.h"
 #include "record/reader.h"
 
 namespace dlog::cli {
@@ -26,10 +27,16 @@ class RecordPrinter {
     /// written to standard output, or an error if records cannot be decoded.
     [[nodiscard]] port::Task<client::Result<Offset>> print(const client::Fetched* fetched,
                                                            Offset end);
-    /// True if --count is reached or standard output is closed.
-    [[nodiscard]] bool is_done() const { return printed_ >= plan_.count_max || is_closed_; }
+    /// True if --count is reached, standard output is closed, or --vlsn has failed.
+    [[nodiscard]] bool is_done() const {
+        return printed_ >= plan_.count_max || is_closed_ || !order_error_.empty();
+    }
+    /// With --vlsn, call it at the end. Returns why records were not printed, or an empty string.
+    [[nodiscard]] std::string vlsn_failure() const;
 
   private:
+    /// Moves the text from `start` on out of the buffer, until its VLSN's turn has come.
+    void order_by_vlsn(const record::Record& record, std::size_t start);
     [[nodiscard]] record::Result<bool> append(record::BatchReader& reader,
                                               const client::Fetched& fetched, Offset end,
                                               Offset& next);
@@ -51,6 +58,8 @@ class RecordPrinter {
     std::string out_;
     std::uint64_t printed_ = 0;
     bool is_closed_ = false;
+    primitives::VlsnOrder<std::string> order_;
+    std::string order_error_;
 };
 
 }  // namespace dlog::cli

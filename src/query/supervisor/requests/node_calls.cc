@@ -34,7 +34,8 @@ constexpr bool kIsQuestion =
     kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks, ipc::ListLocks,
              ipc::ListSessions, ipc::SignalSession, ipc::PrepareToNotify, ipc::SetListening,
              ipc::ListRoles, ipc::ListGrants, ipc::ListPrivileges, ipc::StageAccess,
-             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews, ipc::CheckModule>;
+             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews, ipc::CheckModule,
+             ipc::GenerateValues, ipc::ChangeLease>;
 
 ipc::Truth truth(bool is_true) {
     ipc::Truth message;

@@ -380,6 +380,11 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     if (!partition->leadership().accepts_appends) {
         return reject_produce(answer, ErrorCode::kNotLeaderOrFollower);
     }
+    if (part.topic->holds_leases) {
+        return reject_produce(
+            answer, ErrorCode::kPolicyViolation,
+            "A lease table is read-only. Use the lease functions or `dlog lease`.");
+    }
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);

@@ -19,6 +19,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingDeque;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.LongStream;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
@@ -293,6 +294,41 @@ public final class DLogClient implements AutoCloseable {
     public Actor actor(String type, String key) {
         Errors.check(type != null && !type.isEmpty(), "the actor type is empty");
         return new Actor(callers.computeIfAbsent(type, name -> new Caller(this, name)), key);
+    }
+
+    /** Returns a counter on the SQL sequence {@code name}, without contacting a node. */
+    public Counter counter(String name) { return new Counter(this, name); }
+
+    /**
+     * Returns 1 to 65,536 unique, increasing ids.
+     *
+     * @throws Rejected with the code 55D01 if the node's clock is far behind, or 55D02 for a duplicate generator id
+     */
+    public long[] snowflakeIds(int count) {
+        long first = numbers("SELECT snowflake_range(?::BIGINT)", Counter.checkCount(count))[0];
+        // The sequence number carries into the milliseconds, past the generator id.
+        return LongStream.iterate(first, id -> (id & 4095) == 4095 ? id - 4095 + (1 << 22) : id + 1).limit(count)
+                .toArray();
+    }
+
+    /**
+     * Returns unique timestamps of the transactions' clock, in nanoseconds since 1970. They are greater than
+     * {@code after}, which may come from any node. It has the errors of {@link #snowflakeIds}.
+     */
+    public long[] timestamps(int count, long after) {
+        Counter.checkCount(count);
+        long first = numbers("SELECT hybrid_timestamp_range(?::BIGINT, ?::BIGINT)", count, after)[0];
+        return LongStream.iterate(first, time -> time + 1024).limit(count).toArray();
+    }
+
+    /** Returns the leases, locks and elections of a table, without contacting a node. The usual one is dlog_leases. */
+    public Leases leases(String table) { return new Leases(this, table); }
+
+    /** Runs a statement that is safe to repeat, and has one BIGINT column, in which NULL counts as 0. */
+    long[] numbers(String query, Object... parameters) {
+        Result result = using(sessions, session -> session.execute(config.timeout, READS, query, parameters));
+        return result.rows().stream().map(row -> (Long) row.get(result.columns().get(0)))
+                .mapToLong(number -> number == null ? 0 : number).toArray();
     }
 
     private Session borrow(BlockingDeque<Session> pool) {

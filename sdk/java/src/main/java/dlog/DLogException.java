@@ -31,7 +31,7 @@ public abstract sealed class DLogException extends RuntimeException {
         Conflict(String message) { super(message); }
     }
 
-    /** A newer producer has taken the transactional ID, or the transaction has timed out. */
+    /** A newer producer has taken the transactional ID, the transaction has timed out, or a lease has expired. */
     public static final class Fenced extends DLogException {
         Fenced(String message) { super(message); }
     }

@@ -100,6 +100,7 @@ final class Errors {
             case "42501" -> PermissionDenied::new;
             case "42710", "42P07" -> AlreadyExists::new;
             case "42P01" -> NotFound::new;
+            case "55D03" -> Fenced::new;
             case "57014" -> Rejected::new;
             default -> state.startsWith("28") ? Authentication::new
                     : state.matches("08...|57...|53300") ? Unavailable::new : Rejected::new;

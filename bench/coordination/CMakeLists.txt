@@ -1,0 +1,2 @@
+add_executable(coordination_bench EXCLUDE_FROM_ALL coordination_bench.cc)
+target_link_libraries(coordination_bench PRIVATE dlog_options dlog_sdk)
