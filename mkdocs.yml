@@ -79,6 +79,7 @@ nav:
       - Use other data models:
           - keyvalue.md
           - conditional-records.md
+          - coordination.md
           - rules.md
           - table-files.md
           - graphs.md
@@ -144,6 +145,7 @@ nav:
           - formats/serde.md
           - formats/pipelines.md
           - formats/actors.md
+          - formats/coordination.md
           - formats/tunnel.md
           - formats/federation.md
       - Design decisions:
@@ -220,5 +222,6 @@ nav:
           - decisions/0071-packed-samples.md
           - decisions/0072-post-quantum-cryptography.md
           - decisions/0073-federated-topics.md
+          - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
   - FAQ: faq.md

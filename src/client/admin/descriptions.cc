@@ -5,6 +5,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
+#include "client/admin/group_settings.h"
 #include "client/ranges.h"
 
 namespace dlog::client {
@@ -68,7 +69,7 @@ std::string_view origin_name(ConfigOrigin origin) {
         case ConfigOrigin::kClientMetrics:
             return "subscription";
     }
-    return "unknown";
+    return origin == kGroupOrigin ? "group" : "unknown";
 }
 
 std::string setting_json(const Setting& setting) {

@@ -15,22 +15,27 @@
 #include "cli/settings.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
+#include "client/admin/group_settings.h"
 
 namespace dlog::cli {
 
 namespace {
 
-/// The target that --topic, --broker or --client-metrics names.
+/// The target that --topic, --group, --broker or --client-metrics names.
 std::expected<client::ConfigTarget, std::string> config_target(const Invocation& invocation) {
     const auto is_given = [&](const char* option) { return invocation.is_given(option); };
-    if (std::ranges::count_if(std::array{"topic", "broker", "client-metrics"}, is_given) != 1) {
+    if (std::ranges::count_if(std::array{"topic", "group", "broker", "client-metrics"}, is_given) !=
+        1) {
         return unexpected(
             "no target: use --topic NAME, --broker ID, or --broker default for all nodes, or "
-            "--client-metrics NAME");
+            "--group ID or --client-metrics NAME");
     }
     if (invocation.is_given("client-metrics")) {
         return client::ConfigTarget{client::ConfigTarget::Kind::kClientMetrics,
                                     invocation.option("client-metrics")};
+    }
+    if (invocation.is_given("group")) {
+        return client::ConfigTarget{client::kGroupTarget, invocation.option("group")};
     }
     if (invocation.is_given("topic")) {
         return client::ConfigTarget{client::ConfigTarget::Kind::kTopic, invocation.option("topic")};

@@ -378,6 +378,13 @@ Option config_topic() {
             .documentation = "Select this topic's settings."};
 }
 
+Option config_group() {
+    return {.name = "group",
+            .letter = 'g',
+            .value_name = "ID",
+            .documentation = "Select this group's settings. The group need not exist yet."};
+}
+
 Option config_broker() {
     return {.name = "broker",
             .value_name = "ID",
@@ -406,7 +413,7 @@ Command config_subscriptions_command() {
 Command config_get_command() {
     return {
         .name = "config get",
-        .summary = "Show settings of a topic or a node",
+        .summary = "Show settings of a topic, a group or a node",
         .description =
             "Without KEY, shows the settings that differ from their defaults. Each value is shown "
             "with its source:\n  topic       set for the topic\n  node        set dynamically for "
@@ -417,6 +424,7 @@ Command config_get_command() {
                        .is_required = false,
                        .is_repeated = true}},
         .options = {config_topic(),
+                    config_group(),
                     config_broker(),
                     config_client_metrics(),
                     {.name = "all",
@@ -434,7 +442,7 @@ Command config_get_command() {
 Command config_set_command() {
     return {
         .name = "config set",
-        .summary = "Change settings of a topic or a node without a restart",
+        .summary = "Change settings of a topic, a group or a node without a restart",
         .description =
             "All topic settings can be changed. For a node, only the settings that topics inherit "
             "can be changed\n(log.retention.ms, message.max.bytes, ...); the others are read at "
@@ -444,6 +452,7 @@ Command config_set_command() {
                        .is_required = false,
                        .is_repeated = true}},
         .options = {config_topic(),
+                    config_group(),
                     config_broker(),
                     config_client_metrics(),
                     {.name = "delete",
@@ -456,6 +465,8 @@ Command config_set_command() {
                     bootstrap_option(),
                     timeout_option()},
         .examples = {{"dlog config set --topic orders retention.ms=86400000", "Retain one day"},
+                     {"dlog config set --group workers share.auto.offset.reset=earliest",
+                      "Start a share group at the oldest record"},
                      {"dlog config set --broker default message.max.bytes=4MiB",
                       "Allow larger batches on all nodes"},
                      {"dlog config set --broker 1 --delete log.retention.ms",
@@ -468,7 +479,7 @@ Command config_set_command() {
 Command group_list_command() {
     return {
         .name = "group list",
-        .summary = "List consumer groups",
+        .summary = "List consumer, share and streams groups",
         .options = {{.name = "state",
                      .value_name = "STATE",
                      .documentation = "List only groups in this state (Stable, Empty, "
