@@ -123,10 +123,10 @@ void StreamsGroup::add_endpoints(Response& response) const {
 }
 
 StreamsGroup::Described StreamsGroup::describe() const {
-    using Message = protocol::StreamsGroupDescribeResponse;
+    using Schema = protocol::StreamsGroupDescribeResponse;
     const auto assignment_of = [&](const topology::TaskAssignment& tasks) {
-        return Message::Assignment{.active_tasks = task_ids<Message::TaskIds>(tasks.active),
-                                   .standby_tasks = task_ids<Message::TaskIds>(tasks.standby)};
+        return Schema::Assignment{.active_tasks = task_ids<Schema::TaskIds>(tasks.active),
+                                  .standby_tasks = task_ids<Schema::TaskIds>(tasks.standby)};
     };
     Described group;
     group.group_id = id();
