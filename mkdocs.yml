@@ -80,6 +80,7 @@ nav:
           - keyvalue.md
           - conditional-records.md
           - coordination.md
+          - queues.md
           - rules.md
           - table-files.md
           - graphs.md
@@ -222,6 +223,7 @@ nav:
           - decisions/0071-packed-samples.md
           - decisions/0072-post-quantum-cryptography.md
           - decisions/0073-federated-topics.md
+          - decisions/0074-share-and-streams-groups.md
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
   - FAQ: faq.md

@@ -161,6 +161,13 @@ export function GroupOffsets({ id, topic }: { id: string; topic?: string }) {
   return (
     <>
       <Partitions partitions={rows} members={detail.members} />
+      {detail.type === 'share' && (
+        <span class="soft small">
+          This share group has {plural(detail.members.length, 'member')}, and several may read one partition. The lag
+          counts from the oldest unfinished record.
+        </span>
+      )}
+      {detail.type === 'streams' && <span class="soft small">This is the group of a Kafka Streams application.</span>}
       {id.startsWith('dlog-view-') ? (
         <span class="soft small">These offsets only report a live view’s progress.</span>
       ) : (
