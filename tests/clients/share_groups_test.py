@@ -18,7 +18,7 @@ from wire import decode_batches
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
 TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, NON_EMPTY_GROUP, INVALID_RECORD_STATE = 29, 30, 68, 121
-DEAD_LETTERS = "errors.deadletterqueue.topic.name=dead"
+DEAD_LETTERS = "errors.deadletterqueue.topic.name=dlq.jobs"
 COPIES = "errors.deadletterqueue.copy.record.enable=true"
 BRISK = {
     f"group-{kind}-{name}": value
@@ -115,7 +115,7 @@ def test_records_are_accepted_released_or_dead_lettered_and_a_restart_keeps_that
     assert second.fetch(1) == [(2, "c", 2)]
     assert second.acknowledge(0, ACCEPT) == INVALID_RECORD_STATE
     assert second.acknowledge(2, RELEASE) == 0
-    dead = eventually(Reader(node, "dead"), until=lambda records: len(records) == 2)
+    dead = eventually(Reader(node, "dlq.jobs"), until=lambda records: len(records) == 2)
     assert [record.value() for record in dead] == [b"d", b"c"]
     assert dict(dead[1].headers()) == {
         "__dlq.errors.topic": b"jobs",
@@ -187,7 +187,7 @@ def test_a_dead_letter_has_no_copy_of_an_encrypted_value(node):
     produce(node, "secrets", ["private"])
     member = Member(node, "secrets")
     assert member.fetch() == [(0, "private", 1)] and member.acknowledge(0, REJECT) == 0
-    (letter,) = eventually(Reader(node, "dead"))
+    (letter,) = eventually(Reader(node, "dlq.jobs"))
     assert (letter.key(), letter.value()) == (None, None)
     assert b"encrypted" in dict(letter.headers())["__dlq.errors.message"]
 
@@ -202,8 +202,8 @@ def test_a_share_consumer_needs_the_group_the_topic_and_the_dead_letter_topic(no
     dlog(node, *allow, "read", "--group", "g")
     assert members.pop().poll()["ErrorCode"] == TOPIC_AUTHORIZATION_FAILED
     dlog(node, *allow, "read", "--topic", "jobs")
-    assert "Write on its dead-letter topic dead" in members.pop().poll()["ErrorMessage"]
-    dlog(node, *allow, "write", "--topic", "dead")
+    assert "Write on its dead-letter topic dlq.jobs" in members.pop().poll()["ErrorMessage"]
+    dlog(node, *allow, "write", "--topic", "dlq.jobs")
     assert members.pop().fetch() == [(0, "a", 1)]
 
 
@@ -229,7 +229,7 @@ def test_every_record_is_processed_or_dead_lettered_while_consumers_and_nodes_ar
     command = java("ShareWorker", "clients") if client == "java" else [*CLIENTS[client].command(), "share"]
     with NodeCluster(tmp_path, settings=BRISK, steady_leaders=False) as cluster, contextlib.ExitStack() as stack:
         dlog(cluster, "topic", "create", "jobs", "--partitions", 3)
-        dlog(cluster, "topic", "create", "dead", "--partitions", 1)
+        dlog(cluster, "topic", "create", "dlq.jobs", "--partitions", 1)
         dlog(cluster, "config", "set", "--group", "g", "share.auto.offset.reset=earliest", DEAD_LETTERS, COPIES)
         workers = Workers(tmp_path / "workers.log", stack)
         running = [workers.start(*command, cluster.bootstrap, "jobs", "g") for _ in range(2)]
@@ -250,7 +250,7 @@ def test_every_record_is_processed_or_dead_lettered_while_consumers_and_nodes_ar
 
         eventually(lags, equals=[0, 0, 0], ignoring=AssertionError, interval_s=0.2)
         poison = {value.encode() for value in values if not value.startswith("job")}
-        dead = Reader(cluster, "dead")
+        dead = Reader(cluster, "dlq.jobs")
         eventually(lambda: poison <= {record.value() for record in dead()})
         seen = workers.lines("seen")
         assert {value for value, _ in seen} == set(values)

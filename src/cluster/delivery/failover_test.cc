@@ -120,7 +120,7 @@ Task<void> run_share_consumer(port::Ports& ports, std::string member, QueueHisto
 
 Task<void> set_up_queue(Wire& wire, QueueHistory& history) {
     co_await create_replicated(wire, "t", 1);
-    co_await create_replicated(wire, "dead", 1);
+    co_await create_replicated(wire, "dlq.jobs", 1);
     history.topic = (co_await ask_metadata(wire, "t")).topics.at(0).topic_id;
     protocol::FindCoordinatorRequest find;
     find.coordinator_keys = {"g"};
@@ -130,7 +130,7 @@ Task<void> set_up_queue(Wire& wire, QueueHistory& history) {
         {.resource_type = kGroupResource,
          .resource_name = "g",
          .configs = {{.name = "share.auto.offset.reset", .value = "earliest"},
-                     {.name = "errors.deadletterqueue.topic.name", .value = "dead"},
+                     {.name = "errors.deadletterqueue.topic.name", .value = "dlq.jobs"},
                      {.name = "errors.deadletterqueue.copy.record.enable", .value = "true"}}});
     const auto altered = co_await call(wire, 1, std::move(alter));
     CHECK(altered.message.responses.at(0).error_code == ErrorCode::kNone);
@@ -174,8 +174,8 @@ TEST_CASE("every queued record is acknowledged or dead-lettered, under failovers
         REQUIRE(nodes.world.run_until([&] { return history.running == 0; }, seconds(30)));
 
         std::vector<std::string> dead;
-        nodes.run(leader_of(nodes, 1, "dead"),
-                  [&](Wire& wire) { return read_values(wire, "dead", dead); });
+        nodes.run(leader_of(nodes, 1, "dlq.jobs"),
+                  [&](Wire& wire) { return read_values(wire, "dlq.jobs", dead); });
         for (std::int64_t offset = 0; offset < kQueuedRecords; ++offset) {
             CAPTURE(offset);
             const bool is_dead = std::ranges::count(dead, std::to_string(offset)) > 0;

@@ -123,10 +123,11 @@ std::expected<void, std::string> check_share_text(std::string_view name, const s
         return std::unexpected(std::string(name) +
                                " must be earliest, latest or a duration such as by_duration:PT1H.");
     }
+    // Without Kafka's prefix, a setting could send copies to any topic that the consumers write.
     if (name == kDeadLetterTopic && !value.empty() &&
-        (value.starts_with("__") || !check_topic_name(value))) {
+        (!value.starts_with("dlq.") || !check_topic_name(value))) {
         return std::unexpected(std::string(name) +
-                               " must be a topic name that does not begin with __.");
+                               " must be a topic name that begins with \"dlq.\".");
     }
     return {};
 }

@@ -264,9 +264,15 @@ std::expected<void, std::string> check_topology(const Topology& topology) {
                                std::to_string(kTopicReferencesMax) + " times.");
     }
     std::set<std::string_view> ids;
+    std::set<std::string_view> inputs;
     for (const Subtopology& one : topology.subtopologies) {
         if (one.subtopology_id.size() > kNameBytesMax || !ids.insert(one.subtopology_id).second) {
             return std::unexpected("A subtopology id is too long or not unique.");
+        }
+        for (const std::string_view input : inputs_of(one)) {
+            if (inputs.insert(input).second) continue;
+            return std::unexpected("The topology reads a topic twice: " +
+                                   std::string(input.substr(0, kNameBytesMax)));
         }
         if (const auto checked = check_subtopology(one); !checked) {
             return std::unexpected("Subtopology " + one.subtopology_id + " " + checked.error() +

@@ -57,6 +57,7 @@ TEST_CASE("an invalid topology is rejected with the reason") {
         return checked ? "" : checked.error();
     };
     CHECK(error_after([](auto& a, auto&) { a.source_topic_regex = {".*"}; }).contains("pattern"));
+    CHECK(error_after([](auto& a, auto&) { a.source_topics = {"right"}; }).contains("twice"));
     CHECK(error_after([](auto& a, auto&) { a.subtopology_id = "1"; }).contains("unique"));
     CHECK(error_after([](auto& a, auto&) { a.source_topics = {"__tiers"}; }).contains("reserved"));
     CHECK(error_after([](auto& a, auto&) { a.repartition_sink_topics = {}; }).contains("writer"));

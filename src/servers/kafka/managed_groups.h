@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "kafka/api_table.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
 #include "kafka/handlers/duplicates.h"

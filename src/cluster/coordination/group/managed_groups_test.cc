@@ -63,6 +63,7 @@ TEST_CASE("only the latest leader stores a share group's progress, and only in o
     CHECK(share_write(world, 7, {first.share.token, 1, "delayed"}).error == ErrorCode::kNone);
     world.restart();
     CHECK(share_write(world, 9, {first.share.token, 2}).error == ErrorCode::kNone);
+    CHECK(world.commit("", -1, 2) == ErrorCode::kUnknownMemberId);
     share_beat(world, "m");
     const ShareProgress second = share_write(world, 100).progress;
     CHECK(second.start_offset == 9);
@@ -103,6 +104,7 @@ TEST_CASE("consumers and share consumers cannot join each other's groups") {
     REQUIRE(restored.commit("", -1, 3) == ErrorCode::kNone);
     CHECK(share_beat(restored, "m").error_code == ErrorCode::kNone);
     CHECK(share_write(restored, 100).progress.start_offset == 3);
+    CHECK(share_write(restored, 100, {}, 1).progress.start_offset == 0);
 }
 
 /// A Kafka Streams thread. Its one stateful subtopology reads "orders".

@@ -115,7 +115,18 @@ std::expected<Group*, HeartbeatError> Coordinator::State::group_for(Step& step,
         consumer_group->add_tombstones(step.effects);
         consumer.erase(*consumer_group);
     }
-    return &find_or_create<Group>(group_id);
+    Group& group = find_or_create<Group>(group_id);
+    if constexpr (!kIsStreams) {
+        // A copied group has no offset for a partition that it had not reached, and must not skip
+        // it.
+        const Offsets::Topics* const committed = offsets.find(group_id);
+        if (committed == nullptr) return &group;
+        for (const auto& [name, partitions] : *committed) {
+            Topics::Topic topic;
+            if (step.now.topics.find(name, topic)) group.adopt_topic(topic.id);
+        }
+    }
+    return &group;
 }
 
 void Coordinator::State::handle(Step& step, const ShareHeartbeat& input) {
@@ -220,10 +231,9 @@ void Coordinator::State::handle(Step& step, const ReadShareProgress& input) {
     ShareGroupProgress reply;
     ManagedGroup* const group = find_managed(input.group_id);
     const ClassicGroup* const classic_group = classic.find(input.group_id);
-    reply.is_share_group = as_group<ShareGroup>(group) != nullptr;
     reply.has_members = group != nullptr && group->member_count() > 0;
     reply.has_other_type =
-        !reply.is_share_group &&
+        as_group<ShareGroup>(group) == nullptr &&
         (group != nullptr || consumer.find(input.group_id) != nullptr ||
          (classic_group != nullptr && !classic_group->protocol_type.value_or("").empty()));
     const Offsets::Topics* const committed = offsets.find(input.group_id);

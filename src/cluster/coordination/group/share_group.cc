@@ -55,6 +55,7 @@ std::expected<ShareGroup::Response, HeartbeatError> ShareGroup::heartbeat(
     response.member_id = request.member_id;
     if (request.member_epoch == kDepartingEpoch) {
         if (members_.erase(request.member_id) > 0) assigned_version_.reset();
+        if (member_count() != stored_count_) store(step);
         response.member_epoch = kDepartingEpoch;
         return response;
     }
@@ -69,6 +70,7 @@ std::expected<ShareGroup::Response, HeartbeatError> ShareGroup::heartbeat(
                                                   "The group has group.share.max.size members."});
         }
         assigned_version_.reset();
+        if (awaited_count_ > 0) --awaited_count_;
     }
     Member& member = members_[request.member_id];
     if (request.member_epoch > member.epoch) {
@@ -113,7 +115,7 @@ void ShareGroup::assign_if_stale(Step& step) {
         ++next;
     }
     std::size_t shift = 0;
-    bool must_store = !is_stored_;
+    bool must_store = member_count() != stored_count_;
     for (const auto& [name, members] : subscribers) {
         Topics::Topic topic;
         if (!topics.find(name, topic)) continue;
@@ -135,18 +137,26 @@ void ShareGroup::store(Step& step) {
         Topics::Topic topic;
         return !step.now.topics.find(entry.first, topic);
     });
+    stored_count_ = member_count();
     ShareGroupValue value;
+    value.member_count = static_cast<std::int32_t>(stored_count_);
     for (const auto& [topic, count] : first_counts_) {
         value.topics.push_back({.topic_id = topic, .partition_count = count});
     }
     step.effects.records.push_back(make_record(ShareGroupKey{.group_id = id()}, value));
-    is_stored_ = true;
 }
 
 void ShareGroup::replay(const ShareGroupValue& value) {
     first_counts_.clear();
     for (const auto& topic : value.topics) first_counts_[topic.topic_id] = topic.partition_count;
-    is_stored_ = true;
+    stored_count_ = awaited_count_ = static_cast<std::size_t>(std::max(value.member_count, 0));
+}
+
+void ShareGroup::begin(Step& step) {
+    const OwnSettings own = step.now.topics.own_settings(id());
+    awaited_until_ =
+        step.after(own.share_session_timeout.value_or(step.settings.share.session_timeout));
+    if (awaited_count_ > 0) wake_by(awaited_until_);
 }
 
 bool ShareGroup::is_added_later(TopicId topic, std::int32_t partition) const {
@@ -164,11 +174,15 @@ void ShareGroup::expire_members(Step& step) {
     };
     if (std::erase_if(members_, is_expired) > 0) assigned_version_.reset();
     for (const auto& [member_id, member] : members_) wake_by(member.deadline);
+    if (awaited_until_ <= step.now.instant) awaited_count_ = 0;
+    if (awaited_count_ > 0) wake_by(awaited_until_);
+    if (member_count() != stored_count_) store(step);
 }
 
 bool ShareGroup::is_subscribed(std::string_view topic) const {
-    return std::ranges::any_of(
-        members_, [&](const auto& entry) { return entry.second.topics.contains(topic); });
+    return awaited_count_ > 0 || std::ranges::any_of(members_, [&](const auto& entry) {
+               return entry.second.topics.contains(topic);
+           });
 }
 
 /// A commit sets the start offsets of an empty group, as AlterShareGroupOffsets does. Restores and
@@ -177,7 +191,7 @@ ErrorCode ShareGroup::check_commit(const Commit& commit) const {
     if (commit.producer || commit.request.generation_id_or_member_epoch >= 0) {
         return ErrorCode::kGroupIdNotFound;
     }
-    return members_.empty() ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
+    return member_count() == 0 ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
 }
 
 void ShareGroup::add_tombstones(Effects& effects) const {

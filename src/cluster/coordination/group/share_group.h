@@ -16,7 +16,8 @@
 namespace dlog::coordination {
 
 /// Members own nothing: the leaders of the partitions hold the locks of records. An assignment
-/// therefore needs no revocation, and members are not stored. They join again after a failover.
+/// therefore needs no revocation, and members are only counted in the log. They join again after a
+/// failover. Until they have, or a session timeout has passed, the group is not empty.
 class ShareGroup final : public ManagedGroup {
   public:
     using Request = protocol::ShareGroupHeartbeatRequest;
@@ -34,17 +35,21 @@ class ShareGroup final : public ManagedGroup {
     /// True if the partition was added after the group first subscribed to its topic. The group
     /// then reads it from the start, whatever share.auto.offset.reset says.
     [[nodiscard]] bool is_added_later(TopicId topic, std::int32_t partition) const;
+    /// Makes all partitions of the topic count as added later.
+    void adopt_topic(TopicId topic) { first_counts_[topic] = 0; }
     /// Makes the topic count as new at the next subscription.
     void forget_topic(Step& step, TopicId topic);
 
     [[nodiscard]] std::string_view type() const override { return kType; }
     [[nodiscard]] std::string_view state() const override {
-        return members_.empty() ? "Empty" : "Stable";
+        return member_count() == 0 ? "Empty" : "Stable";
     }
-    [[nodiscard]] std::size_t member_count() const override { return members_.size(); }
+    [[nodiscard]] std::size_t member_count() const override {
+        return members_.size() + awaited_count_;
+    }
     [[nodiscard]] bool is_subscribed(std::string_view topic) const override;
     [[nodiscard]] protocol::ErrorCode check_commit(const Commit& commit) const override;
-    void begin(Step& /*step*/) override {}
+    void begin(Step& step) override;
     void add_tombstones(Effects& effects) const override;
 
   private:
@@ -68,7 +73,10 @@ class ShareGroup final : public ManagedGroup {
     std::int32_t epoch_ = 0;
     /// The version of the topics that the assignment is for, or nullopt after members have changed.
     std::optional<std::uint64_t> assigned_version_;
-    bool is_stored_ = false;
+    /// The members of the previous coordinator that have not joined again, and their deadline.
+    std::size_t awaited_count_ = 0;
+    Instant awaited_until_;
+    std::size_t stored_count_ = 0;
 };
 
 }  // namespace dlog::coordination

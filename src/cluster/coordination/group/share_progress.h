@@ -57,8 +57,8 @@ struct ReadShareProgress {
     std::string_view group_id;
 };
 struct ShareGroupProgress {
-    /// False for a group that only has offsets. It becomes a share group when a member joins.
-    bool is_share_group = false;
+    /// False also for a group that only has offsets, which becomes a share group when a member
+    /// joins.
     bool has_other_type = false;
     bool has_members = false;
     /// By topic name and partition.

@@ -10,7 +10,6 @@
 #include "kafka/internal_call.h"
 #include "node/core.h"
 #include "node/errors.h"
-#include "node/log_replay.h"
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
@@ -23,7 +22,7 @@ using protocol::ErrorCode;
 namespace {
 
 /// The size of one read, and the size at which a batch of dead letters is complete.
-constexpr std::size_t kDeadLetterBytesAim = 256 << 10;
+constexpr std::size_t kDeadLetterBatchBytes = 256 << 10;
 constexpr std::int16_t kDeadLetterMetadataVersion = 12;
 constexpr std::int16_t kDeadLetterProduceVersion = 9;
 
@@ -77,7 +76,7 @@ class LetterBuilder {
                 if (!has_record || range == letters_.ranges.end()) break;
                 if (last < range->first) continue;
                 append(builder, one, *range, style);
-                is_full = style.is_single || builder.size_bytes() >= kDeadLetterBytesAim;
+                is_full = style.is_single || builder.size_bytes() >= kDeadLetterBatchBytes;
             }
             is_full = is_full || range == letters_.ranges.end();
         }
@@ -175,14 +174,14 @@ std::vector<LetterStyle> letter_styles(const DeadLetters& letters, const node::T
 Task<std::expected<std::int64_t, std::string>> write_dead_letters(node::Core* core,
                                                                   DeadLetters letters) {
     const node::MetadataPtr view = core->view;
-    const node::TopicView* const source = view->find(letters.log->key().topic);
+    const node::TopicView* const source = view->find(letters.log->key().topic_id);
     if (source == nullptr) co_return std::unexpected(failure_text(ErrorCode::kUnknownTopicId));
     DLOG_CO_TRY_ASSIGN(const LetterDestination to, co_await find_destination(core, &letters));
-    auto read = co_await letters.log->read({.from = Offset(letters.ranges.front().first),
-                                            .max_bytes = kDeadLetterBytesAim,
-                                            .at_least_one = true});
+    auto read = co_await letters.log->read_records({.from = Offset(letters.ranges.front().first),
+                                                    .max_bytes = kDeadLetterBatchBytes,
+                                                    .at_least_one = true});
     if (!read) co_return std::unexpected(failure_text(node::error_code_of(read.error())));
-    DLOG_CO_TRY_ASSIGN(const Buffer batches, co_await node::gather(*core, *std::move(read)));
+    const Buffer batches = *std::move(read);
     const LetterBuilder builder(letters, source->topic->name, core->ports.clock.wall_now());
     std::string failure;
     for (const LetterStyle& style : letter_styles(letters, *source)) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "coordination/group/managed_group.h"
+#include "kafka/api_table.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
@@ -88,19 +89,23 @@ class ShareRequest {
 
     Task<void> acknowledge() {
         const Instant deadline = core_.ports.clock.now() + kAcknowledgeTimeout;
-        // All writes start before the request waits for the first.
-        for (const bool is_waiting : {false, true}) {
-            for (auto& entry : parts_) {
-                SharePart& part = entry.second;
-                if (part.acknowledgements.empty()) continue;
-                if (!is_waiting) part.acknowledge_error = part.error;
-                if (part.acknowledge_error != ErrorCode::kNone) continue;
-                co_await share_loop(&request_);
-                part.acknowledge_error =
-                    co_await node::on(&core_, &core_.other(part.owner), [&](node::Core& owner) {
-                        return acknowledge_part(&owner, entry.first, &part, is_waiting, deadline);
-                    });
-            }
+        for (auto& [place, part] : parts_) {
+            if (part.acknowledgements.empty()) continue;
+            part.acknowledge_error = part.error;
+            if (part.error != ErrorCode::kNone) continue;
+            co_await share_loop(&request_);
+            part.acknowledge_error = co_await node::on(
+                &core_, &core_.other(part.owner),
+                [&](node::Core& owner) { return apply_acknowledgements(owner, place, part); });
+        }
+        // All writes have started before the request waits for the first.
+        for (auto& [place, part] : parts_) {
+            if (part.acknowledgements.empty() || part.acknowledge_error != ErrorCode::kNone)
+                continue;
+            part.acknowledge_error =
+                co_await node::on(&core_, &core_.other(part.owner), [&](node::Core& owner) {
+                    return await_stored(&owner, place, part.token, deadline);
+                });
         }
         if (is_closing_) co_await release_share_locks(&core_, key_, std::move(order_));
     }
@@ -108,8 +113,9 @@ class ShareRequest {
     Task<void> fetch(const protocol::ShareFetchRequest* body, Instant deadline) {
         if (is_closing_ || body->is_renew_ack || body->max_records <= 0) co_return;
         const auto bytes_max = fetch_bytes_allowed(
-            request_,
-            static_cast<std::size_t>(std::clamp(body->max_bytes, 0, kShareResponseBytesMax)));
+            request_, static_cast<std::size_t>(std::clamp(
+                          body->max_bytes, 0,
+                          std::min(core_.config.fetch_bytes_max, kShareResponseBytesMax))));
         const ShareRead read{.demand = {.member_id = key_.member_id,
                                         .records_max = body->max_records,
                                         .is_strict = body->share_acquire_mode == kRecordLimitMode},
@@ -121,6 +127,11 @@ class ShareRequest {
             for (const TopicPartition& place : order_) seen.push_back(parts_[place].records.watch);
             std::ranges::sort(seen, {}, &node::WatchedPartition::owner);
             co_await node::wait_for_progress(core_, seen, deadline);
+            // Nobody would release the locks of a session that another connection has closed.
+            const auto is_open = [&](node::Core& there) {
+                return there.part<ShareService>().is_open(key_);
+            };
+            if (!co_await node::on(&core_, &core_of_session(core_, key_), is_open)) break;
             // The privileges may have changed during the wait.
             if (view_ != core_.view) resolve();
         }
@@ -182,6 +193,7 @@ class ShareRequest {
             &core_, &core_of_session(core_, key_),
             [&](node::Core& there) { return there.part<ShareService>().use_session(wanted); });
         if (!plan) co_return plan.error();
+        key_.serial = plan->serial;
         order_ = std::move(plan->partitions);
         const bool fetches =
             !is_closing_ && request_.api->key == std::to_underlying(protocol::ApiKey::kShareFetch);
@@ -217,24 +229,25 @@ class ShareRequest {
         }
     }
 
-    Task<ErrorCode> acknowledge_part(node::Core* owner, TopicPartition place, SharePart* part,
-                                     bool is_waiting, Instant deadline) {
-        const auto log = owner->shard.find(place.topic, PartitionId(place.partition));
-        if (log == nullptr) co_return owner->missing_error(place.topic, ErrorCode::kUnknownTopicId);
-        part->leader = hint_of(*owner, *log);
-        const auto leader = owner->part<ShareService>().find_leader(key_.group_id, place);
-        if (is_waiting) {
-            // A later leader knows nothing of the acknowledgement.
-            if (leader == nullptr || leader->token() != part->token) {
-                co_return ErrorCode::kNotLeaderOrFollower;
-            }
-            co_return co_await leader->sync(deadline);
-        }
-        if (!log->leadership().is_here) co_return ErrorCode::kNotLeaderOrFollower;
-        if (leader == nullptr) co_return ErrorCode::kInvalidRecordState;
-        part->token = leader->token();
+    ErrorCode apply_acknowledgements(node::Core& owner, TopicPartition place, SharePart& part) {
+        const auto log = owner.shard.find(place.topic, PartitionId(place.partition));
+        if (log == nullptr) return owner.missing_error(place.topic, ErrorCode::kUnknownTopicId);
+        part.leader = hint_of(owner, *log);
+        if (!log->leadership().is_here) return ErrorCode::kNotLeaderOrFollower;
+        const auto leader = owner.part<ShareService>().find_leader(key_.group_id, place);
+        if (leader == nullptr) return ErrorCode::kInvalidRecordState;
+        part.token = leader->token();
         if (writer_) leader->set_dead_letter_writer(*writer_);
-        co_return leader->acknowledge(key_.member_id, part->acknowledgements);
+        return leader->acknowledge(key_.member_id, part.acknowledgements);
+    }
+
+    Task<ErrorCode> await_stored(node::Core* owner, TopicPartition place, std::int64_t token,
+                                 Instant deadline) {
+        const auto leader = owner->part<ShareService>().find_leader(key_.group_id, place);
+        // A later leader does not have the acknowledgements.
+        if (leader == nullptr || leader->token() != token)
+            co_return ErrorCode::kNotLeaderOrFollower;
+        co_return co_await leader->sync(deadline);
     }
 
     Task<ErrorCode> fetch_part(node::Core* owner, TopicPartition place, SharePart* part,

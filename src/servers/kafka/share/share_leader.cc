@@ -26,6 +26,9 @@ namespace {
 constexpr Duration kShareIdleTime = seconds(60);
 constexpr Duration kShareTokenCheckInterval = seconds(5);
 constexpr Duration kShareRetryPause = milliseconds(100);
+/// The pause after an error that is unlikely to go away by itself.
+constexpr Duration kShareRejectionPause = seconds(2);
+constexpr std::int64_t kShareUnthrottledBytes = 4096;
 constexpr Duration kDeadLetterPauseMax = seconds(10);
 
 bool is_aborted_batch(const record::BatchHeader& header,
@@ -65,7 +68,7 @@ void ShareLeader::stop() {
 }
 
 void ShareLeader::refresh() {
-    const node::TopicView* const topic = core_.view->find(log_->key().topic);
+    const node::TopicView* const topic = core_.view->find(log_->key().topic_id);
     if (topic == nullptr || topic->is_hidden() || log_->is_closed() ||
         !log_->leadership().is_here || log_->leader_epoch() != epoch_) {
         return stop();
@@ -88,16 +91,17 @@ Task<std::optional<Offset>> ShareLeader::initial_offset(const access::Caller* op
     co_return found->offset == kNoOffset ? end : std::min(found->offset, end);
 }
 
-Task<bool> ShareLeader::open(access::Caller opener) {
+Task<ErrorCode> ShareLeader::open(access::Caller opener) {
     const std::optional<Offset> initial = co_await initial_offset(&opener);
-    if (!initial || is_stopped_) co_return false;
+    if (!initial || is_stopped_) co_return ErrorCode::kNotLeaderOrFollower;
     const std::uint64_t checks = checks_requested_;
     const coordination::ShareProgressReply reply = co_await coordinators::write_share_progress(
         &core_, {.group_id = group_id_,
-                 .topic = log_->key().topic,
+                 .topic = log_->key().topic_id,
                  .partition = log_->key().partition.value,
                  .progress = {.start_offset = initial->value}});
-    if (reply.error != ErrorCode::kNone || is_stopped_) co_return false;
+    if (reply.error != ErrorCode::kNone) co_return reply.error;
+    if (is_stopped_) co_return ErrorCode::kNotLeaderOrFollower;
     auto progress =
         delivery::decode_progress(reply.progress.start_offset, reply.progress.share.state);
     if (!progress) {
@@ -117,40 +121,53 @@ Task<bool> ShareLeader::open(access::Caller opener) {
     checks_confirmed_ = checks;
     confirmed_at_ = core_.ports.clock.now();
     wake_fetches();
-    co_return true;
+    co_return ErrorCode::kNone;
 }
 
-/// Returns false if the write should be repeated after a pause.
-Task<bool> ShareLeader::write_progress() {
+/// Returns the pause before the next write.
+Task<Duration> ShareLeader::write_progress() {
     const std::uint64_t version = state_->version();
     const std::uint64_t checks = checks_requested_;
     delivery::Progress progress = state_->progress();
     if (Offset(progress.next_offset) > log_->local_log_start_offset()) {
         progress.leader_epoch = log_->epoch_of(Offset(progress.next_offset - 1));
     }
+    std::string encoded = delivery::encode_progress(progress);
+    const auto size = std::ssize(encoded);
     const coordination::ShareProgressReply reply = co_await coordinators::write_share_progress(
         &core_, {.group_id = group_id_,
-                 .topic = log_->key().topic,
+                 .topic = log_->key().topic_id,
                  .partition = log_->key().partition.value,
                  .progress = {.start_offset = progress.start_offset(),
                               .share = {.token = token_,
                                         .sequence = static_cast<std::int64_t>(version),
-                                        .state = delivery::encode_progress(progress)}}});
+                                        .state = std::move(encoded)}}});
     if (reply.error == ErrorCode::kFencedStateEpoch) stop();
-    if (reply.error != ErrorCode::kNone) co_return false;
+    if (reply.error == ErrorCode::kInvalidCommitOffsetSize) {
+        core_.ports.log.error(
+            "the state of a share group is too large: raise segment.bytes of __consumer_offsets",
+            {{"group", group_id_}});
+        co_return kShareRejectionPause;
+    }
+    if (reply.error != ErrorCode::kNone) co_return kShareRetryPause;
     stored_version_ = version;
     confirmed_at_ = core_.ports.clock.now();
     if (std::exchange(checks_confirmed_, checks) != checks) wake_fetches();
     progressed_.notify_all();
-    co_return true;
+    // A tiny acknowledgement can rewrite a large state, so large writes are limited to 1 MB/s.
+    co_return size <= kShareUnthrottledBytes ? Duration{} : Duration{size * 1000};
 }
 
 Task<void> ShareLeader::run(access::Caller opener) {
     port::Clock& clock = core_.ports.clock;
-    const bool is_open = co_await open(std::move(opener));
+    const ErrorCode error = co_await open(std::move(opener));
+    const bool is_open = error == ErrorCode::kNone;
     // The next fetch starts another leader. The pause keeps it from doing so at once.
-    if (!is_open && !is_stopped_)
-        co_await progressed_.wait_until(clock, clock.now() + kShareRetryPause);
+    if (!is_open && !is_stopped_) {
+        const Duration pause =
+            error == ErrorCode::kGroupIdNotFound ? kShareRejectionPause : kShareRetryPause;
+        co_await progressed_.wait_until(clock, clock.now() + pause);
+    }
     while (is_open && !is_stopped_) {
         const Instant idle_at = used_at_ + settings_.limits.lock_duration + kShareIdleTime;
         if (clock.now() >= idle_at) break;
@@ -162,9 +179,11 @@ Task<void> ShareLeader::run(access::Caller opener) {
         if (is_stopped_) break;
         if (stored_version_ == state_->version() && checks_confirmed_ == checks_requested_) {
             co_await has_work_.wait_until(clock, std::min(state_->next_expiry(), idle_at));
-        } else if (!co_await write_progress() && !is_stopped_) {
-            co_await progressed_.wait_until(clock, clock.now() + kShareRetryPause);
+            continue;
         }
+        const Duration pause = co_await write_progress();
+        if (pause > Duration{} && !is_stopped_)
+            co_await progressed_.wait_until(clock, clock.now() + pause);
     }
     stop();
 }
@@ -173,7 +192,7 @@ Task<void> ShareLeader::run(access::Caller opener) {
 bool ShareLeader::has_dead_letter_topic() const {
     if (settings_.dead_letter_topic.empty()) return false;
     const node::TopicView* const topic = core_.view->find(settings_.dead_letter_topic);
-    return topic == nullptr || topic->topic->id != log_->key().topic;
+    return topic == nullptr || topic->topic->id != log_->key().topic_id;
 }
 
 void ShareLeader::handle_dead_letters() {
@@ -247,7 +266,7 @@ void ShareLeader::set_dead_letter_writer(const DeadLetterWriter& writer) {
 
 Task<std::expected<Buffer, ErrorCode>> ShareLeader::load(partition::ReadResult stored,
                                                          const access::Caller* caller) {
-    const node::TopicView* const topic = core_.view->find(log_->key().topic);
+    const node::TopicView* const topic = core_.view->find(log_->key().topic_id);
     if (topic == nullptr) co_return std::unexpected(ErrorCode::kUnknownTopicId);
     if (topic->config.encrypts_values && stored.size_bytes > 0) {
         BusyTime unmeasured;
@@ -305,7 +324,7 @@ Task<std::expected<SharedRecords, ErrorCode>> ShareLeader::fetch(ShareRead read)
     used_at_ = core_.ports.clock.now();
     const partition::Isolation isolation = settings_.isolation;
     SharedRecords shared;
-    shared.watch = {.topic = log_->key().topic,
+    shared.watch = {.topic = log_->key().topic_id,
                     .partition = log_->key().partition.value,
                     .owner = core_.id(),
                     .readable_to = log_->readable_to(isolation),

@@ -86,9 +86,9 @@ class ShareLeader : public std::enable_shared_from_this<ShareLeader> {
     }
 
   private:
-    [[nodiscard]] port::Task<bool> open(access::Caller opener);
+    [[nodiscard]] port::Task<protocol::ErrorCode> open(access::Caller opener);
     [[nodiscard]] port::Task<std::optional<Offset>> initial_offset(const access::Caller* opener);
-    [[nodiscard]] port::Task<bool> write_progress();
+    [[nodiscard]] port::Task<Duration> write_progress();
     static port::Task<void> drain_dead_letters(std::shared_ptr<ShareLeader> self);
     [[nodiscard]] bool has_dead_letter_topic() const;
     void handle_dead_letters();

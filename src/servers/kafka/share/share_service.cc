@@ -66,7 +66,7 @@ std::expected<ShareSessionPlan, ErrorCode> ShareService::use_session(
     if (const ErrorCode error = session.advance(request.epoch); error != ErrorCode::kNone) {
         return std::unexpected(error);
     }
-    ShareSessionPlan plan;
+    ShareSessionPlan plan{.serial = found->second.serial};
     if (request.epoch == delivery::kClosingEpoch) {
         plan.partitions.assign(session.all_partitions().begin(), session.all_partitions().end());
         sessions_.erase(found);
@@ -83,9 +83,13 @@ std::expected<ShareSessionPlan, ErrorCode> ShareService::use_session(
     return plan;
 }
 
-std::vector<TopicPartition> ShareService::close_session(const ShareSessionKey& key) {
+bool ShareService::is_open(const ShareSessionKey& key) const {
     const auto found = sessions_.find({key.group_id, key.member_id});
-    if (found == sessions_.end() || found->second.serial != key.serial) return {};
+    return found != sessions_.end() && found->second.serial == key.serial;
+}
+
+std::vector<TopicPartition> ShareService::close_session(const ShareSessionKey& key) {
+    if (!is_open(key)) return {};
     return use_session({.key = key, .epoch = delivery::kClosingEpoch})->partitions;
 }
 
@@ -99,7 +103,7 @@ std::shared_ptr<ShareLeader> ShareService::start_leader(const std::string& group
                                                         partition::PartitionPtr log,
                                                         const access::Caller& opener) {
     if (is_stopping_) return nullptr;
-    const LeaderKey key({log->key().topic, log->key().partition.value}, group_id);
+    const LeaderKey key({log->key().topic_id, log->key().partition.value}, group_id);
     auto leader = std::make_shared<ShareLeader>(core_, counters_, work_, group_id, std::move(log));
     leaders_[key] = leader;
     core_.ports.spawn.spawn(run_leader(this, key, leader, opener));

@@ -35,6 +35,7 @@ struct ShareSessionPlan {
     std::vector<delivery::TopicPartition> partitions = {};
     /// The partitions that the session did not fetch before.
     std::set<delivery::TopicPartition> new_partitions = {};
+    std::uint64_t serial = 0;
 };
 
 /// A client may use two connections for one session, so a session belongs to the core that
@@ -52,6 +53,7 @@ class ShareService final : public node::Part {
     /// Opens, continues or closes a session, depending on the request's epoch.
     [[nodiscard]] std::expected<ShareSessionPlan, protocol::ErrorCode> use_session(
         const ShareSessionRequest& request);
+    [[nodiscard]] bool is_open(const ShareSessionKey& key) const;
     /// Closes the session unless a later one has replaced it. Returns its partitions.
     [[nodiscard]] std::vector<delivery::TopicPartition> close_session(const ShareSessionKey& key);
 
