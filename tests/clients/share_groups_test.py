@@ -74,8 +74,8 @@ class Member:
         self.epoch += 1
         return response["Responses"][0]["Partitions"][0] if response["Responses"] else response
 
-    def poll(self, count: int = 100, wait_ms: int = PATIENCE_S * 500) -> dict:
-        return self.send("ShareFetch", [], MaxWaitMs=int(wait_ms), MaxRecords=count, ShareAcquireMode=1)
+    def poll(self, count: int = 100, wait_ms: int = 30_000) -> dict:
+        return self.send("ShareFetch", [], MaxWaitMs=wait_ms, MaxRecords=count, ShareAcquireMode=1)
 
     def fetch(self, count: int = 100) -> list[tuple[int, str, int]]:
         """Waits for records. Returns the offset, value and delivery count of each."""

@@ -105,8 +105,7 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     kNoMinimum, kNoMaximum, "none|per-key"},
      .synonyms = {}},
     {.definition = {"errors.deadletterqueue.group.enable", kBoolean, "false",
-                    "Whether share groups may use this topic as a dead-letter queue.", kNoMinimum,
-                    kNoMaximum, "", "true=share groups are not supported"},
+                    "Accepted but ignored: ACLs decide who may write dead letters to a topic."},
      .synonyms = {}},
     {.definition = {"external.definition", kString, "",
                     "The URL and format of an external table or location, which has no records. "

@@ -333,6 +333,8 @@ Task<std::expected<SharedRecords, ErrorCode>> ShareLeader::fetch(ShareRead read)
                     .leader_epoch = epoch_,
                     .changes = changes_,
                     .changes_seen = *changes_};
+    // The watch of a stopped leader fires at once, so that the fetch starts its successor.
+    if (is_stopped_) --shared.watch.changes_seen;
     if (!state_ || is_stopped_ || checks_confirmed_ != checks_requested_) co_return shared;
     if (used_at_ >= confirmed_at_ + kShareTokenCheckInterval) {
         verify();
