@@ -246,7 +246,8 @@ def test_every_record_is_processed_or_dead_lettered_while_consumers_and_nodes_ar
             node.start()
 
         def lags() -> list:
-            return [row["lag"] for row in json.loads(dlog(cluster, "group", "describe", "g", "--json"))[0]["partitions"]]
+            (group,) = json.loads(dlog(cluster, "group", "describe", "g", "--json"))
+            return [row["lag"] for row in group["partitions"]]
 
         eventually(lags, equals=[0, 0, 0], ignoring=AssertionError, interval_s=0.2)
         poison = {value.encode() for value in values if not value.startswith("job")}

@@ -91,7 +91,8 @@ Task<bool> consume_once(Wire& wire, std::string member, std::int32_t epoch, Queu
     history.accepted.insert(accepted.begin(), accepted.end());
     const auto result = co_await attempt(wire, 2, std::move(acknowledge));
     if (!result || result->message.error_code != ErrorCode::kNone) co_return false;
-    if (result->message.responses.at(0).partitions.at(0).error_code == ErrorCode::kNone) {
+    if (!accepted.empty() &&
+        result->message.responses.at(0).partitions.at(0).error_code == ErrorCode::kNone) {
         history.confirmed.insert(accepted.begin(), accepted.end());
     }
     co_return true;

@@ -33,7 +33,8 @@ TEST_CASE("a topology runs once its sources exist, and its internal topics have 
     const Layout waiting = layout_with(topology, {{"left", 8}, {"right", 3}});
     CHECK(waiting.status->code == StatusCode::kMissingInternalTopics);
     CHECK(waiting.tasks.empty());
-    CHECK(waiting.missing_topics == std::vector<TopicInfo>{{"moved", 3}, {"store", 3}});
+    CHECK(waiting.missing_topics ==
+          std::vector<TopicInfo>{{"moved", 3, 0, {}}, {"store", 3, 0, {}}});
     const Layout ready =
         layout_with(topology, {{"left", 8}, {"right", 3}, {"moved", 3}, {"store", 3}});
     CHECK(ready.tasks == std::vector<TaskGroup>{{"0", 8, false}, {"1", 3, true}});
@@ -45,7 +46,7 @@ TEST_CASE("a topology runs once its sources exist, and its internal topics have 
     topology = join_topology();
     topology.subtopologies[1].copartition_groups.clear();
     CHECK(layout_with(topology, {{"left", 8}, {"right", 3}}).missing_topics ==
-          std::vector<TopicInfo>{{"moved", 8}, {"store", 8}});
+          std::vector<TopicInfo>{{"moved", 8, 0, {}}, {"store", 8, 0, {}}});
     CHECK(layout_with(topology, {{"left", 15'000}, {"right", 3}}).status->detail.contains("limit"));
 }
 

@@ -28,7 +28,8 @@ public class ShareWorker {
             if (!onlyCounts) {
                 while (true) work(consumer);
             }
-            for (long left = Long.parseLong(arguments[3]); left > 0; ) left -= consumer.poll(Duration.ofSeconds(1)).count();
+            long left = Long.parseLong(arguments[3]);
+            while (left > 0) left -= consumer.poll(Duration.ofSeconds(1)).count();
             consumer.commitSync();
         }
     }

@@ -15,7 +15,8 @@ public class StreamsCount {
         settings.put("state.dir", arguments[4]);
         settings.put("group.protocol", "streams");
         settings.put("processing.guarantee", "exactly_once_v2");
-        settings.put("dsl.store.suppliers.class", "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
+        settings.put("dsl.store.suppliers.class",
+                "org.apache.kafka.streams.state.BuiltInDslStoreSuppliers$InMemoryDslStoreSuppliers");
         settings.put("default.key.serde", Serdes.String().getClass());
         settings.put("default.value.serde", Serdes.String().getClass());
         StreamsBuilder builder = new StreamsBuilder();
