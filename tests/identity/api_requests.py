@@ -126,4 +126,4 @@ REQUESTS: dict[str, tuple[int | None, dict]] = {
 # Their answers tell what there is, less what the client may not see.
 LISTS = {"Metadata/all", "ListGroups", "ListTransactions", "ListConfigResources"}
 # They ask no rules.
-OPEN = {"SaslHandshake", "ApiVersions", "SaslAuthenticate"}
+OPEN = {"SaslHandshake", "ApiVersions", "SaslAuthenticate", "GetTelemetrySubscriptions", "PushTelemetry"}

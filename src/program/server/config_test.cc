@@ -196,8 +196,6 @@ TEST_CASE("a list grows by each flag of its name, and may be one in the file") {
     CHECK(!apply_toml(file, "rack = [\"a\"]\n", "node.toml"));
 }
 
-}  // namespace dlog::server
-
 TEST_CASE("a list of node ids gives each node its own loopback ports, unless they are set") {
     const NamedValue flags[] = {
         {"node-id", "2"}, {"cluster-nodes", "1,2,3"}, {"postgres", "127.0.0.1:5432"}};
@@ -213,3 +211,5 @@ TEST_CASE("a list of node ids gives each node its own loopback ports, unless the
         CHECK(load_config(bad, {}).error().message.contains("ids from 1 to 50"));
     }
 }
+
+}  // namespace dlog::server
