@@ -17,7 +17,7 @@ FETCHES = 3000
 
 
 def fetch_cpu_us(cluster: NodeCluster, topic: str) -> float:
-    described = json.loads(dlog(cluster.nodes[1], "topic", "describe", topic, "--json"))
+    (described,) = json.loads(dlog(cluster.nodes[1], "topic", "describe", topic, "--json"))
     with wire.Connection(cluster.nodes[described["partitions"][0]["leader"]].port) as connection:
         before = sum(exact_cpu_s(node.pid) for node in cluster.nodes.values())
         for _ in range(FETCHES):

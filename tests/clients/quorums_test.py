@@ -20,7 +20,7 @@ needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="root is required to c
 
 
 def leader_of(node, topic: str) -> int:
-    return json.loads(dlog(node, "topic", "describe", topic, "--json"))["partitions"][0]["leader"]
+    return json.loads(dlog(node, "topic", "describe", topic, "--json"))[0]["partitions"][0]["leader"]
 
 
 def fetch(node, topic: str) -> list[bytes] | int:

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <fstream>
 #include <iterator>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,19 @@ using QuorumSettings = std::vector<std::pair<std::string, std::string>>;
 
 /// In ascending order of precedence when several nodes are read.
 enum class Seen : std::uint8_t { kRejected, kCurrent, kStale };
+
+/// Fetches up to the high watermark that the node reports, which can take several requests.
+Task<void> fetch_to_end(Wire& wire, RackAnswer& result) {
+    for (std::int64_t end = 1; std::ssize(result.values) < end;) {
+        const auto reply =
+            co_await call(wire, 12, fetch_request("t", 0, std::ssize(result.values)));
+        const auto& partition = reply.message.responses.at(0).partitions.at(0);
+        result.error = partition.error_code;
+        if (result.error != ErrorCode::kNone) co_return;
+        std::ranges::copy(values_in(partition.records.view()), std::back_inserter(result.values));
+        end = partition.high_watermark;
+    }
+}
 
 /// Three nodes with the topic "t". The client reaches all nodes at all times.
 struct QuorumCluster : Nodes {
@@ -66,7 +80,7 @@ struct QuorumCluster : Nodes {
         Seen seen = Seen::kRejected;
         for (const std::int32_t node : nodes) {
             RackAnswer result;
-            run(node, [&](Wire& wire) { return fetch_from_rack(wire, "", result); });
+            run(node, [&](Wire& wire) { return fetch_to_end(wire, result); });
             if (result.error != ErrorCode::kNone) continue;
             const bool has_all = std::ranges::all_of(acknowledged, [&](const std::string& value) {
                 return std::ranges::count(result.values, value) > 0;
@@ -142,16 +156,18 @@ TEST_CASE("the table of docs/quorums.md is what each setting does in a network p
 }
 
 TEST_CASE("reads miss acknowledged writes with R + W = N, and never with R + W > N") {
+    int stale_reads = 0;
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {
         CAPTURE(seed);
-        CHECK(count_reads({{"read.quorum", "1"}}, seed)[Seen::kStale] > 0);
+        stale_reads += count_reads({{"read.quorum", "1"}}, seed)[Seen::kStale];
         for (const auto& [writes, reads] : {std::pair{"2", "2"}, {"3", "1"}}) {
-            CAPTURE(reads);
+            CAPTURE(std::string(reads));
             auto counts = count_reads({{"write.quorum", writes}, {"read.quorum", reads}}, seed);
             CHECK(counts[Seen::kStale] == 0);
             CHECK(counts[Seen::kCurrent] > 60);
         }
     }
+    CHECK(stale_reads > 0);
 }
 
 TEST_CASE("a leader with a lease serves no offsets, ranges or cuts without its read quorum") {

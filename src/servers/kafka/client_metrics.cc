@@ -153,6 +153,10 @@ port::Task<Response> handle_get_telemetry_subscriptions(Request request) {
     // Cumulative counters stay correct if a push is lost.
     response.delta_temporality = false;
     response.requested_metrics = std::move(requested.prefixes);
+    // franz-go takes "*" for a prefix, and expects an empty string for all metrics.
+    if (request.software->name == "kgo") {
+        std::ranges::replace(response.requested_metrics, metadata::kAllMetrics, "");
+    }
     co_return respond(request, response);
 }
 
