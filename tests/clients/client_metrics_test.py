@@ -120,7 +120,7 @@ def test_subscriptions_are_validated_merged_and_backed_up(node, tmp_path):
     listed = dlog(node, "config", "subscriptions")
     assert "b\n  interval.ms = 7000  (subscription)\n" in listed
     dlog(node, "backup", "create", tmp_path / "backup")
-    with Node() as restored:
+    with Node(tmp_path / "restored") as restored:
         dlog(restored, "backup", "restore", tmp_path / "backup")
         restored.stop()
         restored.start()
