@@ -49,7 +49,7 @@ LeaderHint hint_of(const node::Core& owner, const partition::Partition& partitio
             .epoch = leadership.epoch};
 }
 
-port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_latest(
+port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_confirmed(
     node::Core& owner, TopicId topic, PartitionId number) {
     partition::PartitionPtr partition = owner.shard.find(topic, number);
     if (partition == nullptr) co_return std::unexpected(owner.missing_error(topic));
@@ -61,14 +61,19 @@ port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_lat
     while (is_settling() && clock.now() < deadline) {
         (void)co_await partition->progress().wait_until(clock, deadline);
     }
-    if (partition->config().has_read_quorum && partition->leadership().is_here) {
-        snapshots::QuorumRead reads[] = {{topic, number}};
-        co_await snapshots::confirm_reads(&owner, reads);
-        if (reads[0].error != protocol::ErrorCode::kNone) co_return std::unexpected(reads[0].error);
-    }
     const bool is_latest = partition->leadership().is_here && partition->may_serve_reads();
     if (!is_latest) co_return std::unexpected(protocol::ErrorCode::kNotLeaderOrFollower);
     co_return partition;
+}
+
+port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_latest(
+    node::Core& owner, TopicId topic, PartitionId number) {
+    auto found = co_await find_confirmed(owner, topic, number);
+    if (!found || !(*found)->config().has_read_quorum) co_return found;
+    snapshots::QuorumRead reads[] = {{topic, number}};
+    co_await snapshots::confirm_reads(&owner, reads);
+    if (reads[0].error != protocol::ErrorCode::kNone) co_return std::unexpected(reads[0].error);
+    co_return co_await find_confirmed(owner, topic, number);
 }
 
 std::optional<NodeId> nearer_replica(node::Core& owner, const partition::Partition& partition,

@@ -40,8 +40,12 @@ struct LeaderHint {
 /// Call it on the partition's core.
 [[nodiscard]] LeaderHint hint_of(const node::Core& owner, const partition::Partition& partition);
 /// Returns the partition if this replica is the leader and knows the latest committed offset, or
-/// else the error for the client. A newly elected leader waits briefly for that offset. If the
-/// topic has a read quorum, that must confirm the offset. Call it on the partition's core.
+/// else the error for the client. A newly elected leader waits briefly for that offset. Call it on
+/// the partition's core, after `snapshots::confirm_reads`.
+[[nodiscard]] port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>>
+find_confirmed(node::Core& owner, TopicId topic, PartitionId number);
+/// Like `find_confirmed`, but it first confirms the read if the topic has a read quorum. That can
+/// take 500 ms, so a request for many partitions confirms them together instead.
 [[nodiscard]] port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_latest(
     node::Core& owner, TopicId topic, PartitionId number);
 /// Returns the preferred read replica for a consumer in `rack` (KIP-392): a replica in that rack

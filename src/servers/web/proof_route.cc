@@ -1,4 +1,5 @@
 #include "web/proof_route.h"
+#include "snapshots/read_quorum.h"
 
 #include <algorithm>
 #include <optional>
@@ -151,6 +152,14 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
     if (what == "keys") co_return tell_keys(*core, *ledger);
     if (what == "witness") co_return co_await tell_witness(core);
     if (what == "changed") co_return tell_changed(*ledger);
+    if (ledger->log()->config().has_read_quorum) {
+        snapshots::QuorumRead reads[] = {{topic, partition}};
+        co_await snapshots::confirm_reads(core, reads);
+        if (reads[0].error != protocol::ErrorCode::kNone) {
+            co_return say(
+                503, "This node cannot reach the replicas that the topic's read.quorum requires.");
+        }
+    }
     // The response covers all records acknowledged before the request, if the Merkle tree catches
     // up in time.
     const Instant deadline = core->ports.clock.now() + kProofTimeout;

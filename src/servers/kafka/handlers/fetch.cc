@@ -170,7 +170,8 @@ std::vector<FetchPart> resolve(const Request& request, const node::MetadataSnaps
         if (part.error == ErrorCode::kNone) {
             part.topic_id = named.topic->topic->id;
             part.owner = named.topic->owner(item->key.partition);
-            part.needs_quorum = named.topic->config.read_quorum.has_value();
+            // A cut was confirmed when it was taken.
+            part.needs_quorum = named.topic->config.read_quorum && isolation != Isolation::kCut;
             part.is_encrypted =
                 named.topic->config.encrypts_values && request.client_id != protocol::kCopyClientId;
         }

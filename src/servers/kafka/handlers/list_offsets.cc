@@ -133,7 +133,7 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
     }
     OffsetsResult& answer = *part->answer;
     const auto latest =
-        co_await find_latest(*owner, part->topic_id, PartitionId(answer.partition_index));
+        co_await find_confirmed(*owner, part->topic_id, PartitionId(answer.partition_index));
     if (!latest) {
         answer.error_code = latest.error();
         co_return;
@@ -207,6 +207,12 @@ port::Task<Response> handle_list_offsets(Request request) {
                                  ? std::max(milliseconds(body->timeout_ms), kRemoteSearchTimeoutMin)
                                  : kRemoteSearchTimeout;
     const Instant deadline = core.ports.clock.now() + timeout;
+    const auto is_latest = [](const OffsetsPart& part) { return part.asked->timestamp == kLatest; };
+    // A replica's own end is a diagnostic, which must work without a quorum.
+    if (body->replica_id != protocol::kDebuggingConsumer ||
+        !std::ranges::all_of(parts, is_latest)) {
+        co_await confirm_routed(&core, &parts);
+    }
     co_await visit_owners(&core, &parts, [&](node::Core* owner, OffsetsPart* part) {
         return find_offset(owner, part, &*body, request.caller, deadline);
     });

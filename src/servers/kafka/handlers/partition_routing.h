@@ -15,6 +15,7 @@
 #include "port/task.h"
 #include "port/time_slice.h"
 #include "protocol/error_code.h"
+#include "snapshots/read_quorum.h"
 
 namespace dlog::kafka {
 
@@ -116,6 +117,26 @@ template <class Part, class Body, class Response, class Find, class Check>
         }
     }
     return parts;
+}
+
+/// Confirms the reads of topics with a read quorum. A part that fails gets its error, and is
+/// removed.
+template <class Part>
+port::Task<void> confirm_routed(node::Core* home, std::vector<Part>* parts) {
+    std::vector<snapshots::QuorumRead> reads;
+    std::vector<protocol::ErrorCode*> errors;
+    for (const Part& part : *parts) {
+        const node::TopicView* const topic = home->view->find(part.topic_id);
+        if (topic == nullptr || !topic->config.read_quorum) continue;
+        reads.push_back({part.topic_id, PartitionId(part.answer->partition_index)});
+        errors.push_back(&part.answer->error_code);
+    }
+    if (reads.empty()) co_return;
+    co_await snapshots::confirm_reads(home, reads);
+    for (std::size_t i = 0; i < reads.size(); ++i) *errors[i] = reads[i].error;
+    std::erase_if(*parts, [](const Part& part) {
+        return part.answer->error_code != protocol::ErrorCode::kNone;
+    });
 }
 
 /// Calls `visit(owner, part)` for each part on the core that owns it, then returns to `home`. The

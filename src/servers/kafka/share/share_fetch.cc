@@ -22,6 +22,7 @@
 #include "node/cross_core.h"
 #include "port/entropy.h"
 #include "protocol/messages/share_acknowledge.h"
+#include "snapshots/read_quorum.h"
 
 namespace dlog::kafka {
 
@@ -43,7 +44,7 @@ struct SharePart {
     CoreId owner = {};
     bool is_new = false;
     /// Set once the request has made sure that this node leads the partition.
-    bool is_confirmed = false;
+    bool is_visited = false;
     ErrorCode error = ErrorCode::kNone;
     std::optional<std::string> error_message = {};
     ErrorCode acknowledge_error = ErrorCode::kNone;
@@ -121,6 +122,7 @@ class ShareRequest {
                                         .is_strict = body->share_acquire_mode == kRecordLimitMode},
                              .bytes_max = bytes_max,
                              .caller = request_.caller};
+        co_await confirm();
         while (!co_await acquire(read)) {
             if (core_.stopping.is_raised() || core_.ports.clock.now() >= deadline) break;
             std::vector<node::WatchedPartition> seen;
@@ -229,6 +231,19 @@ class ShareRequest {
         }
     }
 
+    /// A failure ends the request after one pass, so `resolve` cannot clear its error.
+    Task<void> confirm() {
+        std::vector<snapshots::QuorumRead> reads;
+        for (const TopicPartition& place : order_) {
+            const node::TopicView* const topic = view_->find(place.topic);
+            if (parts_[place].error != ErrorCode::kNone || !topic->config.read_quorum) continue;
+            reads.push_back({place.topic, PartitionId(place.partition)});
+        }
+        if (!reads.empty()) co_await snapshots::confirm_reads(&core_, reads);
+        for (const snapshots::QuorumRead& one : reads)
+            parts_[{one.topic, one.partition.value}].error = one.error;
+    }
+
     ErrorCode apply_acknowledgements(node::Core& owner, TopicPartition place, SharePart& part) {
         const auto log = owner.shard.find(place.topic, PartitionId(place.partition));
         if (log == nullptr) return owner.missing_error(place.topic, ErrorCode::kUnknownTopicId);
@@ -254,12 +269,12 @@ class ShareRequest {
                                ShareRead read) {
         const PartitionId number(place.partition);
         auto& service = owner->part<ShareService>();
-        const bool is_first = !std::exchange(part->is_confirmed, true);
+        const bool is_first = !std::exchange(part->is_visited, true);
         const auto log = owner->shard.find(place.topic, number);
         if (log == nullptr) co_return owner->missing_error(place.topic, ErrorCode::kUnknownTopicId);
-        const bool is_latest = is_first
-                                   ? (co_await find_latest(*owner, place.topic, number)).has_value()
-                                   : log->leadership().knows_committed && log->may_serve_reads();
+        const bool is_latest =
+            is_first ? (co_await find_confirmed(*owner, place.topic, number)).has_value()
+                     : log->leadership().knows_committed && log->may_serve_reads();
         part->leader = hint_of(*owner, *log);
         if (!is_latest || !log->leadership().is_here || log->is_closed()) {
             co_return ErrorCode::kNotLeaderOrFollower;

@@ -76,7 +76,7 @@ void redact_tier_errors(const std::vector<RangesPart>& parts) {
 port::Task<void> find_range(node::Core* owner, RangesPart* part, const ListRangesRequest* body) {
     RangesResult& answer = *part->answer;
     const auto latest =
-        co_await find_latest(*owner, part->topic_id, PartitionId(answer.partition_index));
+        co_await find_confirmed(*owner, part->topic_id, PartitionId(answer.partition_index));
     if (!latest) {
         answer.error_code = latest.error();
         co_return;
@@ -163,6 +163,7 @@ port::Task<Response> handle_list_ranges(Request request) {
         co_await put_cuts(&core, &*body, std::move(parts), &response);
         co_return respond(request, response);
     }
+    co_await confirm_routed(&core, &parts);
     co_await visit_owners(&core, &parts, [&](node::Core* owner, RangesPart* part) {
         return find_range(owner, part, &*body);
     });
