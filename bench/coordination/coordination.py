@@ -6,6 +6,7 @@ and the clients are Python threads. etcd's lock service gets its best case: one 
 
 import argparse
 import concurrent.futures
+import functools
 import pathlib
 import socket
 import statistics
@@ -128,7 +129,7 @@ def report_locks(node: Node, peer: etcd.Etcd, seconds: float, rounds: int) -> No
         for clients in (1, 8):
             names = [f"lock-{clients}-{number}".encode() for number in range(clients)]
             cases = {
-                label: lambda pid=pid, cycles=list(map(make, names)): run_cycles(pid, cycles, seconds)
+                label: functools.partial(run_cycles, pid, list(map(make, names)), seconds)
                 for label, (pid, make) in systems.items()
             }
             results = medians(cases, rounds)

@@ -155,7 +155,9 @@ func (l Leases) Acquire(ctx context.Context, name string, config LeaseConfig) (L
 func (l Leases) Renew(ctx context.Context, lease Lease) error { return l.change(ctx, "renew", lease) }
 
 // Release ends the lease. It has the errors of [Leases.Renew].
-func (l Leases) Release(ctx context.Context, lease Lease) error { return l.change(ctx, "release", lease) }
+func (l Leases) Release(ctx context.Context, lease Lease) error {
+	return l.change(ctx, "release", lease)
+}
 
 func (l Leases) change(ctx context.Context, verb string, lease Lease) error {
 	statement := "SELECT lease_" + verb + "($1::TEXT, $2::TEXT, $3::BIGINT)"

@@ -168,6 +168,13 @@ port::Task<Outcome<Lease>> Leases::serve_here(TopicId table, PartitionId partiti
     if (request->operation == Operation::kAcquire &&
         core_.shard.hybrid_clock().physical() == HybridTime{})
         co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
+    // The shard checks the read lease as of the start of this turn, but the process may have been
+    // paused since then, and a renewal writes nothing that would reveal a new leader.
+    if (request->operation == Operation::kRenew) {
+        const partition::PartitionPtr log = core_.shard.find(table, partition);
+        if (log == nullptr || log->promise_reads() <= core_.ports.clock.exact_now())
+            co_return std::unexpected(ErrorCode::kNotLeaderOrFollower);
+    }
     auto reply = co_await shard->ask(Machine::Call{.request = request});
     if (reply) co_return std::move(reply->result);
     if (reply.error() != Machine::kDiskFull) co_return std::unexpected(reply.error());

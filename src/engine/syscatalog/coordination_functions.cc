@@ -1,4 +1,5 @@
-// The SQL functions for Snowflake ids, timestamps and leases (docs/coordination.md).
+#include "syscatalog/coordination_functions.h"
+
 #include <algorithm>
 #include <functional>
 #include <string>

@@ -48,8 +48,6 @@ void add_node_table(duckdb::DatabaseInstance& database, NodeTable table);
 
 /// Advisory locks, notifications, and the sessions of the node.
 void add_session_functions(duckdb::DatabaseInstance& database);
-/// Snowflake ids, timestamps and leases. Requires a transaction.
-void add_coordination_functions(duckdb::ClientContext& context);
 /// Returns the roles that `pg_roles` lists.
 std::vector<contract::Role> listed_roles(duckdb::ClientContext& context);
 /// Roles and their privileges.

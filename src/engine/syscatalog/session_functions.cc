@@ -17,6 +17,7 @@
 #include "digest/hash.h"
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
+#include "syscatalog/coordination_functions.h"
 #include "syscatalog/index_progress.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"

@@ -3,6 +3,7 @@
 
 #include "base/result.h"
 #include "client/coordination/requests.h"
+#include "supervisor/engine_lane.h"
 #include "supervisor/requests/node_calls.h"
 
 namespace dlog::supervisor {
