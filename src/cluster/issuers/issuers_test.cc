@@ -270,8 +270,12 @@ TEST_CASE("ids are unique, timestamps increase and a lock has one valid holder d
         CAPTURE(seed);
         Deployment three({1, 2, 3}, seed);
         Nodes& nodes = three.nodes;
-        for (sim::Host* const host : nodes.hosts)
+        for (sim::Host* const host : nodes.hosts) {
+            nodes.world.kill(*host);
             host->set_clock_drift(nodes.world.random().between(-20, 20));
+            nodes.world.restart(*host);
+        }
+        nodes.wait_for_all();
         nodes.world.run_for(seconds(2));
         REQUIRE(
             three.finish(client::create_lease_table(three.cluster, "leases", 2, three.deadline())));
