@@ -10,8 +10,8 @@ import (
 
 func TestCountersIDsAndLocks(t *testing.T) {
 	client, ctx := connect(t), t.Context()
-	equal(t, must(client.Counter("Go's").Next(ctx)), 1)
-	equal(t, must(client.Counter("Go's").Take(ctx, 2)), []int64{2, 3})
+	equal(t, must(client.Counter("Tickets").Next(ctx)), 1)
+	equal(t, must(client.Counter("Tickets").Take(ctx, 2)), []int64{2, 3})
 	is(t, errorOf(client.SnowflakeIDs(ctx, 0)), dlog.ErrRejected)
 	ids := append(must(client.SnowflakeIDs(ctx, 5000)), must(client.SnowflakeIDs(ctx, 1))...)
 	equal(t, len(slices.Compact(ids)) == 5001 && slices.IsSorted(ids) && ids[4999]>>12&1023 == ids[0]>>12&1023, true)

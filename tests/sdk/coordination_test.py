@@ -45,14 +45,14 @@ def test_a_lease_is_a_row_that_only_the_node_writes(client, name):
     assert leases.describe("job") == lease
     assert code_of(leases.acquire, "job") == "55P03"
     assert code_of(leases.acquire, "other", ttl=0) == code_of(leases.acquire, "x" * 513) == "22023"
-    for statement in (f"DELETE FROM {name}", f"ALTER TABLE {name} ADD COLUMN more INT"):
-        with pytest.raises(dlog.RequestError, match="lease table"):
-            client.execute(statement)
+    assert code_of(client.execute, f"DELETE FROM {name}") == code_of(client.execute, f"TRUNCATE {name}") == "42809"
+    with pytest.raises(dlog.RequestError, match="lease table"):
+        client.execute(f"ALTER TABLE {name} ADD COLUMN more INT")
     with pytest.raises(dlog.RequestError, match=r"write\.caching=false"):
         client.admin.alter_settings(name, {"write.caching": True})
-    client.execute(f"TRUNCATE {name}")
-    assert code_of(leases.renew, lease) == "55D03"
+    client.execute(f"DROP TABLE {name}")
     assert leases.acquire("job").token > lease.token
+    assert code_of(leases.renew, lease) == "55D03"
     client.admin.create_topic(f"{name}_plain")
     assert code_of(client.leases(f"{name}_plain").acquire, "job") == "22023"
 

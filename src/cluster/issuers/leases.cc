@@ -22,15 +22,12 @@ using primitives::Operation;
 using protocol::ErrorCode;
 
 struct Leases::State {
-    struct Served {
-        std::shared_ptr<coordinators::CoordinatorShard<Machine>> shard;
-        /// The start offset of the last TRUNCATE. Another one replaces the shard.
-        Offset start;
-    };
+    using Shard = coordinators::CoordinatorShard<Machine>;
+    using Shards = std::map<PartitionId, std::shared_ptr<Shard>>;
 
     primitives::LeaseBudget budget;
     port::Gate work;
-    std::map<TopicId, std::map<PartitionId, Served>> tables;
+    std::map<TopicId, Shards> tables;
     /// The metadata that `tables` reflects.
     node::MetadataPtr view;
     bool is_stopping = false;
@@ -63,15 +60,9 @@ class Leases::Machine {
     static constexpr ErrorCode kDiskFull = ErrorCode::kKafkaStorageError;
 
     Machine(node::Core& core, const partition::PartitionPtr& /*log*/,
-            const coordinators::LedPartition& led)
-        : core_(core), state_(*core.part<Leases>().state_), leases_(state_.budget) {
-        if (const node::TopicView* const table = core.view->find(led.topic))
-            start_ = start_of(*table, led.partition);
-    }
+            const coordinators::LedPartition& /*led*/)
+        : core_(core), state_(*core.part<Leases>().state_), leases_(state_.budget) {}
 
-    static Offset start_of(const node::TopicView& table, PartitionId partition) {
-        return table.topic->catalog.current.start_offset(partition.value);
-    }
     static ErrorCode error_of(partition::Error error) {
         return error == partition::Error::kStorageFull
                    ? kDiskFull
@@ -80,11 +71,11 @@ class Leases::Machine {
 
     std::expected<void, std::string> replay(const record::BatchHeader& batch,
                                             const record::Record& one) {
-        if (batch.is_control() || one.offset < start_ || !one.key) return {};
+        if (batch.is_control() || !one.key) return {};
         std::optional<std::string_view> row;
         if (one.value) row = as_text(*one.value);
         if (leases_.replay(as_text(*one.key), row)) return {};
-        return std::unexpected("it is not a lease, or there are too many; TRUNCATE the table");
+        return std::unexpected("it is not a lease, or there are too many; drop the table");
     }
     Effects begin() {
         leases_.begin(core_.ports.clock.exact_now());
@@ -121,7 +112,6 @@ class Leases::Machine {
     node::Core& core_;
     State& state_;
     primitives::LeaseMachine leases_;
-    Offset start_;
 };
 
 Leases::Leases(node::Core& core) : core_(core), state_(std::make_unique<State>()) {}
@@ -153,10 +143,10 @@ port::Task<Outcome<Lease>> Leases::serve(const node::TopicView* table, LeaseRequ
 
 port::Task<Outcome<Lease>> Leases::serve_here(TopicId table, PartitionId partition,
                                               const LeaseRequest* request) {
-    const auto find = [&]() -> std::shared_ptr<coordinators::CoordinatorShard<Machine>> {
+    const auto find = [&]() -> std::shared_ptr<State::Shard> {
         const auto shards = state_->tables.find(table);
         if (shards == state_->tables.end() || !shards->second.contains(partition)) return nullptr;
-        return shards->second.at(partition).shard;
+        return shards->second.at(partition);
     };
     auto shard = find();
     if (shard == nullptr || shard->is_stopped()) {
@@ -195,26 +185,24 @@ void Leases::match_leaders(TopicId id) {
     };
     if (table == nullptr && !state_->tables.contains(id)) return;
     // Stopping a shard resumes its callers, so the map is complete before that.
-    std::map<PartitionId, State::Served> deposed = std::exchange(state_->tables[id], {});
-    std::vector<std::shared_ptr<coordinators::CoordinatorShard<Machine>>> created;
+    State::Shards deposed = std::exchange(state_->tables[id], {});
+    std::vector<std::shared_ptr<State::Shard>> created;
     for (std::int32_t i = 0; table != nullptr && i < table->partition_count(); ++i) {
         const PartitionId number(i);
         const std::optional<LeaderEpoch> epoch = epoch_here(number);
         if (!epoch) continue;
-        const Offset start = Machine::start_of(*table, number);
         const auto old = deposed.find(number);
-        if (old != deposed.end() && old->second.shard->epoch() == *epoch &&
-            !old->second.shard->is_stopped() && old->second.start == start) {
+        if (old != deposed.end() && old->second->epoch() == *epoch && !old->second->is_stopped()) {
             state_->tables[id].insert(deposed.extract(old));
             continue;
         }
-        created.push_back(std::make_shared<coordinators::CoordinatorShard<Machine>>(
+        created.push_back(std::make_shared<State::Shard>(
             core_, coordinators::LedPartition{id, number, *epoch}, state_->work));
-        state_->tables[id][number] = {created.back(), start};
+        state_->tables[id][number] = created.back();
     }
     if (state_->tables[id].empty()) state_->tables.erase(id);
     for (const auto& shard : created) shard->start();
-    for (const auto& [number, served] : deposed) served.shard->stop();
+    for (const auto& [number, shard] : deposed) shard->stop();
 }
 
 port::Task<std::expected<void, std::string>> Leases::start() {
@@ -246,7 +234,7 @@ void Leases::leadership_changed(TopicId topic) {
 void Leases::measure(node::MetricSums& sums) const {
     std::uint64_t count = 0;
     for (const auto& [id, shards] : state_->tables) {
-        for (const auto& [number, served] : shards) count += served.shard->counts();
+        for (const auto& [number, shard] : shards) count += shard->counts();
     }
     sums.gauge("dlog_leases", "Leases in the partitions that this node leads.", count);
     sums.gauge("dlog_lease_bytes", "The memory of those leases.", state_->budget.used_bytes);

@@ -11,8 +11,8 @@ import org.junit.jupiter.api.Test;
 class CoordinationTest extends Support {
     @Test
     void countersIdsAndLocks(DLogClient client) {
-        assertEquals(1, client.counter("Java's").next());
-        assertArrayEquals(new long[] {2, 3}, client.counter("Java's").take(2));
+        assertEquals(1, client.counter("Tickets").next());
+        assertArrayEquals(new long[] {2, 3}, client.counter("Tickets").take(2));
         assertEquals("22003", assertThrows(Rejected.class, () -> client.snowflakeIds(0)).code());
         long[] ids = client.snowflakeIds(5000);
         assertArrayEquals(ids, Arrays.stream(ids).sorted().distinct().toArray());
