@@ -61,6 +61,7 @@ struct LeaseOptions {
     /// What other clients see, such as the address of an elected leader. At most 4,096 bytes.
     std::string value = {};
     /// By default a unique name. A client that uses the present holder's name takes over at once.
+    /// A lock appends a unique suffix to prevent that.
     std::string holder = {};
     /// How long to wait for another holder. By default `acquire` does not wait, and `lock` waits
     /// without a limit.

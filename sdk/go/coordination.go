@@ -117,7 +117,7 @@ type Leases struct {
 }
 
 // Leases returns a handle without contacting a node. The usual table is "dlog_leases".
-func (c *Client) Leases(table string) Leases { return Leases{c, table} }
+func (c *Client) Leases(table string) Leases { return Leases{c, pgx.Identifier{table}.Sanitize()} }
 
 // Lease is a grant. Its fencing Token is greater than that of every earlier holder.
 type Lease struct {
@@ -168,7 +168,7 @@ func (l Leases) change(ctx context.Context, verb string, lease Lease) error {
 // Describe returns the present holder of a lease or lock, or the leader of an election. It fails with [ErrNotFound] if
 // there is none.
 func (l Leases) Describe(ctx context.Context, name string) (lease Lease, err error) {
-	query := fmt.Sprintf("SELECT name, holder, value, token FROM %s WHERE name = $1", pgx.Identifier{l.table}.Sanitize())
+	query := fmt.Sprintf("SELECT name, holder, value, token FROM %s WHERE name = $1", l.table)
 	rows, err := l.client.query(ctx, l.client.config.Timeout, query, name)
 	if err != nil {
 		return lease, err
@@ -194,6 +194,10 @@ type Lock struct {
 // Lock waits for a lease until ctx ends, and keeps renewing it. If ctx ends between attempts, it fails with
 // [ErrConflict].
 func (l Leases) Lock(ctx context.Context, name string, config LeaseConfig) (*Lock, error) {
+	if config.Holder != "" {
+		// Two locks with one holder's name would take over from each other.
+		config.Holder += "-" + rand.Text()
+	}
 	config = config.withDefaults()
 	for pause := 4 * time.Millisecond; ; pause = min(2*pause, 250*time.Millisecond) {
 		sent := time.Now()

@@ -18,6 +18,7 @@ from wire import decode_batches
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
 TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, NON_EMPTY_GROUP, INVALID_RECORD_STATE = 29, 30, 68, 121
+GROUP_ID_NOT_FOUND = 69
 DEAD_LETTERS = "errors.deadletterqueue.topic.name=dlq.jobs"
 COPIES = "errors.deadletterqueue.copy.record.enable=true"
 BRISK = {
@@ -156,12 +157,17 @@ def test_a_reset_and_a_restore_set_the_start_offset(node, tmp_path):
     topics = [{"TopicName": "jobs", "Partitions": [{"PartitionIndex": 0, "StartOffset": 0}]}]
     assert member.client.ask("AlterShareGroupOffsets", 0, GroupId="g", Topics=topics)["ErrorCode"] == NON_EMPTY_GROUP
     member.leave()
+    commit = [{"Name": "jobs", "Partitions": [{"PartitionIndex": 0, "CommittedOffset": 0}]}]
+    with Client(node.bootstrap) as consumer:
+        (topic,) = consumer.ask("OffsetCommit", 9, GroupId="g", Topics=commit)["Topics"]
+    assert topic["Partitions"][0]["ErrorCode"] == GROUP_ID_NOT_FOUND
     dlog(node, "group", "reset", "g", "--to", "1")
     member = Member(node)
     assert member.fetch(1) == [(1, "b", 1)] and member.acknowledge(1, ACCEPT) == 0
-    dlog(node, "backup", "create", tmp_path / "backup")
+    dlog(node, "backup", "create", tmp_path / "backup", "jobs")
     with Node(tmp_path / "restored") as restored:
         dlog(restored, "backup", "restore", tmp_path / "backup")
+        assert "share.auto.offset.reset = earliest" in dlog(restored, "config", "get", "--group", "g")
         assert Member(restored).fetch() == [(2, "c", 1)]
 
 
@@ -284,10 +290,13 @@ def test_kafkas_tool_describes_resets_and_deletes_a_share_group(node):
 def test_kafka_streams_counts_exactly_once_in_a_streams_group(kills, tmp_path):
     settings = BRISK | {"group-streams-initial-rebalance-delay-ms": "0", "group-streams-num-standby-replicas": "1"}
     with NodeCluster(tmp_path, settings=settings, steady_leaders=not kills) as cluster, contextlib.ExitStack() as stack:
-        dlog(cluster, "topic", "create", "words", "counts", "--partitions", 3)
+        dlog(cluster, "topic", "create", "counts", "--partitions", 3)
         workers, counts = Workers(tmp_path / "streams.log", stack), Reader(cluster, "counts", 3)
         command = [*java("StreamsCount", "frameworks"), cluster.bootstrap, "words", "counts", "app"]
         running = [workers.start(*command, tmp_path / f"state-{i}") for i in range(2 if kills else 1)]
+        if kills:  # The members must then join again to create their internal topics.
+            eventually(lambda: "NotReady" in dlog(cluster, "group", "list"))
+        dlog(cluster, "topic", "create", "words", "--partitions", 3)
         expected = collections.Counter()
 
         def latest() -> dict[str, int]:

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
+#include "client/admin/group_settings.h"
 #include "client/admin/groups.h"
 #include "client/partition_text.h"
 
@@ -131,8 +132,7 @@ port::Task<Result<void>> commit_offset_reset(Cluster& cluster, std::string group
     std::vector<CommittedOffset> offsets;
     for (const auto& [place, from, to] : resets)
         offsets.push_back({.topic = place.first, .partition = place.second, .offset = Offset(to)});
-    const auto committed =
-        co_await commit_offsets(cluster, group, Committer(), std::move(offsets), deadline);
+    const auto committed = co_await set_group_offsets(cluster, group, std::move(offsets), deadline);
     if (committed || committed.error().code != protocol::ErrorCode::kUnknownMemberId)
         co_return committed;
     co_return unexpected(

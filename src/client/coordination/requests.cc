@@ -127,6 +127,7 @@ port::Task<Decided<GrantedLease>> update_lease(Cluster& cluster, std::string tab
         .token = request.token,
         .ttl_ms = static_cast<std::int32_t>(request.ttl.ms())};
     Backoff backoff(cluster.config(), cluster.random());
+    bool has_created = false;
     for (bool is_retry = false;; is_retry = true) {
         auto lease = co_await request_lease(&cluster, &message, deadline);
         // An earlier attempt may have released the lease.
@@ -138,10 +139,11 @@ port::Task<Decided<GrantedLease>> update_lease(Cluster& cluster, std::string tab
         const bool is_missing = lease.error().code == ErrorCode::kUnknownTopicOrPartition &&
                                 cluster.known_topic(message.table) == nullptr;
         cluster.forget_topic(message.table);
-        if (is_missing) {
+        // Another node may not know a new table yet.
+        if (is_missing && !has_created) {
             if (operation == Operation::kDescribe) co_return primitives::Result<GrantedLease>();
-            if (operation != Operation::kAcquire || !std::exchange(may_create, false))
-                co_return lease;
+            if (operation != Operation::kAcquire || !may_create) co_return lease;
+            has_created = true;
             DLOG_CO_TRY(co_await create_lease_table(cluster, message.table, 1, deadline));
         } else if (!co_await cluster.wait(backoff.next(), deadline)) {
             co_return lease;

@@ -207,8 +207,7 @@ TEST_CASE("a session accepts consecutive epochs, and rotates its partitions") {
     REQUIRE(session.update(three, std::span(three).last(1), 3));
     CHECK(session.fetch_order() == std::vector{three[0], three[1]});
     CHECK(session.fetch_order() == std::vector{three[1], three[0]});
-    CHECK(session.all_partitions().size() == 3);
-    CHECK_FALSE(session.update(std::vector<TopicPartition>{{{2, 2}, 0}}, {}, 3));
+    CHECK_FALSE(session.update(std::vector<TopicPartition>{{{2, 2}, 0}}, {}, 2));
 }
 
 }  // namespace

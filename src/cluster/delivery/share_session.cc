@@ -14,9 +14,8 @@ protocol::ErrorCode ShareSession::advance(std::int32_t epoch) {
 bool ShareSession::update(std::span<const TopicPartition> added,
                           std::span<const TopicPartition> forgotten, std::size_t size_max) {
     fetched_.insert(added.begin(), added.end());
-    all_.insert(added.begin(), added.end());
     for (const TopicPartition& one : forgotten) fetched_.erase(one);
-    return all_.size() <= size_max;
+    return fetched_.size() <= size_max;
 }
 
 std::vector<TopicPartition> ShareSession::fetch_order() {

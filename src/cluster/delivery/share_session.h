@@ -27,7 +27,7 @@ class ShareSession {
     /// Accepts the session's next request, whose epoch must follow that of the previous one. A new
     /// session expects `kOpeningEpoch`. Fails with kInvalidShareSessionEpoch.
     [[nodiscard]] protocol::ErrorCode advance(std::int32_t epoch);
-    /// Returns false, and must then be closed, if the session has known more than `size_max`
+    /// Returns false, and must then be closed, if the session has more than `size_max`
     /// partitions.
     [[nodiscard]] bool update(std::span<const TopicPartition> added,
                               std::span<const TopicPartition> forgotten, std::size_t size_max);
@@ -35,13 +35,10 @@ class ShareSession {
     [[nodiscard]] bool is_fetched(TopicPartition one) const { return fetched_.contains(one); }
     /// Returns the partitions to fetch. Each call starts at another one, so that none starves.
     [[nodiscard]] std::vector<TopicPartition> fetch_order();
-    /// Includes forgotten partitions, in which the member may still hold locks.
-    [[nodiscard]] const std::set<TopicPartition>& all_partitions() const { return all_; }
 
   private:
     std::int32_t next_epoch_ = kOpeningEpoch;
     std::set<TopicPartition> fetched_;
-    std::set<TopicPartition> all_;
     std::size_t rotation_ = 0;
 };
 

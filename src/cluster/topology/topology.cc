@@ -92,6 +92,9 @@ std::expected<void, std::string> check_subtopology(const Subtopology& one) {
 std::size_t references_of(const Subtopology& one) {
     std::size_t count = one.source_topics.size() + one.repartition_sink_topics.size() +
                         one.repartition_source_topics.size() + one.state_changelog_topics.size();
+    for (const auto* const list : {&one.repartition_source_topics, &one.state_changelog_topics}) {
+        for (const TopicInfo& topic : *list) count += topic.topic_configs.size();
+    }
     for (const CopartitionGroup& group : one.copartition_groups) {
         count += 1 + group.source_topics.size() + group.repartition_source_topics.size();
     }
@@ -260,7 +263,7 @@ std::expected<void, std::string> check_topology(const Topology& topology) {
     for (const Subtopology& one : topology.subtopologies) references += references_of(one);
     if (topology.subtopologies.size() > kSubtopologiesMax || references > kTopicReferencesMax) {
         return std::unexpected("A topology can have " + std::to_string(kSubtopologiesMax) +
-                               " subtopologies, and name topics " +
+                               " subtopologies, and name topics or their settings " +
                                std::to_string(kTopicReferencesMax) + " times.");
     }
     std::set<std::string_view> ids;

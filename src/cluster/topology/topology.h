@@ -20,7 +20,7 @@ using Subtopology = protocol::StreamsGroupHeartbeatRequest::Subtopology;
 using TopicInfo = protocol::StreamsGroupHeartbeatRequest::TopicInfo;
 
 inline constexpr std::size_t kSubtopologiesMax = 1000;
-/// The limit on the number of times that a topology names a topic.
+/// The limit on the number of times that a topology names a topic or a topic setting.
 inline constexpr std::size_t kTopicReferencesMax = 10'000;
 inline constexpr std::int64_t kTasksMax = 20'000;
 

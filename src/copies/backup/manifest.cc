@@ -116,8 +116,16 @@ std::string offset_json(const client::CommittedOffset& offset) {
 }
 
 std::string group_json(const transfer::GroupOffsets& group) {
-    return json_object(
-        {{"group", json_string(group.group)}, {"offsets", lines(group.offsets, 4, offset_json)}});
+    const std::string offsets = lines(group.offsets, 4, offset_json);
+    if (group.settings.empty())
+        return json_object({{"group", json_string(group.group)}, {"offsets", offsets}});
+    const auto setting_json = [](const auto& setting) {
+        return json_object(
+            {{"name", json_string(setting.first)}, {"value", json_string(setting.second)}});
+    };
+    return json_object({{"group", json_string(group.group)},
+                        {"offsets", offsets},
+                        {"settings", json_array(group.settings, setting_json)}});
 }
 
 std::int64_t format_version_of(const Manifest& manifest) {

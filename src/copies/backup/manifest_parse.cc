@@ -256,6 +256,9 @@ transfer::GroupOffsets Reader::group(const json& value) {
                                 .offset = Offset(number(one, "offset", INT64_MIN, INT64_MAX)),
                                 .metadata = text(one, "metadata")});
     }
+    if (!has_value(value, "settings")) return read;
+    for (const json& one : array(value, "settings"))
+        read.settings[text(one, "name")] = text(one, "value");
     return read;
 }
 

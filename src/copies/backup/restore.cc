@@ -712,14 +712,16 @@ Task<Result<void>> Restorer::commit_groups() {
     }
     std::map<std::string, std::map<std::pair<std::string, std::int32_t>, client::CommittedOffset>>
         offsets;
+    std::map<std::string, transfer::Settings> settings;
     for (const transfer::GroupOffsets& group : manifest_.groups) {
+        settings[group.group] = group.settings;
         for (const client::CommittedOffset& one : group.offsets) {
             if (topics.contains(one.topic)) offsets[group.group][{one.topic, one.partition}] = one;
         }
     }
     std::vector<transfer::GroupOffsets> groups;
     for (const auto& [group, by_partition] : offsets) {
-        groups.push_back({.group = group});
+        groups.push_back({.group = group, .settings = settings[group]});
         for (const auto& [partition, one] : by_partition) groups.back().offsets.push_back(one);
     }
     DLOG_CO_TRY_ASSIGN(const transfer::CommittedGroups committed,

@@ -24,7 +24,8 @@ std::int8_t own_source_of(ConfigTarget::Kind kind) {
     if (kind == ConfigTarget::Kind::kClientMetrics) {
         return std::to_underlying(client::ConfigOrigin::kClientMetrics);
     }
-    if (kind == kGroupResource) return static_cast<std::int8_t>(metadata::ConfigSource::kGroup);
+    if (kind == client::kGroupTarget)
+        return static_cast<std::int8_t>(metadata::ConfigSource::kGroup);
     return std::to_underlying(client::ConfigOrigin::kDynamicDefaultBroker);
 }
 

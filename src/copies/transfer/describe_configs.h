@@ -8,14 +8,12 @@
 
 #include "base/time.h"
 #include "client/admin/admin.h"
+#include "client/admin/group_settings.h"
 #include "client/cluster.h"
 #include "port/task.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
-
-/// Kafka's ConfigResource type of groups, for `ConfigTarget::Kind`.
-inline constexpr auto kGroupResource = static_cast<client::ConfigTarget::Kind>(32);
 
 struct Described {
     /// The values set explicitly on the topic or group, or cluster-wide for nodes.

@@ -48,6 +48,31 @@ std::int32_t clamp(std::vector<client::CommittedOffset>& offsets, const Ends& en
     return count;
 }
 
+Task<Result<Settings>> read_group_settings(client::Cluster* cluster, std::string group,
+                                           Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(auto described, co_await describe_all(*cluster, client::kGroupTarget,
+                                                             std::vector(1, group), deadline));
+    co_return std::move(described[group].own);
+}
+
+Task<Result<void>> copy_group_settings(client::Cluster* cluster, const GroupOffsets* group,
+                                       Instant deadline) {
+    if (group->lacks_settings) {
+        co_return unexpected(client::broker_error(ErrorCode::kGroupAuthorizationFailed,
+                                                  "DescribeConfigs at the source"));
+    }
+    if (group->settings.empty()) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const Settings present,
+                       co_await read_group_settings(cluster, group->group, deadline));
+    std::vector<client::SettingChange> changes;
+    for (const auto& [name, value] : group->settings) {
+        if (value_in(present, name) != value) changes.push_back({name, value});
+    }
+    if (changes.empty()) co_return Result<void>();
+    co_return co_await client::alter_settings(*cluster, {client::kGroupTarget, group->group},
+                                              std::move(changes), false, deadline);
+}
+
 }  // namespace
 
 Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& cluster,
@@ -71,7 +96,13 @@ Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& clus
             co_return unexpected(offsets.error());
         }
         std::erase_if(*offsets, [&](const auto& one) { return !wanted.contains(one.topic); });
-        if (!offsets->empty()) found.push_back({.group = group.id, .offsets = *std::move(offsets)});
+        if (offsets->empty()) continue;
+        found.push_back({.group = group.id, .offsets = *std::move(offsets)});
+        if (group.type != "share") continue;
+        auto settings = co_await read_group_settings(&cluster, group.id, deadline);
+        if (!settings && !is_rejection(settings.error())) co_return unexpected(settings.error());
+        found.back().lacks_settings = !settings;
+        found.back().settings = std::move(settings).value_or(Settings());
     }
     co_return found;
 }
@@ -88,11 +119,18 @@ Task<Result<CommittedGroups>> commit_group_offsets(client::Cluster& cluster,
         }
         const std::int32_t clamped = clamp(group.offsets, ends);
         if (group.offsets.empty()) continue;
-        const auto committed = co_await client::commit_offsets(cluster, group.group, {},
-                                                               std::move(group.offsets), deadline);
+        const auto committed = co_await client::set_group_offsets(
+            cluster, group.group, std::move(group.offsets), deadline);
         if (committed) {
-            ++outcome.groups;
             outcome.clamped_offsets += clamped;
+            const auto copied = co_await copy_group_settings(&cluster, &group, deadline);
+            if (!copied && !is_rejection(copied.error())) co_return unexpected(copied.error());
+            if (copied) {
+                ++outcome.groups;
+            } else {
+                outcome.notes.push_back("the settings of share group " + printable(group.group) +
+                                        " are not copied: " + copied.error().text());
+            }
             continue;
         }
         const client::Error& error = committed.error();

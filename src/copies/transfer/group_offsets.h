@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,12 @@ namespace dlog::transfer {
 
 struct GroupOffsets {
     std::string group;
-    std::vector<client::CommittedOffset> offsets;
+    std::vector<client::CommittedOffset> offsets = {};
+    /// Only a share group's settings go with its offsets: without them it would discard the records
+    /// that it should dead-letter.
+    std::map<std::string, std::string, std::less<>> settings = {};
+    /// The client may not read the settings of this share group.
+    bool lacks_settings = false;
 };
 
 /// Returns the offsets that groups have committed in `topics`, sorted by group. It leaves out

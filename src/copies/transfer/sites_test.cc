@@ -352,7 +352,7 @@ void fill_state(Sites& sites) {
         sites.soon()));
     sites.must(client::alter_settings(source, kEveryNode, {{"log.retention.ms", "1000000"}}, false,
                                       sites.soon()));
-    sites.must(client::alter_settings(source, {.kind = kGroupResource, .name = "g"},
+    sites.must(client::alter_settings(source, {.kind = client::kGroupTarget, .name = "g"},
                                       {{"consumer.session.timeout.ms", "50000"}}, false,
                                       sites.soon()));
 }

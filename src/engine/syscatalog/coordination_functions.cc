@@ -8,6 +8,7 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "namespaces/session_scope.h"
 #include "primitives/generator.h"
 #include "primitives/lease.h"
 #include "syscatalog/node_calls.h"
@@ -67,14 +68,20 @@ Value snowflake_generator(ClientContext& /*context*/, NodeArguments arguments) {
 }
 
 Value call_lease(primitives::Operation operation, ClientContext& context, NodeArguments arguments) {
+    // A NULL result means that the lease has another holder, so it must not stand for a NULL
+    // argument.
+    constexpr std::size_t kValue = 4;
+    if (std::ranges::any_of(arguments.first(std::min(arguments.size(), kValue)), &Value::IsNull))
+        raise(sqlstate::kNullValueNotAllowed, "only the value of a lease can be NULL");
     const auto text = [&](std::size_t i) { return duckdb::StringValue::Get(arguments[i]); };
-    contract::LeaseCall call{
-        .operation = static_cast<std::int8_t>(operation), .table = text(0), .name = text(1)};
+    contract::LeaseCall call{.operation = static_cast<std::int8_t>(operation),
+                             .table = SessionScope(context).full_name(text(0)),
+                             .name = text(1)};
     if (operation == primitives::Operation::kAcquire) {
         call.holder = text(2);
         call.ttl_ms = static_cast<std::int32_t>(
             std::clamp<std::int64_t>(arguments[3].GetValue<std::int64_t>(), INT32_MIN, INT32_MAX));
-        if (arguments.size() > 4) call.value = text(4);
+        if (arguments.size() > kValue && !arguments[kValue].IsNull()) call.value = text(kValue);
     } else {
         call.token = arguments[2].GetValue<std::int64_t>();
     }
@@ -112,12 +119,17 @@ void add_coordination_functions(ClientContext& context) {
                                 {{text, text, text, number}, {text, text, text, number, text}},
                                 number,
                                 std::bind_front(call_lease, kAcquire),
+                                true,
+                                true,
                                 true});
     for (const auto& [name, operation] :
          {std::pair("lease_renew", kRenew), std::pair("lease_release", kRelease)}) {
-        add_node_function(
-            context,
-            {name, {{text, text, number}}, number, std::bind_front(call_lease, operation), true});
+        add_node_function(context, {name,
+                                    {{text, text, number}},
+                                    number,
+                                    std::bind_front(call_lease, operation),
+                                    true,
+                                    true});
     }
 }
 

@@ -19,6 +19,9 @@ using duckdb::Value;
 void call_for_rows(const NodeFunction& function, duckdb::DataChunk& input,
                    duckdb::ExpressionState& state, duckdb::Vector& result) {
     duckdb::ClientContext& context = state.GetContext();
+    if (function.is_for_one_row && input.size() > 1)
+        reject(std::string(function.name) +
+               "() takes one row per statement: select the row first, and then call it");
     const bool is_constant = !function.has_effects && input.AllConstant();
     std::vector<Value> arguments(input.ColumnCount());
     for (duckdb::idx_t row = 0; row < (is_constant ? 1 : input.size()); ++row) {

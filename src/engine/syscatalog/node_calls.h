@@ -31,6 +31,9 @@ struct NodeFunction {
     bool has_effects = false;
     /// If false, a NULL argument gives a NULL result.
     bool takes_null = false;
+    /// If true, a call for several rows fails. DuckDB evaluates a whole chunk before a LIMIT
+    /// applies.
+    bool is_for_one_row = false;
 };
 void add_node_function(duckdb::ClientContext& context, NodeFunction function);
 

@@ -46,11 +46,16 @@ Result<GrantedLease> use_lease(sdk::Core& core, const std::string& table,
 }
 
 Result<GrantedLease> acquire_lease(sdk::Core& core, const std::string& table, std::string_view name,
-                                   LeaseOptions options, Instant wait_until) {
+                                   LeaseOptions options, bool is_lock) {
+    Instant wait_until = is_lock ? kNever : Instant{};
     if (options.wait) wait_until = sdk::monotonic_now() + sdk::duration_of(*options.wait);
     return call_for_decision<GrantedLease>(core, [&](client::Cluster& cluster, Instant) {
-        if (options.holder.empty())
-            options.holder = client::unique_holder(cluster, cluster.config().connection.client_id);
+        // Two locks with one holder's name would take over from each other.
+        if (options.holder.empty() || is_lock) {
+            options.holder = client::unique_holder(
+                cluster,
+                options.holder.empty() ? cluster.config().connection.client_id : options.holder);
+        }
         return client::await_lease(cluster, table,
                                    {Operation::kAcquire, std::string(name), options.holder,
                                     options.value, sdk::duration_of(options.ttl)},
@@ -133,7 +138,7 @@ Leases Client::leases(std::string_view table) {
 }
 
 Result<LeaseInfo> Leases::acquire(std::string_view name, LeaseOptions options) {
-    DLOG_TRY_ASSIGN(auto lease, acquire_lease(*core_, table_, name, std::move(options), {}));
+    DLOG_TRY_ASSIGN(auto lease, acquire_lease(*core_, table_, name, std::move(options), false));
     return public_lease(name, std::move(lease));
 }
 
@@ -221,7 +226,7 @@ struct LeaseLock::State {
 
 Result<LeaseLock> Leases::lock(std::string_view name, LeaseOptions options) {
     DLOG_TRY_ASSIGN(const auto lease,
-                    acquire_lease(*core_, table_, name, std::move(options), kNever));
+                    acquire_lease(*core_, table_, name, std::move(options), true));
     return LeaseLock(std::make_unique<LeaseLock::State>(core_, table_, name, lease));
 }
 

@@ -64,6 +64,18 @@ int sync_parent_directory(const std::string& path) {
     return code;
 }
 
+/// Reads only the allocated parts of the file, of which a counter has few.
+bool has_only_zeros(int descriptor) {
+    char block[4096];
+    for (off_t at = 0; (at = ::lseek(descriptor, at, SEEK_DATA)) >= 0;) {
+        const ssize_t size = ::pread(descriptor, block, sizeof(block), at);
+        if (size <= 0) return size == 0;
+        if (std::any_of(block, block + size, [](char byte) { return byte != 0; })) return false;
+        at += size;
+    }
+    return errno == ENXIO;
+}
+
 }  // namespace
 
 struct Counter::State {
@@ -135,9 +147,7 @@ Result<Counter> Counter::open(std::string_view path, CounterOptions options) {
     if (::fstat(state->descriptor, &status) != 0)
         return counter_failure("read", state->path, errno);
     // Punching a hole would destroy a file that was named by mistake.
-    char start[64] = {};
-    if (!S_ISREG(status.st_mode) || ::pread(state->descriptor, start, sizeof(start), 0) < 0 ||
-        std::ranges::any_of(start, [](char byte) { return byte != 0; })) {
+    if (!S_ISREG(status.st_mode) || !has_only_zeros(state->descriptor)) {
         return std::unexpected(
             sdk::error_of(ErrorKind::kIo, state->path + " is not the file of a counter"));
     }

@@ -97,7 +97,7 @@ class Leases:
         deadline, pause = time.monotonic() + wait, _POLL_MIN_S
         while True:
             sent = time.monotonic()
-            (token,) = _call(self._client, query, self._table, name, holder, round(ttl * 1000), value)
+            (token,) = _call(self._client, query, identifier(self._table), name, holder, round(ttl * 1000), value)
             if token is not None:
                 return Lease(name, holder, value, token), sent
             cancelled = cancellation.get()
@@ -124,7 +124,8 @@ class Leases:
         self._change("lease_release", lease)
 
     def _change(self, function: str, lease: Lease) -> None:
-        _call(self._client, f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)", self._table, lease.name, lease.token)
+        query = f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)"
+        _call(self._client, query, identifier(self._table), lease.name, lease.token)
 
     def describe(self, name: str) -> Lease | None:
         """Returns the present holder of a lease or lock, or the leader of an election."""

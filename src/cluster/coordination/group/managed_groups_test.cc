@@ -5,6 +5,7 @@
 
 #include "base/random.h"
 #include "coordination/group/harness.h"
+#include "coordination/group/share_group.h"
 
 namespace dlog::coordination::test {
 namespace {
@@ -63,16 +64,17 @@ TEST_CASE("only the latest leader stores a share group's progress, and only in o
     CHECK(share_write(world, 7, {first.share.token, 1, "delayed"}).error == ErrorCode::kNone);
     world.restart();
     CHECK(share_write(world, 9, {first.share.token, 2}).error == ErrorCode::kNone);
-    CHECK(world.commit("", -1, 2) == ErrorCode::kUnknownMemberId);
+    CHECK(world.commit("", kShareResetEpoch, 2) == ErrorCode::kUnknownMemberId);
     share_beat(world, "m");
     const ShareProgress second = share_write(world, 100).progress;
     CHECK(second.start_offset == 9);
     CHECK(second.share.state == "later");
     CHECK(share_write(world, 11, {first.share.token, 3}).error == ErrorCode::kFencedStateEpoch);
 
-    CHECK(world.commit("", -1, 2) == ErrorCode::kUnknownMemberId);
+    CHECK(world.commit("", kShareResetEpoch, 2) == ErrorCode::kUnknownMemberId);
     share_beat(world, "m", -1);
-    CHECK(world.commit("", -1, 2) == ErrorCode::kNone);
+    CHECK(world.commit("", -1, 2) == ErrorCode::kGroupIdNotFound);
+    CHECK(world.commit("", kShareResetEpoch, 2) == ErrorCode::kNone);
     CHECK(share_write(world, 11, {second.share.token, 1}).error == ErrorCode::kFencedStateEpoch);
     world.advance(seconds(30 * 86'400));
     share_beat(world, "m");
@@ -151,6 +153,11 @@ TEST_CASE("a streams group waits for its internal topics, and rejects another to
     const StreamsHeartbeatReply waiting = first.beat(world);
     CHECK(waiting.missing_topics.at(0).partitions == 4);
     CHECK(first.active.empty());
+    // Only a heartbeat with the topology creates topics, so the member is made to send it again.
+    CHECK(first.beat(world).missing_topics.empty());
+    world.advance(seconds(5));
+    CHECK(first.beat(world).response.error_code == ErrorCode::kFencedMemberEpoch);
+    CHECK(first.beat(world).missing_topics.size() == 1);
     world.topics.topics.push_back({.id = {3, 3}, .name = "store", .partition_count = 4});
     ++world.topics.changes;
     CHECK(first.beat(world).response.status->empty());

@@ -104,7 +104,7 @@ std::expected<ShareGroup::Response, HeartbeatError> ShareGroup::heartbeat(
 
 void ShareGroup::assign_if_stale(Step& step) {
     const Topics& topics = step.now.topics;
-    if (assigned_version_ == topics.version()) return;
+    if (assigned_version_ == topics.version() || step.now.instant < next_assignment_at_) return;
     bool has_changed = !assigned_version_;
     assigned_version_ = topics.version();
     std::vector<PartitionSet> assignments(members_.size());
@@ -114,6 +114,10 @@ void ShareGroup::assign_if_stale(Step& step) {
         for (const std::string& name : member.topics) subscribers[name].push_back(&*next);
         ++next;
     }
+    // A heartbeat can change one subscription, so a large group is assigned less often.
+    std::int64_t subscriptions = 0;
+    for (const auto& [member_id, member] : members_) subscriptions += std::ssize(member.topics);
+    next_assignment_at_ = step.now.instant + milliseconds(subscriptions / 100);
     std::size_t shift = 0;
     bool must_store = member_count() != stored_count_;
     for (const auto& [name, members] : subscribers) {
@@ -185,10 +189,9 @@ bool ShareGroup::is_subscribed(std::string_view topic) const {
            });
 }
 
-/// A commit sets the start offsets of an empty group, as AlterShareGroupOffsets does. Restores and
-/// mirrors rely on that.
+/// A consumer that uses the group's id by mistake must not move its start offsets.
 ErrorCode ShareGroup::check_commit(const Commit& commit) const {
-    if (commit.producer || commit.request.generation_id_or_member_epoch >= 0) {
+    if (commit.producer || commit.request.generation_id_or_member_epoch != kShareResetEpoch) {
         return ErrorCode::kGroupIdNotFound;
     }
     return member_count() == 0 ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;

@@ -15,6 +15,9 @@
 
 namespace dlog::coordination {
 
+/// The member epoch of the commit into which the driver translates AlterShareGroupOffsets.
+inline constexpr std::int32_t kShareResetEpoch = INT32_MIN;
+
 /// Members own nothing: the leaders of the partitions hold the locks of records. An assignment
 /// therefore needs no revocation, and members are only counted in the log. They join again after a
 /// failover. Until they have, or a session timeout has passed, the group is not empty.
@@ -73,6 +76,7 @@ class ShareGroup final : public ManagedGroup {
     std::int32_t epoch_ = 0;
     /// The version of the topics that the assignment is for, or nullopt after members have changed.
     std::optional<std::uint64_t> assigned_version_;
+    Instant next_assignment_at_;
     /// The members of the previous coordinator that have not joined again, and their deadline.
     std::size_t awaited_count_ = 0;
     Instant awaited_until_;

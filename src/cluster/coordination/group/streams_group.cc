@@ -18,6 +18,7 @@ namespace {
 constexpr std::size_t kClientTagsMax = 32;
 /// A member that waits for its tasks sends heartbeats at this interval instead of the usual one.
 constexpr Duration kWaitingHeartbeatInterval = milliseconds(500);
+constexpr Duration kTopicCreationInterval = seconds(5);
 /// A member record needs this much for the most tasks that a member can hold and revoke.
 constexpr std::size_t kStreamsMemberBytesMax = 400'000;
 
@@ -197,6 +198,16 @@ std::expected<StreamsHeartbeatReply, HeartbeatError> StreamsGroup::heartbeat(
         step.after(own.streams_session_timeout.value_or(settings.session_timeout));
     wake_by(member.session_deadline);
     update_target(step, own);
+    // Topics are created with the sender's privileges, so only for a topology that it has sent
+    // itself.
+    if (request.member_epoch == 0) {
+        reply.missing_topics = layout_.missing_topics;
+        member.rejoin_at = step.after(kTopicCreationInterval);
+    } else if (!layout_.missing_topics.empty() && step.now.instant >= member.rejoin_at) {
+        return heartbeat_error(
+            ErrorCode::kFencedMemberEpoch,
+            "Internal topics are missing. The member must join again to create them.");
+    }
     const bool has_new_tasks = reconcile(step, member, request);
     if (has_new_tasks || member.info != before) {
         store_member(step, request.member_id, member);
@@ -215,7 +226,6 @@ std::expected<StreamsHeartbeatReply, HeartbeatError> StreamsGroup::heartbeat(
     add_statuses(step.now.instant, response);
     response.endpoint_information_epoch = endpoint_epoch_;
     if (request.endpoint_information_epoch != endpoint_epoch_) add_endpoints(response);
-    reply.missing_topics = layout_.missing_topics;
     return reply;
 }
 
@@ -314,6 +324,9 @@ void StreamsGroup::remove(Step& step, Members::iterator member) {
     is_shutting_down_ = is_shutting_down_ && !members_.empty();
     endpoint_epoch_ = (endpoint_epoch_ % INT32_MAX) + 1;
     if (is_shutting_down_ || members_.empty()) store_group(step);
+    if (!members_.empty()) return;
+    layout_.missing_topics = {};
+    layout_version_.reset();
 }
 
 void StreamsGroup::expire_members(Step& step) {

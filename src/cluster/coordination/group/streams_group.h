@@ -65,6 +65,8 @@ class StreamsGroup final : public ManagedGroup {
         topology::TaskAssignment target;
         Instant session_deadline;
         Instant revocation_deadline = kNever;
+        /// From this time on, the member must join again while internal topics are missing.
+        Instant rejoin_at = {};
     };
     using Members = std::map<std::string, Member, std::less<>>;
 

@@ -16,6 +16,7 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "client/admin/group_settings.h"
 #include "client/admin/groups.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -153,8 +154,8 @@ Task<std::vector<Overrun>> move_groups_back(Session* session, GroupOffsets group
             moved.back().offset = Offset(end->second);
         }
         if (moved.empty()) continue;
-        const auto done = co_await client::commit_offsets(session->cluster, group, {},
-                                                          std::move(moved), deadline);
+        const auto done =
+            co_await client::set_group_offsets(session->cluster, group, std::move(moved), deadline);
         for (std::size_t i = first; i < overruns.size(); ++i) {
             overruns[i].is_moved = done.has_value();
         }

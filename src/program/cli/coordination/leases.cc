@@ -109,7 +109,16 @@ port::Task<int> create_table_of_leases(Session& session, std::string table,
     co_return write_out("created " + table + '\n') ? kOk : kFailed;
 }
 
+/// Hands the terminal from one process group to another, if the first has it.
+void pass_terminal(pid_t from, pid_t to) {
+    if (::tcgetpgrp(STDIN_FILENO) != from) return;
+    const auto handler = ::signal(SIGTTOU, SIG_IGN);
+    ::tcsetpgrp(STDIN_FILENO, to);
+    ::signal(SIGTTOU, handler);
+}
+
 /// Returns the child's process id, or -1. The child dies with this process, which holds its lock.
+/// It leads a process group, so that its own children can be stopped too.
 pid_t start_locked_command(std::vector<std::string> words, std::int64_t token) {
     std::string variable = "DLOG_FENCING_TOKEN=" + std::to_string(token);
     std::vector<char*> environment{variable.data()};
@@ -122,8 +131,12 @@ pid_t start_locked_command(std::vector<std::string> words, std::int64_t token) {
     for (std::string& word : words) arguments.push_back(word.data());
     arguments.push_back(nullptr);
     const std::string failure = "dlog: cannot run " + printable(words[0]) + '\n';
+    const pid_t group = ::getpgrp();
     const pid_t child = ::fork();
+    // Both processes set the group, because either may run first.
+    if (child >= 0) ::setpgid(child, child);
     if (child != 0) return child;
+    pass_terminal(group, ::getpid());
     sigset_t none;
     ::sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
@@ -160,7 +173,7 @@ port::Task<std::optional<int>> watch_held_lock(Session& session, const HeldLock*
                                                pid_t child) {
     port::Clock& clock = session.ports.clock;
     bool is_stopped = false;
-    session.stop = [&] { is_stopped = child == 0 || ::kill(child, SIGTERM) != 0; };
+    session.stop = [&] { is_stopped = child == 0 || ::kill(-child, SIGTERM) != 0; };
     std::optional<int> code;
     while (!code && clock.now() + kLockCheckInterval < lock->lease.valid_until) {
         co_await port::sleep_for(clock, kLockCheckInterval);
@@ -169,11 +182,15 @@ port::Task<std::optional<int>> watch_held_lock(Session& session, const HeldLock*
             code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
     }
     session.stop = nullptr;
-    if (!code && child != 0) ::kill(child, SIGKILL);
+    if (child == 0) co_return code;
+    ::kill(-child, SIGKILL);
+    pass_terminal(child, ::getpgrp());
     co_return code;
 }
 
 port::Task<int> run_with_lock(Session& session, LeasePlan plan, std::vector<std::string> command) {
+    std::string& holder = plan.request.holder;
+    if (!holder.empty()) holder = client::unique_holder(session.cluster, holder);
     const DecidedLease granted = co_await send_lease_plan(session, plan);
     if (!granted || !*granted) co_return report_lease_error(granted);
     HeldLock lock{std::move(plan), **granted};

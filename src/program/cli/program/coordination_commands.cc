@@ -24,22 +24,24 @@ Argument lease_name_argument() {
 }
 
 std::vector<Option> grant_options(std::string wait_ms) {
-    return {{.name = "ttl-ms",
-             .value_name = "N",
-             .documentation = "The lease ends if it is not renewed for this long.",
-             .default_value = "15000"},
-            {.name = "wait-ms",
-             .value_name = "N",
-             .documentation = "The longest wait for another holder.",
-             .default_value = std::move(wait_ms)},
-            {.name = "value",
-             .value_name = "TEXT",
-             .documentation = "What other clients see, such as a leader's address."},
-            {.name = "holder",
-             .value_name = "TEXT",
-             .documentation = "The holder's name; a unique one by default. A client that gives "
-                              "the present holder's name takes over at once."},
-            lease_table_option()};
+    return {
+        {.name = "ttl-ms",
+         .value_name = "N",
+         .documentation = "The lease ends if it is not renewed for this long.",
+         .default_value = "15000"},
+        {.name = "wait-ms",
+         .value_name = "N",
+         .documentation = "The longest wait for another holder.",
+         .default_value = std::move(wait_ms)},
+        {.name = "value",
+         .value_name = "TEXT",
+         .documentation = "What other clients see, such as a leader's address."},
+        {.name = "holder",
+         .value_name = "TEXT",
+         .documentation =
+             "The holder's name; a unique one by default. A client that gives "
+             "the present holder's name takes over at once, so a lock appends a unique suffix."},
+        lease_table_option()};
 }
 
 std::vector<Command> id_commands() {

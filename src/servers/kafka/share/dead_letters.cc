@@ -40,9 +40,9 @@ struct LetterStyle {
 };
 
 struct LetterBatch {
-    /// Empty if compaction has removed all records up to `last`.
+    /// Empty if compaction has removed all records up to `covered.last`.
     Buffer batch = {};
-    std::int64_t last = -1;
+    WrittenLetters covered = {};
 };
 
 std::string failure_text(ErrorCode code, const std::optional<std::string>& message = {}) {
@@ -80,9 +80,10 @@ class LetterBuilder {
             }
             is_full = is_full || range == letters_.ranges.end();
         }
-        if (builder.record_count() == 0) return LetterBatch{.last = last};
+        const WrittenLetters covered{.last = last, .count = builder.record_count()};
+        if (covered.count == 0) return LetterBatch{.covered = covered};
         DLOG_TRY_ASSIGN(Buffer built, builder.build());
-        return LetterBatch{.batch = std::move(built), .last = last};
+        return LetterBatch{.batch = std::move(built), .covered = covered};
     }
 
   private:
@@ -171,8 +172,8 @@ std::vector<LetterStyle> letter_styles(const DeadLetters& letters, const node::T
 
 }  // namespace
 
-Task<std::expected<std::int64_t, std::string>> write_dead_letters(node::Core* core,
-                                                                  DeadLetters letters) {
+Task<std::expected<WrittenLetters, std::string>> write_dead_letters(node::Core* core,
+                                                                    DeadLetters letters) {
     const node::MetadataPtr view = core->view;
     const node::TopicView* const source = view->find(letters.log->key().topic_id);
     if (source == nullptr) co_return std::unexpected(failure_text(ErrorCode::kUnknownTopicId));
@@ -190,12 +191,12 @@ Task<std::expected<std::int64_t, std::string>> write_dead_letters(node::Core* co
                                         batches.view(), [&](record::ReaderScratch& scratch) {
                                             built = builder.build(batches.view(), style, scratch);
                                         });
-        if (!built || built->last < letters.ranges.front().first) {
+        if (!built || built->covered.last < letters.ranges.front().first) {
             co_return std::unexpected("the records cannot be read");
         }
-        if (built->batch.empty()) co_return built->last;
+        if (built->batch.empty()) co_return built->covered;
         const auto result = co_await produce_letters(core, &letters.writer, to, built->batch);
-        if (result.error_code == ErrorCode::kNone) co_return built->last;
+        if (result.error_code == ErrorCode::kNone) co_return built->covered;
         failure = failure_text(result.error_code, result.error_message);
         const bool is_about_records = result.error_code == ErrorCode::kMessageTooLarge ||
                                       result.error_code == ErrorCode::kRecordListTooLarge ||

@@ -34,10 +34,15 @@ struct DeadLetters {
     std::vector<delivery::RecordRange> ranges;
 };
 
-/// Writes the first of the dead letters, and returns the offset up to which, inclusively, all are
-/// committed. Otherwise it returns an error message, and some may be written. Call it on the log's
+struct WrittenLetters {
+    /// All dead letters up to this offset, inclusively, are committed.
+    std::int64_t last = -1;
+    std::int64_t count = 0;
+};
+
+/// Writes the first of the dead letters. After an error, some may be written. Call it on the log's
 /// core.
-[[nodiscard]] port::Task<std::expected<std::int64_t, std::string>> write_dead_letters(
+[[nodiscard]] port::Task<std::expected<WrittenLetters, std::string>> write_dead_letters(
     node::Core* core, DeadLetters letters);
 
 }  // namespace dlog::kafka

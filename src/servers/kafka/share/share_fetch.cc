@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "coordination/group/managed_group.h"
+#include "guard/memory_budget.h"
 #include "kafka/api_table.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
@@ -35,6 +36,7 @@ namespace {
 constexpr std::size_t kShareSessionsPerConnectionMax = 16;
 /// A response is built in memory, unlike that of a Fetch. Only its first batch may exceed this.
 constexpr std::int32_t kShareResponseBytesMax = 8 << 20;
+constexpr std::ptrdiff_t kFailedPartitionsMax = 100;
 constexpr Duration kAcknowledgeTimeout = seconds(5);
 constexpr std::int8_t kRecordLimitMode = 1;
 
@@ -108,7 +110,7 @@ class ShareRequest {
                     return await_stored(&owner, place, part.token, deadline);
                 });
         }
-        if (is_closing_) co_await release_share_locks(&core_, key_, std::move(order_));
+        if (is_closing_) co_await release_share_locks(&core_, key_);
     }
 
     Task<void> fetch(const protocol::ShareFetchRequest* body, Instant deadline) {
@@ -177,6 +179,10 @@ class ShareRequest {
         if (core_.view->state().feature_level() < metadata::kCoordinationLevel) {
             co_return ErrorCode::kUnsupportedVersion;
         }
+        // Sessions and locks belong to a user, so nobody can close those of another by its member
+        // id.
+        key_.member_id += '\n' + guard::share_of(*request_.caller);
+        wanted.key = key_;
         std::vector<ShareSessionKey>& opened = *request_.share_sessions;
         is_closing_ = wanted.epoch == delivery::kClosingEpoch;
         if (is_closing_ || wanted.epoch == delivery::kOpeningEpoch) {
@@ -197,12 +203,18 @@ class ShareRequest {
         if (!plan) co_return plan.error();
         key_.serial = plan->serial;
         order_ = std::move(plan->partitions);
-        const bool fetches =
-            !is_closing_ && request_.api->key == std::to_underlying(protocol::ApiKey::kShareFetch);
+        const bool fetches = request_.api->key == std::to_underlying(protocol::ApiKey::kShareFetch);
         for (const TopicPartition& place : order_) {
             if (fetches) parts_[place].is_new = plan->new_partitions.contains(place);
         }
         resolve();
+        // The client still gets these errors, but cannot keep partitions that it may not read.
+        const auto has_error = [](const auto& entry) {
+            return entry.second.error != ErrorCode::kNone;
+        };
+        if (std::ranges::count_if(parts_, has_error) > kFailedPartitionsMax) {
+            co_await close_share_sessions(&core_, std::vector(1, key_));
+        }
         co_return ErrorCode::kNone;
     }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "coordination/group/share_group.h"
 #include "coordinators/transaction_calls.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
@@ -199,6 +200,7 @@ Task<Response> handle_alter_share_group_offsets(Request request) {
     Message response;
     protocol::OffsetCommitRequest commit;
     commit.group_id = body->group_id;
+    commit.generation_id_or_member_epoch = coordination::kShareResetEpoch;
     for (const auto& topic : body->topics) {
         const NamedTopic named = find_topic(request, *request.core->view, topic.topic_name);
         auto& out = response.responses.emplace_back();

@@ -220,19 +220,19 @@ Task<void> ShareLeader::drain_dead_letters(std::shared_ptr<ShareLeader> self) {
         state.discard_before(node::visible_start(core, *self->log_).value);
         const std::vector<delivery::RecordRange> ranges = state.dead_letters();
         if (ranges.empty()) break;
-        const auto last =
+        const auto written =
             co_await write_dead_letters(&core, {.log = self->log_,
                                                 .group_id = self->group_id_,
                                                 .writer = *self->dead_letter_writer_,
                                                 .wants_copies = self->settings_.copies_dead_letters,
                                                 .ranges = ranges});
         if (self->is_stopped_) break;
-        if (!last) {
+        if (!written) {
             ++self->counters_.dead_letter_errors;
             core.ports.log.warn("a share group cannot write to its dead-letter topic, and retries",
                                 {{"group", self->group_id_},
                                  {"topic", self->dead_letter_writer_->topic},
-                                 {"error", last.error()}});
+                                 {"error", written.error()}});
             const Instant until = core.ports.clock.now() + pause;
             while (!self->is_stopped_ && core.ports.clock.now() < until) {
                 co_await self->progressed_.wait_until(core.ports.clock, until);
@@ -241,11 +241,15 @@ Task<void> ShareLeader::drain_dead_letters(std::shared_ptr<ShareLeader> self) {
             continue;
         }
         pause = kShareRetryPause;
+        std::int64_t finished = 0;
         for (delivery::RecordRange range : ranges) {
-            range.last = std::min(range.last, *last);
-            self->counters_.dead_lettered +=
-                static_cast<std::uint64_t>(state.finish_dead_letters(range));
+            range.last = std::min(range.last, written->last);
+            finished += state.finish_dead_letters(range);
         }
+        self->counters_.dead_lettered += static_cast<std::uint64_t>(written->count);
+        // Compaction has removed the other records.
+        self->counters_.discarded +=
+            static_cast<std::uint64_t>(std::max<std::int64_t>(finished - written->count, 0));
         self->has_work_.notify_all();
         self->wake_fetches();
     }
@@ -392,7 +396,9 @@ ErrorCode ShareLeader::acknowledge(std::string_view member_id,
 void ShareLeader::release_locks_of(std::string_view member_id) {
     if (!state_ || is_stopped_) return;
     const auto self = shared_from_this();
+    const std::uint64_t version = state_->version();
     state_->release_locks_of(member_id);
+    if (state_->version() == version) return;
     has_work_.notify_all();
     wake_fetches();
 }

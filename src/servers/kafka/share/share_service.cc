@@ -52,7 +52,7 @@ void ShareService::measure(node::MetricSums& sums) const {
     sums.counter("dlog_share_dead_letter_errors_total", "Failed writes to dead-letter topics.",
                  counters_.dead_letter_errors);
     sums.counter("dlog_share_discarded_records_total",
-                 "Undeliverable records of share groups without a dead-letter topic.",
+                 "Undeliverable records of share groups that got no dead letter.",
                  counters_.discarded);
 }
 
@@ -68,7 +68,6 @@ std::expected<ShareSessionPlan, ErrorCode> ShareService::use_session(
     }
     ShareSessionPlan plan{.serial = found->second.serial};
     if (request.epoch == delivery::kClosingEpoch) {
-        plan.partitions.assign(session.all_partitions().begin(), session.all_partitions().end());
         sessions_.erase(found);
         return plan;
     }
@@ -88,9 +87,16 @@ bool ShareService::is_open(const ShareSessionKey& key) const {
     return found != sessions_.end() && found->second.serial == key.serial;
 }
 
-std::vector<TopicPartition> ShareService::close_session(const ShareSessionKey& key) {
-    if (!is_open(key)) return {};
-    return use_session({.key = key, .epoch = delivery::kClosingEpoch})->partitions;
+bool ShareService::close_session(const ShareSessionKey& key) {
+    return is_open(key) && sessions_.erase({key.group_id, key.member_id}) > 0;
+}
+
+void ShareService::release_locks(const ShareSessionKey& key) {
+    std::vector<std::shared_ptr<ShareLeader>> found;
+    for (const auto& [place, leader] : leaders_) {
+        if (place.second == key.group_id) found.push_back(leader);
+    }
+    for (const auto& leader : found) leader->release_locks_of(key.member_id);
 }
 
 std::shared_ptr<ShareLeader> ShareService::find_leader(std::string_view group_id,
@@ -124,30 +130,20 @@ node::Core& core_of_session(const node::Core& home, const ShareSessionKey& key) 
                 .cores[static_cast<std::size_t>(coordinators::partition_of(key.member_id, cores))];
 }
 
-Task<void> release_share_locks(node::Core* home, ShareSessionKey key,
-                               std::vector<TopicPartition> partitions) {
-    std::map<CoreId, std::vector<TopicPartition>> by_core;
-    for (const TopicPartition& one : partitions) {
-        const node::TopicView* const topic = home->view->find(one.topic);
-        if (topic == nullptr || !topic->has(one.partition)) continue;
-        by_core[topic->owner(one.partition)].push_back(one);
-    }
-    for (const auto& entry : by_core) {
-        co_await node::on(home, &home->other(entry.first), [&](node::Core& owner) {
-            for (const TopicPartition& one : entry.second) {
-                const auto leader = owner.part<ShareService>().find_leader(key.group_id, one);
-                if (leader != nullptr) leader->release_locks_of(key.member_id);
-            }
-        });
+Task<void> release_share_locks(node::Core* home, ShareSessionKey key) {
+    for (node::Core* const owner : home->shared.cores) {
+        co_await node::on(
+            home, owner, [&](node::Core& there) { there.part<ShareService>().release_locks(key); });
     }
 }
 
 Task<void> close_share_sessions(node::Core* home, std::vector<ShareSessionKey> keys) {
     for (const ShareSessionKey& key : keys) {
-        auto partitions = co_await node::on(
-            home, &core_of_session(*home, key),
-            [&](node::Core& there) { return there.part<ShareService>().close_session(key); });
-        co_await release_share_locks(home, key, std::move(partitions));
+        const auto close = [&](node::Core& there) {
+            return there.part<ShareService>().close_session(key);
+        };
+        if (co_await node::on(home, &core_of_session(*home, key), close))
+            co_await release_share_locks(home, key);
     }
 }
 

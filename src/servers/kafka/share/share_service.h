@@ -31,7 +31,7 @@ struct ShareSessionRequest {
 };
 
 struct ShareSessionPlan {
-    /// The partitions to fetch, in order. For a closed session, those whose locks to release.
+    /// The partitions to fetch, in order.
     std::vector<delivery::TopicPartition> partitions = {};
     /// The partitions that the session did not fetch before.
     std::set<delivery::TopicPartition> new_partitions = {};
@@ -54,8 +54,10 @@ class ShareService final : public node::Part {
     [[nodiscard]] std::expected<ShareSessionPlan, protocol::ErrorCode> use_session(
         const ShareSessionRequest& request);
     [[nodiscard]] bool is_open(const ShareSessionKey& key) const;
-    /// Closes the session unless a later one has replaced it. Returns its partitions.
-    [[nodiscard]] std::vector<delivery::TopicPartition> close_session(const ShareSessionKey& key);
+    /// Closes the session unless a later one has replaced it. Returns true if it was open.
+    bool close_session(const ShareSessionKey& key);
+    /// Releases the member's locks on this core, also in partitions that its session has forgotten.
+    void release_locks(const ShareSessionKey& key);
 
     /// Returns null if the group has no leader in this partition that is still running.
     [[nodiscard]] std::shared_ptr<ShareLeader> find_leader(std::string_view group_id,
@@ -89,9 +91,8 @@ class ShareService final : public node::Part {
 
 [[nodiscard]] node::Core& core_of_session(const node::Core& home, const ShareSessionKey& key);
 
-/// Releases a member's locks in those of `partitions` that this node leads.
-[[nodiscard]] port::Task<void> release_share_locks(
-    node::Core* home, ShareSessionKey key, std::vector<delivery::TopicPartition> partitions);
+/// Releases a member's locks on all cores.
+[[nodiscard]] port::Task<void> release_share_locks(node::Core* home, ShareSessionKey key);
 /// Closes the sessions of a connection that has ended, and releases their locks.
 [[nodiscard]] port::Task<void> close_share_sessions(node::Core* home,
                                                     std::vector<ShareSessionKey> keys);

@@ -18,7 +18,7 @@ public final class Leases {
 
     Leases(DLogClient client, String table) {
         this.client = client;
-        this.table = table;
+        this.table = Session.identifier(table);
     }
 
     private static String uniqueHolder() { return "dlog-java-" + UUID.randomUUID(); }
@@ -46,7 +46,7 @@ public final class Leases {
 
     /** Returns the present holder of a lease or lock, or the leader of an election. */
     public Optional<Lease> describe(String name) {
-        String query = "SELECT holder, value, token FROM " + Session.identifier(table) + " WHERE name = ?";
+        String query = "SELECT holder, value, token FROM " + table + " WHERE name = ?";
         try {
             return client.lookUp(query, name).stream().findFirst().map(row ->
                     new Lease(name, (String) row.get("holder"), (String) row.get("value"), (Long) row.get("token")));
