@@ -135,7 +135,7 @@ export interface Group {
 
 /// As `dlog group describe --json` has it. The past has no members.
 export interface GroupDetail {
-  type: string;
+  type?: string;
   members: { id: string; client_id: string; host: string }[];
   partitions: {
     topic: string;

@@ -13,6 +13,7 @@
 #include "protocol/messages/alter_copies.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
+#include "protocol/messages/alter_share_group_offsets.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/append_copy.h"
 #include "protocol/messages/append_leaves.h"
@@ -23,6 +24,7 @@
 #include "protocol/messages/delete_acls.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/delete_records.h"
+#include "protocol/messages/delete_share_group_offsets.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/describe_client_quotas.h"
@@ -33,6 +35,7 @@
 #include "protocol/messages/describe_producers.h"
 #include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/describe_schemas.h"
+#include "protocol/messages/describe_share_group_offsets.h"
 #include "protocol/messages/describe_topic_partitions.h"
 #include "protocol/messages/describe_transactions.h"
 #include "protocol/messages/describe_user_scram_credentials.h"
@@ -61,6 +64,12 @@
 #include "protocol/messages/read_commit_index.h"
 #include "protocol/messages/rescue_partitions.h"
 #include "protocol/messages/rotate_log_key.h"
+#include "protocol/messages/share_acknowledge.h"
+#include "protocol/messages/share_fetch.h"
+#include "protocol/messages/share_group_describe.h"
+#include "protocol/messages/share_group_heartbeat.h"
+#include "protocol/messages/streams_group_describe.h"
+#include "protocol/messages/streams_group_heartbeat.h"
 #include "protocol/messages/sync_group.h"
 #include "protocol/messages/txn_offset_commit.h"
 #include "protocol/messages/unregister_broker.h"
@@ -493,6 +502,56 @@ const Case kCases[] = {
          protocol::ConsumerGroupDescribeRequest request;
          request.group_ids.emplace_back(kGroup);
          return request_error(wire, std::move(request));
+     },
+     kNoGroup},
+    {"ShareGroupHeartbeat",
+     [](Wire* wire) {
+         return request_error(
+             wire, protocol::ShareGroupHeartbeatRequest{.group_id = kGroup, .member_id = "m"});
+     },
+     kNoGroup},
+    {"ShareGroupDescribe",
+     [](Wire* wire) {
+         return request_error(wire, protocol::ShareGroupDescribeRequest{.group_ids = {kGroup}});
+     },
+     kNoGroup},
+    {"ShareFetch",
+     [](Wire* wire) {
+         return request_error(wire,
+                              protocol::ShareFetchRequest{.group_id = kGroup, .member_id = "m"});
+     },
+     kNoGroup},
+    {"ShareAcknowledge",
+     [](Wire* wire) {
+         return request_error(
+             wire, protocol::ShareAcknowledgeRequest{.group_id = kGroup, .member_id = "m"});
+     },
+     kNoGroup},
+    {"StreamsGroupHeartbeat",
+     [](Wire* wire) {
+         return request_error(
+             wire, protocol::StreamsGroupHeartbeatRequest{.group_id = kGroup, .member_id = "m"});
+     },
+     kNoGroup},
+    {"StreamsGroupDescribe",
+     [](Wire* wire) {
+         return request_error(wire, protocol::StreamsGroupDescribeRequest{.group_ids = {kGroup}});
+     },
+     kNoGroup},
+    {"DescribeShareGroupOffsets",
+     [](Wire* wire) {
+         return request_error(
+             wire, protocol::DescribeShareGroupOffsetsRequest{.groups = {{.group_id = kGroup}}});
+     },
+     kNoGroup},
+    {"AlterShareGroupOffsets",
+     [](Wire* wire) {
+         return request_error(wire, protocol::AlterShareGroupOffsetsRequest{.group_id = kGroup});
+     },
+     kNoGroup},
+    {"DeleteShareGroupOffsets",
+     [](Wire* wire) {
+         return request_error(wire, protocol::DeleteShareGroupOffsetsRequest{.group_id = kGroup});
      },
      kNoGroup},
     {"ListConfigResources",
