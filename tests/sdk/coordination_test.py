@@ -101,10 +101,11 @@ def test_python_and_the_command_line_read_each_others_vlsns(client, run, name):
 def test_dlog_lock_returns_the_exit_code_and_kills_a_command_that_loses_the_lock(node, client, run, name):
     lock = [BINARY, "lock", "job", "--table", name, "-b", node.address]
     token = run(*lock, "--", "sh", "-c", "echo $DLOG_FENCING_TOKEN; exit 7", exit_code=7)
-    words = [*lock, "--holder", "ann", "--ttl-ms", "2000", "--", "sh", "-c", "echo started; exec sleep 1000"]
+    words = [*lock, "--holder", "ann", "--ttl-ms", "2000", "--", "sh", "-c", "echo started; sleep 1000; :"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=node_environment()) as holder:
         assert holder.stdout.readline() == b"started\n"
-        assert client.leases(name).acquire("job", holder="ann").token > int(token)
+        leases = client.leases(name)
+        assert leases.acquire("job", holder=leases.describe("job").holder).token > int(token)
         assert b"lost the lock" in holder.communicate(timeout=PATIENCE_S)[1] and holder.returncode == 1
 
 
