@@ -18,7 +18,7 @@ from wire import decode_batches
 
 ACCEPT, RELEASE, REJECT = 1, 2, 3
 TOPIC_AUTHORIZATION_FAILED, GROUP_AUTHORIZATION_FAILED, NON_EMPTY_GROUP, INVALID_RECORD_STATE = 29, 30, 68, 121
-GROUP_ID_NOT_FOUND = 69
+GROUP_ID_NOT_FOUND, SHARE_SESSION_NOT_FOUND = 69, 122
 DEAD_LETTERS = "errors.deadletterqueue.topic.name=dlq.jobs"
 COPIES = "errors.deadletterqueue.copy.record.enable=true"
 BRISK = {
@@ -145,6 +145,9 @@ def test_the_records_of_a_consumer_that_disconnects_are_released_at_once(node):
     produce(node, "jobs", ["a"])
     first, second = Member(node), Member(node)
     assert first.fetch() == [(0, "a", 1)]
+    with Client(node.bootstrap, source="127.0.0.2") as other_user:
+        closed = other_user.ask("ShareAcknowledge", 2, ShareSessionEpoch=-1, **first.names)
+    assert closed["ErrorCode"] == SHARE_SESSION_NOT_FOUND
     first.client.__exit__()
     eventually(lambda: node.metric("dlog_share_sessions"), equals=0)
     assert second.poll(wait_ms=20_000)["AcquiredRecords"] == [{"FirstOffset": 0, "LastOffset": 0, "DeliveryCount": 2}]

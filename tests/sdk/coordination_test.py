@@ -7,6 +7,7 @@ import time
 
 import dlog
 import dlog.aio
+import psycopg
 import pytest
 from node import BINARY, Node, NodeCluster, node_environment
 from waiting import PATIENCE_S, eventually
@@ -55,6 +56,17 @@ def test_a_lease_is_a_row_that_only_the_node_writes(client, name):
     assert code_of(leases.renew, lease) == "55D03"
     client.admin.create_topic(f"{name}_plain")
     assert code_of(client.leases(f"{name}_plain").acquire, "job") == "22023"
+
+
+def test_sql_resolves_a_lease_table_and_rejects_ambiguous_calls(client, name):
+    acquire = "SELECT lease_acquire('{}', {}, '{}', 60000, NULL)"
+    with client.postgres() as session:
+        assert session.execute(acquire.format(f'"{name}"', "'job'", "ann")).fetchone()[0] > 0
+        assert session.execute(acquire.format(f'public."{name}"', "'job'", "bob")).fetchone() == (None,)
+        with pytest.raises(psycopg.errors.NullValueNotAllowed):
+            session.execute(acquire.format(f'"{name}"', "NULL", "bob"))
+        with pytest.raises(psycopg.errors.FeatureNotSupported):
+            session.execute(acquire.format(f'"{name}"', "i::TEXT", "bob") + " FROM range(3) AS jobs (i) LIMIT 1")
 
 
 def test_a_lock_is_renewed_until_it_is_lost(client, name):
