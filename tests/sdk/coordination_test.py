@@ -65,8 +65,9 @@ def test_sql_resolves_a_lease_table_and_rejects_ambiguous_calls(client, name):
         assert session.execute(acquire.format(f'public."{name}"', "'job'", "bob")).fetchone() == (None,)
         with pytest.raises(psycopg.errors.NullValueNotAllowed):
             session.execute(acquire.format(f'"{name}"', "NULL", "bob"))
+        claim = acquire.format(f'"{name}"', "i::TEXT", "bob").removeprefix("SELECT ")
         with pytest.raises(psycopg.errors.FeatureNotSupported):
-            session.execute(acquire.format(f'"{name}"', "i::TEXT", "bob") + " FROM range(3) AS jobs (i) LIMIT 1")
+            session.execute(f"SELECT i FROM range(3) AS jobs (i) WHERE {claim} IS NOT NULL LIMIT 1")
 
 
 def test_a_lock_is_renewed_until_it_is_lost(client, name):
