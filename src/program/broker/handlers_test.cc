@@ -98,7 +98,7 @@ Task<void> ask_features(Wire& wire) {
     REQUIRE(old.message.supported_features.size() == 1);
     CHECK(old.message.supported_features[0].min_version >= 1);
     const auto newer = co_await call(wire, 4, request);
-    CHECK(newer.message.supported_features.size() == 2);
+    CHECK(newer.message.supported_features.size() == 4);
 }
 
 TEST_CASE("ApiVersions before version 4 tells no feature that begins at 0 (KAFKA-17011)") {

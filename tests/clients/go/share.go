@@ -10,8 +10,8 @@ import (
 
 // share is a share consumer that treats and prints records as ShareWorker.java does, but prints no confirmations.
 func (f franz) share(topic, group string) error {
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(f.bootstrap), kgo.ConsumeTopics(topic), kgo.ShareGroup(group),
-		kgo.ShareMaxRecords(20))
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(f.bootstrap, ",")...), kgo.ConsumeTopics(topic),
+		kgo.ShareGroup(group), kgo.ShareMaxRecords(20))
 	if err != nil {
 		return err
 	}
