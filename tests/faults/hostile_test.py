@@ -122,7 +122,7 @@ def test_trailing_bytes_behind_a_request_do_no_harm(node):
             pass  # Kafka ignores what trails; closing is allowed too
 
 
-@pytest.mark.parametrize("api", [-1, 4, 77, 999, 32767])
+@pytest.mark.parametrize("api", [-1, 4, 84, 999, 32767])
 def test_an_unknown_api_closes_the_connection(node, api):
     line = closes(node, framed(struct.pack(">hhi", api, 0, 7) + text("c")))
     assert f" {api} " in line, "the log names the API"
