@@ -92,8 +92,11 @@ inline constexpr std::int16_t kTunnelLevel = 23;
 /// Adds share groups, streams groups, client metrics, read.quorum, id generators and leases.
 inline constexpr std::int16_t kCoordinationLevel = 24;
 
+/// Adds the autopilot, partitions that split and merge, scheduled backups and site leases.
+inline constexpr std::int16_t kAutopilotLevel = 25;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 24;
+inline constexpr std::int16_t kLatestFeatureLevel = 25;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.
