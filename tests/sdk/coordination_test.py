@@ -70,6 +70,29 @@ def test_sql_resolves_a_lease_table_and_rejects_ambiguous_calls(client, name):
             session.execute(f"SELECT i FROM range(3) AS jobs (i) WHERE {claim} IS NOT NULL LIMIT 1")
 
 
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT count(*) FROM (SELECT {} FROM range(1)) AS x",
+        "WITH x AS (SELECT {}) SELECT 1 FROM x",
+        "WITH x AS (SELECT {}) SELECT 1 FROM x, x AS y",
+        "SELECT 1 FROM (SELECT max({}) FROM range(1)) AS x",
+        "SELECT 1 FROM (SELECT max({}) OVER () FROM range(1)) AS x",
+        "SELECT i FROM (SELECT 1 AS i, {} UNION ALL SELECT 2, NULL) AS x ORDER BY i",
+        "SELECT i FROM range(1) AS r (i), LATERAL (SELECT i + {}) AS x",
+        "SELECT 1 FROM (SELECT (SELECT {})) AS x",
+    ],
+)
+def test_a_call_in_an_unused_column_of_a_subquery_takes_effect_once(client, name, query):
+    leases = client.leases(name)
+    lease = leases.acquire("job", ttl=600)
+    client.execute(f"CREATE SEQUENCE {name}_s")
+    client.execute(query.format(f"lease_release('{name}', 'job', {lease.token})"))
+    assert code_of(leases.renew, lease) == "55D03"
+    client.execute(query.format(f"nextval('{name}_s')"))
+    assert client.counter(f"{name}_s").next() == 2
+
+
 def test_a_lock_is_renewed_until_it_is_lost(client, name):
     leases = client.leases(name)
     expiring = leases.acquire("job", ttl=0.1)

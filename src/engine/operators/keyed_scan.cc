@@ -27,6 +27,7 @@
 #include "operators/plan_corrections.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
+#include "operators/side_effects.h"
 #include "operators/subqueries.h"
 #include "operators/temporary_savepoints.h"
 #include "operators/upserts.h"
@@ -387,8 +388,9 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     passes_of(input).prepare(input.context, *statement.plan);
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
-    // This comes last, because it puts an operator between filters and their scans.
+    // These come last, because they put operators between those that the passes above match.
     correct_subqueries(input.binder, *statement.plan);
+    keep_side_effects(statement.plan);
 }
 
 // ---- Single-row lookup without a plan

@@ -1,0 +1,108 @@
+#include "operators/side_effects.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include <duckdb/planner/column_binding_map.hpp>
+#include <duckdb/planner/operator/logical_aggregate.hpp>
+#include <duckdb/planner/operator/logical_filter.hpp>
+#include <duckdb/planner/operator/logical_projection.hpp>
+#include <duckdb/planner/operator/logical_window.hpp>
+
+#include "duck/plan_expressions.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+
+/// The name prefixes of the functions whose calls matter without their results.
+constexpr std::array<std::string_view, 10> kEffectPrefixes = {
+    "lease_",          "nextval",   "setval",   "set_config",        "pg_advisory_",
+    "pg_try_advisory", "pg_notify", "pg_sleep", "pg_cancel_backend", "pg_terminate_backend"};
+
+bool is_effect(const duckdb::Expression& part) {
+    if (part.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return false;
+    const std::string_view name =
+        plain_name(part.Cast<duckdb::BoundFunctionExpression>().function.name);
+    return std::ranges::any_of(kEffectPrefixes,
+                               [&](std::string_view prefix) { return name.starts_with(prefix); });
+}
+
+BoundPtr read_and_accept(BoundArguments columns) {
+    duckdb::ScalarFunction function(
+        "dlog_keep", {}, duckdb::LogicalType::BOOLEAN,
+        [](duckdb::DataChunk&, duckdb::ExpressionState&, duckdb::Vector& result) {
+            result.Reference(duckdb::Value::BOOLEAN(true));
+        });
+    function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
+    function.SetVolatile();
+    for (const BoundPtr& column : columns) function.arguments.push_back(column->return_type);
+    return duckdb::make_uniq<duckdb::BoundFunctionExpression>(
+        duckdb::LogicalType::BOOLEAN, std::move(function), std::move(columns), nullptr);
+}
+
+class EffectPass {
+  public:
+    /// `is_output` means that the statement returns or writes all columns of `plan`.
+    void visit(duckdb::unique_ptr<duckdb::LogicalOperator>& plan, bool is_output) {
+        const Operator type = plan->type;
+        // The plan below an EXECUTE has already been through this pass.
+        if (type == Operator::LOGICAL_EXECUTE) return;
+        // The planning of a write expects a projection as its input.
+        const bool reads_all =
+            type == Operator::LOGICAL_INSERT || type == Operator::LOGICAL_UPDATE ||
+            type == Operator::LOGICAL_MERGE_INTO ||
+            (is_output && (type == Operator::LOGICAL_LIMIT || type == Operator::LOGICAL_ORDER_BY));
+        for (auto& child : plan->children) visit(child, reads_all);
+        if (type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
+            note(*plan, plan->Cast<duckdb::LogicalAggregate>().aggregate_index);
+        if (type == Operator::LOGICAL_WINDOW)
+            note(*plan, plan->Cast<duckdb::LogicalWindow>().window_index);
+        if (type == Operator::LOGICAL_PROJECTION && !is_output) keep(plan);
+    }
+
+  private:
+    bool has_effect(BoundPtr& expression) const {
+        bool found = false;
+        duckdb::ExpressionIterator::EnumerateExpression(expression, [&](duckdb::Expression& part) {
+            found |= is_effect(part) ||
+                     (part.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
+                      computed_.contains(part.Cast<duckdb::BoundColumnRefExpression>().binding));
+        });
+        return found;
+    }
+
+    void note(duckdb::LogicalOperator& plan, duckdb::idx_t table) {
+        for (duckdb::idx_t i = 0; i < plan.expressions.size(); ++i) {
+            if (has_effect(plan.expressions[i])) computed_.emplace(table, i);
+        }
+    }
+
+    void keep(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) const {
+        const duckdb::idx_t table = plan->Cast<duckdb::LogicalProjection>().table_index;
+        BoundArguments columns;
+        for (duckdb::idx_t i = 0; i < plan->expressions.size(); ++i) {
+            if (!has_effect(plan->expressions[i])) continue;
+            columns.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+                plan->expressions[i]->return_type, duckdb::ColumnBinding(table, i)));
+        }
+        if (columns.empty()) return;
+        auto filter = duckdb::make_uniq<duckdb::LogicalFilter>(read_and_accept(std::move(columns)));
+        filter->AddChild(std::move(plan));
+        plan = std::move(filter);
+    }
+
+    /// The aggregates and window functions whose arguments have side effects.
+    duckdb::column_binding_set_t computed_;
+};
+
+}  // namespace
+
+void keep_side_effects(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    EffectPass().visit(plan, true);
+}
+
+}  // namespace dlog::duck
