@@ -1,5 +1,6 @@
 """Resolves arguments, environment variables and CLI profiles into settings for the three protocols."""
 
+import copy
 import functools
 import math
 import os
@@ -135,6 +136,12 @@ class Config:
     query_timeout: float
     record_time: bool = False
     known: Known = field(default_factory=Known, init=False, repr=False, compare=False)
+
+    def within(self, timeout: float) -> "Config":
+        """Returns a copy that waits at most `timeout` seconds, but at least one, and shares the known listeners."""
+        shorter = copy.copy(self)
+        object.__setattr__(shorter, "timeout", min(self.timeout, max(1, timeout)))
+        return shorter
 
     def __post_init__(self) -> None:
         if not (1 <= self.timeout <= 900 and self.query_timeout > 0):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from . import errors
 from ._resource import Resource
-from ._sql import cancellation, identifier
+from ._sql import Session, cancellation, identifier
 
 if TYPE_CHECKING:
     from ._client import Client
@@ -124,8 +124,10 @@ class Leases:
         self._change("lease_release", lease)
 
     def _change(self, function: str, lease: Lease) -> None:
-        query = f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)"
-        _call(self._client, query, identifier(self._table), lease.name, lease.token)
+        _call(self._client, *self._statement(function, lease))
+
+    def _statement(self, function: str, lease: Lease) -> tuple[str, str, str, int]:
+        return f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)", identifier(self._table), lease.name, lease.token
 
     def describe(self, name: str) -> Lease | None:
         """Returns the present holder of a lease or lock, or the leader of an election."""
@@ -164,17 +166,24 @@ class Lock(Resource):
         return not self._closed and time.monotonic() < self._valid_until
 
     def _keep_renewing(self, ttl: float) -> None:
+        # A node that hangs must leave time to try another, so the lock has its own session, with a short timeout.
+        config = self._leases._client._config.within(ttl / 3)
+        session: Session | None = None
         pause = ttl / 3
         while not self._ended.wait(pause):
             sent, pause = time.monotonic(), 0.1
             try:
-                self._leases.renew(self._lease)
+                session = session or Session(self, config, any_node=True)
+                session.look_up(*self._leases._statement("lease_renew", self._lease))
                 self._valid_until, pause = sent + ttl * _VALID_SHARE, ttl / 3
             except errors.FencedError:
                 self._valid_until = float("-inf")
                 return
             except errors.Error:
-                pass  # A new leader extends the lease, so a later renewal may still succeed.
+                # A new leader extends the lease, so a later renewal may still succeed.
+                if session:
+                    session.close()
+                session = None
 
     def _release(self) -> None:
         self._ended.set()

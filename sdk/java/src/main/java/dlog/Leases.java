@@ -2,6 +2,7 @@ package dlog;
 
 import dlog.DLogException.*;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.CountDownLatch;
@@ -12,6 +13,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class Leases {
     /** A grant. Its fencing token is greater than that of every earlier holder. */
     public record Lease(String name, String holder, String value, long token) {}
+
+    private static final String RENEW = "SELECT lease_renew(?::TEXT, ?::TEXT, ?::BIGINT)";
 
     private final DLogClient client;
     private final String table;
@@ -35,9 +38,7 @@ public final class Leases {
     }
 
     /** Starts the TTL again, or throws {@link Fenced} if the lease has expired, or was released or replaced. */
-    public void renew(Lease lease) {
-        client.numbers("SELECT lease_renew(?::TEXT, ?::TEXT, ?::BIGINT)", table, lease.name, lease.token);
-    }
+    public void renew(Lease lease) { client.numbers(RENEW, table, lease.name, lease.token); }
 
     /** Ends the lease. It has the errors of {@link #renew}. */
     public void release(Lease lease) {
@@ -109,22 +110,33 @@ public final class Leases {
             return ended.getCount() > 0 && System.nanoTime() - renewedAt < ttlNs - ttlNs / 16;
         }
 
+        /** A node that hangs must leave time to try another, so the lock has its own session, with a short timeout. */
         private void keepRenewing() {
+            Duration timeout = Duration.ofMillis(Math.max(1000, ttlNs / 3_000_000));
+            String seconds = Long.toString(timeout.toSeconds());
+            var anyNode = Map.of("loadBalanceHosts", "true", "connectTimeout", seconds, "socketTimeout", seconds,
+                    "sslResponseTimeout", seconds + "000");
+            Session session = null;
             try {
                 for (long pauseNs = ttlNs / 3; !ended.await(pauseNs, TimeUnit.NANOSECONDS); ) {
                     long sent = System.nanoTime();
                     try {
-                        renew(lease);
+                        if (session == null) session = new Session(client, anyNode);
+                        session.execute(timeout, Errors.Effect.READS, RENEW, table, lease.name, lease.token);
                         renewedAt = sent;
                         pauseNs = ttlNs / 3;
                     } catch (Fenced | Usage lost) {
                         ended.countDown();
                     } catch (DLogException failure) {
                         pauseNs = 100_000_000; // A new leader extends the lease, so a later renewal may succeed.
+                        if (session != null) session.close();
+                        session = null;
                     }
                 }
             } catch (InterruptedException interrupted) {
                 ended.countDown();
+            } finally {
+                if (session != null) session.close();
             }
         }
 
