@@ -7,7 +7,6 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "client/admin/access.h"
-#include "client/admin/group_settings.h"
 #include "client/admin/topic_check.h"
 #include "client/offset_requests.h"
 #include "client/outcome.h"
@@ -134,7 +133,7 @@ port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic, 
 
 std::string ConfigTarget::text() const {
     if (kind == Kind::kTopic) return "topic " + name;
-    if (kind == kGroupTarget) return "group " + name;
+    if (kind == Kind::kGroup) return "group " + name;
     if (kind == Kind::kClientMetrics) return "subscription " + name;
     return name.empty() ? "every node" : "node " + name;
 }

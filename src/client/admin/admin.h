@@ -47,6 +47,7 @@ enum class ConfigOrigin : std::int8_t {
     kStaticBroker = 4,
     kDefault = 5,
     kClientMetrics = 7,
+    kGroup = 8,
 };
 
 struct Setting {
@@ -59,9 +60,9 @@ struct Setting {
 /// The topic or broker that settings belong to.
 struct ConfigTarget {
     /// The numbers are Kafka's resource types.
-    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4, kClientMetrics = 16 };
+    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4, kClientMetrics = 16, kGroup = 32 };
     Kind kind = Kind::kTopic;
-    /// The name of a topic or subscription, a broker id, or empty for all brokers.
+    /// The name of a topic, subscription or group, a broker id, or empty for all brokers.
     std::string name;
 
     [[nodiscard]] std::string text() const;

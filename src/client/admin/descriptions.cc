@@ -5,7 +5,6 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
-#include "client/admin/group_settings.h"
 #include "client/ranges.h"
 
 namespace dlog::client {
@@ -68,8 +67,10 @@ std::string_view origin_name(ConfigOrigin origin) {
             return "default";
         case ConfigOrigin::kClientMetrics:
             return "subscription";
+        case ConfigOrigin::kGroup:
+            return "group";
     }
-    return origin == kGroupOrigin ? "group" : "unknown";
+    return "unknown";
 }
 
 std::string setting_json(const Setting& setting) {

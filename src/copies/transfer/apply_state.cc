@@ -81,8 +81,8 @@ class Application {
         if (wanted_.rules || wanted_.roles) DLOG_CO_TRY(co_await apply_access());
         if (wanted_.has_secrets()) DLOG_CO_TRY(co_await apply_secrets());
         if (wanted_.node_settings) DLOG_CO_TRY(co_await apply_node_settings());
-        DLOG_CO_TRY(co_await apply_named_settings(&ClusterState::group_settings,
-                                                  client::kGroupTarget, "group settings"));
+        DLOG_CO_TRY(co_await apply_named_settings(
+            &ClusterState::group_settings, client::ConfigTarget::Kind::kGroup, "group settings"));
         DLOG_CO_TRY(co_await apply_named_settings(&ClusterState::client_metrics,
                                                   ConfigTarget::Kind::kClientMetrics,
                                                   "client metrics subscriptions"));
@@ -318,7 +318,8 @@ class Application {
         auto& wanted = *(wanted_.*part);
         auto earlier = (earlier_.*part).value_or(std::map<std::string, Settings>());
         if (!(present_.*part)) {
-            if (kind == client::kGroupTarget || !wanted.empty()) note_unreadable(what);
+            if (kind == client::ConfigTarget::Kind::kGroup || !wanted.empty())
+                note_unreadable(what);
             co_return Result<void>();
         }
         for (const auto& [owner, settings] : earlier) wanted.try_emplace(owner);

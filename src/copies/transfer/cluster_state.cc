@@ -184,8 +184,9 @@ Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster, Instant 
     DLOG_CO_TRY(keep(co_await read_quotas(&cluster, deadline), state.quotas, "quotas", notes));
     DLOG_CO_TRY(keep(co_await read_node_settings(&cluster, deadline), state.node_settings,
                      "node settings", notes));
-    DLOG_CO_TRY(keep(co_await read_named_settings(&cluster, client::kGroupTarget, deadline),
-                     state.group_settings, "group settings", notes));
+    DLOG_CO_TRY(
+        keep(co_await read_named_settings(&cluster, client::ConfigTarget::Kind::kGroup, deadline),
+             state.group_settings, "group settings", notes));
     // Listing subscriptions needs the same privilege and API version as listing groups.
     if (!state.group_settings) co_return state;
     constexpr auto kSubscriptions = client::ConfigTarget::Kind::kClientMetrics;

@@ -24,7 +24,7 @@ std::int8_t own_source_of(ConfigTarget::Kind kind) {
     if (kind == ConfigTarget::Kind::kClientMetrics) {
         return std::to_underlying(client::ConfigOrigin::kClientMetrics);
     }
-    if (kind == client::kGroupTarget)
+    if (kind == client::ConfigTarget::Kind::kGroup)
         return static_cast<std::int8_t>(metadata::ConfigSource::kGroup);
     return std::to_underlying(client::ConfigOrigin::kDynamicDefaultBroker);
 }

@@ -8,7 +8,6 @@
 
 #include "base/time.h"
 #include "client/admin/admin.h"
-#include "client/admin/group_settings.h"
 #include "client/cluster.h"
 #include "port/task.h"
 #include "transfer/topics.h"

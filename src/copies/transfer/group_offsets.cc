@@ -50,8 +50,9 @@ std::int32_t clamp(std::vector<client::CommittedOffset>& offsets, const Ends& en
 
 Task<Result<Settings>> read_group_settings(client::Cluster* cluster, std::string group,
                                            Instant deadline) {
-    DLOG_CO_TRY_ASSIGN(auto described, co_await describe_all(*cluster, client::kGroupTarget,
-                                                             std::vector(1, group), deadline));
+    DLOG_CO_TRY_ASSIGN(auto described,
+                       co_await describe_all(*cluster, client::ConfigTarget::Kind::kGroup,
+                                             std::vector(1, group), deadline));
     co_return std::move(described[group].own);
 }
 
@@ -69,7 +70,8 @@ Task<Result<void>> copy_group_settings(client::Cluster* cluster, const GroupOffs
         if (value_in(present, name) != value) changes.push_back({name, value});
     }
     if (changes.empty()) co_return Result<void>();
-    co_return co_await client::alter_settings(*cluster, {client::kGroupTarget, group->group},
+    co_return co_await client::alter_settings(*cluster,
+                                              {client::ConfigTarget::Kind::kGroup, group->group},
                                               std::move(changes), false, deadline);
 }
 

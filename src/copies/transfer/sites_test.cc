@@ -352,9 +352,9 @@ void fill_state(Sites& sites) {
         sites.soon()));
     sites.must(client::alter_settings(source, kEveryNode, {{"log.retention.ms", "1000000"}}, false,
                                       sites.soon()));
-    sites.must(client::alter_settings(source, {.kind = client::kGroupTarget, .name = "g"},
-                                      {{"consumer.session.timeout.ms", "50000"}}, false,
-                                      sites.soon()));
+    sites.must(
+        client::alter_settings(source, {.kind = client::ConfigTarget::Kind::kGroup, .name = "g"},
+                               {{"consumer.session.timeout.ms", "50000"}}, false, sites.soon()));
 }
 
 TEST_CASE("a state arrives whole, changes nothing the second time, and its removals follow") {

@@ -37,7 +37,7 @@ struct ClientSoftware {
     std::string version = "unknown";
 };
 
-/// Names a share session (share/share_sessions.h), which ends with the connection that opened it.
+/// Names a share session (share/share_service.h), which ends with the connection that opened it.
 struct ShareSessionKey {
     std::string group_id;
     std::string member_id;

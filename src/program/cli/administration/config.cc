@@ -15,7 +15,6 @@
 #include "cli/settings.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
-#include "client/admin/group_settings.h"
 
 namespace dlog::cli {
 
@@ -35,7 +34,7 @@ std::expected<client::ConfigTarget, std::string> config_target(const Invocation&
                                     invocation.option("client-metrics")};
     }
     if (invocation.is_given("group")) {
-        return client::ConfigTarget{client::kGroupTarget, invocation.option("group")};
+        return client::ConfigTarget{client::ConfigTarget::Kind::kGroup, invocation.option("group")};
     }
     if (invocation.is_given("topic")) {
         return client::ConfigTarget{client::ConfigTarget::Kind::kTopic, invocation.option("topic")};

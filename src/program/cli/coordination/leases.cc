@@ -35,7 +35,7 @@ constexpr Duration kLockCheckInterval = milliseconds(5);
 struct LeasePlan {
     std::string table;
     LeaseRequest request;
-    /// Nothing means no limit.
+    /// Unlimited if unset.
     std::optional<Duration> wait = {};
 };
 

@@ -35,7 +35,7 @@ std::vector<Option> grant_options(std::string wait_ms) {
          .default_value = std::move(wait_ms)},
         {.name = "value",
          .value_name = "TEXT",
-         .documentation = "What other clients see, such as a leader's address."},
+         .documentation = "A value for other clients, such as a leader's address."},
         {.name = "holder",
          .value_name = "TEXT",
          .documentation =
