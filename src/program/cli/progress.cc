@@ -23,19 +23,6 @@ std::string count_text(double number) {
 
 }  // namespace
 
-std::string size_text(std::uint64_t bytes) {
-    static constexpr const char* kUnits[] = {"B", "kB", "MB", "GB", "TB"};
-    auto number = static_cast<double>(bytes);
-    std::size_t unit = 0;
-    while (number >= 1000 && unit + 1 < std::size(kUnits)) {
-        number /= 1000;
-        ++unit;
-    }
-    char text[32];
-    std::snprintf(text, sizeof(text), unit == 0 ? "%.0f %s" : "%.1f %s", number, kUnits[unit]);
-    return text;
-}
-
 std::string progress_bar(std::uint64_t done, std::uint64_t total) {
     constexpr std::uint64_t kWidth = 24;
     if (total == 0) return {};

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/size_text.h"
 #include "base/time.h"
 
 namespace dlog::cli {
@@ -17,8 +18,6 @@ struct ProgressNumbers {
     double records_per_second = 0;
 };
 
-/// "12.3 MB"
-[[nodiscard]] std::string size_text(std::uint64_t bytes);
 /// Returns a bar and a percentage, or an empty string if `total` is 0.
 [[nodiscard]] std::string progress_bar(std::uint64_t done, std::uint64_t total);
 /// Formats a line of at most 78 columns, without a newline: a bar if the total is known, the counts
