@@ -25,6 +25,13 @@ groups:
     annotations:
       summary: No node is reporting metrics, so no other alert can fire.
       description: Start the nodes with --observe, or scrape them with Prometheus.
+  - alert: DLogAutopilotBlocked
+    expr: max by (job) (dlog_autopilot_problems) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: The autopilot has found a problem that it cannot solve.
+      description: "`dlog autopilot` shows the problem and what to do."
   - alert: DLogDiskFilling
     expr: |
       dlog_disk_free_bytes / dlog_disk_size_bytes < 0.3

@@ -93,6 +93,8 @@ dlog_module(coordinators TEST_LIBRARIES dlog_sim)
 dlog_module(definitions)
 dlog_module(snapshots TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(issuers TEST_LIBRARIES dlog_client dlog_broker dlog_sim)
+dlog_module(planner)
+dlog_module(autopilot COLD TEST_LIBRARIES dlog_broker dlog_sim)
 
 dlog_module(client TEST_LIBRARIES dlog_sim)
 

@@ -34,6 +34,7 @@ const pages = new Map<string, Page>([
   ['pipelines', { name: 'Pipelines', load: () => import('./pages/pipelines') }],
   ['actors', { name: 'Actors', load: () => import('./pages/actors') }],
   ['schemas', { name: 'Schemas', load: () => import('./pages/schemas') }],
+  ['autopilot', { name: 'Autopilot', load: () => import('./pages/autopilot') }],
   ['sql', { name: 'SQL', group: 'Query', load: () => import('./pages/sql') }],
   ['graph', { name: 'Graphs', load: () => import('./pages/graph') }],
   ['running', { name: 'Activity', load: () => import('./pages/running') }],

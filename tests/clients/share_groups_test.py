@@ -216,6 +216,15 @@ def test_a_share_consumer_needs_the_group_the_topic_and_the_dead_letter_topic(no
     assert members.pop().fetch() == [(0, "a", 1)]
 
 
+def test_a_session_that_is_closed_for_its_failing_partitions_acquires_no_records(node):
+    produce(node, "jobs", ["a"])
+    member = Member(node)
+    topics = [{"TopicId": member.topic_id, "Partitions": [{"PartitionIndex": number} for number in range(200)]}]
+    response = member.client.ask("ShareFetch", 2, Topics=topics, MaxRecords=9, MaxWaitMs=30_000, **member.names)
+    assert [each for each in response["Responses"][0]["Partitions"] if each["AcquiredRecords"]] == []
+    assert Member(node).fetch() == [(0, "a", 1)]
+
+
 class Workers:
     """Processes that append their output to one file."""
 

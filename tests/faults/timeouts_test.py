@@ -28,6 +28,8 @@ actor replay lost
 actor restart lost ann
 actor stop lost ann
 actor tell lost ann Get
+autopilot
+autopilot mode off
 backup create saved
 backup restore nothing
 bench consume lost

@@ -69,6 +69,7 @@ node::NodeConfig random_node_config(Random& random, const std::string& host_name
     config.listeners = {{.listen = {"0.0.0.0", 9092}, .advertised = {host_name, 9092}}};
     config.data_dir = "data";
     config.auto_create_topics = false;
+    config.settings["autopilot.mode"] = "off";
     config.tail_bytes = static_cast<std::size_t>(random.between(0, 64)) * 1024;
     config.open_files_max = static_cast<std::size_t>(random.between(4, 60));
     config.retention_interval = milliseconds(random.between(50, 2000));

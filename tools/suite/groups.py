@@ -153,6 +153,8 @@ GROUPS = {
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
+    "autopilot": unit_slice("the autopilot on 50 simulated nodes", 5, "release", "autopilot",
+                            files="*cluster_test*", DLOG_AUTOPILOT_NODES="50"),
     "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",

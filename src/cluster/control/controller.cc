@@ -473,13 +473,19 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
 metadata::Defaults Controller::defaults() const {
     DLOG_ASSERT(view_ != nullptr);
     const metadata::ConfigMap& settings = view_->broker_effective();
+    std::vector<NodeId> down;
+    for (const auto& [id, node] : view_->state().nodes()) {
+        if (core_.shared.cluster != nullptr && !core_.shared.cluster->leaders().is_heard(id))
+            down.push_back(id);
+    }
     return {
         .num_partitions = core_.config.num_partitions,
         .replication_factor = static_cast<std::int16_t>(core_.config.default_replication_factor),
         .scatter_width = static_cast<std::size_t>(
             node::integer_setting(settings, node::kScatterWidthSetting).value_or(0)),
         .is_clustered = core_.shared.cluster != nullptr,
-        .broker = settings};
+        .broker = settings,
+        .down = std::move(down)};
 }
 
 template <class Decide>

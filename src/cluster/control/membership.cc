@@ -96,12 +96,15 @@ void look_at_controllers(node::Core& home, replicas::Replica& replica, Offset& m
     if (have_caught_up) replica.change_voters(std::move(wanted), 0);
 }
 
-void set_catch_up_rate(node::Core& home) {
-    const auto rate = node::integer_setting(home.view->broker_effective(), node::kCatchUpSetting);
-    home.shared.catch_up.set(static_cast<double>(rate.value_or(INT64_MAX)));
-}
-
 }  // namespace
+
+void update_catch_up_rate(node::Core& home) {
+    const auto rate = node::integer_setting(home.view->broker_effective(), node::kCatchUpSetting);
+    const auto& throttle = home.shared.move_throttle;
+    home.shared.catch_up.set(!rate && home.ports.clock.now() < throttle.until
+                                 ? throttle.bytes_per_second
+                                 : static_cast<double>(rate.value_or(INT64_MAX)));
+}
 
 Task<void> end_refill_if_new(node::Core* home) {
     const ReplicaPtr replica =
@@ -154,7 +157,7 @@ Task<void> run_membership(node::Core* home) {
     Offset mark;
     while (co_await home->stopping.pause_for(clock, kMembershipInterval)) {
         co_await meet_nodes(home);
-        set_catch_up_rate(*home);
+        update_catch_up_rate(*home);
         watch_neighbours(*home, *home->view);
         if (home->shared.dir.meta.is_refilling) co_await look_at_refill(home);
         const ReplicaPtr replica =

@@ -24,6 +24,9 @@ namespace dlog::control {
 /// node therefore gets replicas and becomes a controller only once it can vote, even after a crash.
 [[nodiscard]] port::Task<void> end_refill_if_new(node::Core* home);
 
+/// Applies leader.replication.throttled.rate, or else the throttle of the autopilot.
+void update_catch_up_rate(node::Core& home);
+
 /// Enables fast failure detection for the nodes that share a partition with this node, and for the
 /// other controllers if this node is one.
 void watch_neighbours(node::Core& home, const node::MetadataSnapshot& view);

@@ -36,8 +36,9 @@ Task<void> drain(node::Core* home, NodeId node) {
     Controller& controller = *home->shared.controller;
     const std::size_t moving = metadata::list_reassignments(controller.state(), {}).size();
     if (moving >= kMovesAtOnce) co_return;
+    const metadata::Defaults defaults = controller.defaults();
     metadata::DrainPlan plan = metadata::plan_drain(
-        controller.state(), node, controller.defaults().scatter_width, kMovesAtOnce - moving);
+        controller.state(), node, defaults.scatter_width, kMovesAtOnce - moving, defaults.down);
     if (plan.moves.empty()) co_return;
     home->ports.log.info("moving replicas off a draining node",
                          {{"node", node}, {"moving", plan.moves.size()}, {"left", plan.left}});
@@ -50,8 +51,11 @@ Task<void> fill(node::Core* home, NodeId node) {
     Controller& controller = *home->shared.controller;
     const auto moving = metadata::list_reassignments(controller.state(), {});
     if (moving.size() >= kMovesAtOnce) co_return;
-    auto moves = metadata::plan_fill(controller.state(), node, controller.defaults().scatter_width,
-                                     kMovesAtOnce - moving.size());
+    const metadata::Defaults defaults = controller.defaults();
+    // A node that is down would seem to have its share.
+    if (std::ranges::count(defaults.down, node) > 0) co_return;
+    auto moves = metadata::plan_fill(controller.state(), node, defaults.scatter_width,
+                                     kMovesAtOnce - moving.size(), defaults.down);
     if (!moves.empty()) {
         home->ports.log.info("moving replicas to a filling node",
                              {{"node", node}, {"moving", moves.size()}});

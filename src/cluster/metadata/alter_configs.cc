@@ -187,6 +187,7 @@ class ConfigAlteration {
             case ConfigResource::kClientMetrics:
                 return alter_subscription(resource);
             case ConfigResource::kCaller:
+            case ConfigResource::kAutopilot:
                 break;
         }
         return reject(ErrorCode::kInvalidRequest,
@@ -460,6 +461,7 @@ class ConfigAlteration {
                 continue;
             }
             if (auto check = check_config(setting->definition, value); !check) return check;
+            if (name.starts_with("autopilot.")) DLOG_TRY(check_autopilot_setting(target, name));
         }
         if (!fixed.empty()) {
             return std::unexpected("Cannot update these configs dynamically: " + fixed +
@@ -488,6 +490,17 @@ class ConfigAlteration {
         }
         if (!is_another) broker_ = std::move(candidate);
         return {};
+    }
+
+    std::expected<void, std::string> check_autopilot_setting(NodeId target,
+                                                             const std::string& name) const {
+        // A value for one node would apply only while that node is the controller.
+        if (target != kEveryNode)
+            return std::unexpected(name +
+                                   " applies to the cluster: set it for the default broker.");
+        std::string fault = feature_level_error(state_, kAutopilotLevel, "The autopilot");
+        if (fault.empty()) return {};
+        return std::unexpected(std::move(fault));
     }
 
     /// Returns true for a likely typo: a name within two edits of a dynamic setting.

@@ -19,10 +19,9 @@ struct TopicState;
 /// The values match the config_operation field of IncrementalAlterConfigs.
 enum class ConfigOperation : std::int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
-/// The Kafka ConfigResource types that have settings here, plus two DLog extensions: roles and the
-/// caller. A role's only setting is kMembersSetting; altering it changes other users' privileges
-/// and needs the matching privilege. The settings of kCaller are read-only and report the client's
-/// authenticated identity.
+/// The Kafka ConfigResource types that have settings here, plus DLog's extensions. A role's only
+/// setting is kMembersSetting; altering it changes other users' privileges and needs the matching
+/// privilege. The settings of kCaller are read-only and report the client's authenticated identity.
 enum class ConfigResource : std::int8_t {
     kTopic = 2,
     kBroker = 4,
@@ -30,6 +29,8 @@ enum class ConfigResource : std::int8_t {
     kGroup = 32,
     kRole = 100,
     kCaller = 101,
+    /// Its read-only settings are `planner::StatusEntries`. Its name is the number of decisions.
+    kAutopilot = 102,
 };
 
 struct ConfigChange {

@@ -40,6 +40,8 @@ struct Defaults {
     bool is_clustered = false;
     /// The broker settings, from which topics inherit defaults.
     const ConfigMap& broker;
+    /// The nodes that the controller cannot reach.
+    std::vector<NodeId> down = {};
 };
 
 template <class Reply>

@@ -53,9 +53,10 @@ std::uint64_t placement_seed(const State& state) {
     return mix_bits(hash);
 }
 
-Placer::Placer(const State& state, std::size_t scatter_width)
+Placer::Placer(const State& state, std::size_t scatter_width, std::span<const NodeId> down)
     : state_(state),
       scatter_width_(scatter_width),
+      down_(down.begin(), down.end()),
       random_(mix_bits(placement_seed(state) + state.partition_count())) {
     for (const auto& [id, node] : state.nodes()) {
         if (node.status != NodeStatus::kActive) continue;
@@ -86,12 +87,38 @@ void Placer::count(std::span<const NodeId> replicas) {
 }
 
 void Placer::lead_first(std::vector<NodeId>& replicas) const {
-    const auto burden = [this](NodeId node) { return std::pair{leads_.at(node), held_.at(node)}; };
+    const auto burden = [this](NodeId node) {
+        return std::tuple{contains(down_, node), leads_.at(node), held_.at(node)};
+    };
     std::iter_swap(replicas.begin(), std::ranges::min_element(replicas, {}, burden));
 }
 
+void Placer::avoid_down(std::vector<NodeId>& replicas, std::span<const NodeId> held) const {
+    for (NodeId& replica : replicas) {
+        if (!contains(down_, replica) || contains(held, replica)) continue;
+        const auto cost = [&](const auto& entry) {
+            const NodeId node = entry.first;
+            const std::string& rack = state_.nodes().at(node).rack;
+            const bool shares_rack =
+                !rack.empty() && std::ranges::any_of(replicas, [&](NodeId kept) {
+                    return kept != replica && state_.nodes().at(kept).rack == rack;
+                });
+            return std::tuple{contains(down_, node) || contains(replicas, node), shares_rack,
+                              entry.second};
+        };
+        const auto best = std::ranges::min_element(held_, {}, cost);
+        if (!std::get<0>(cost(*best))) replica = best->first;
+    }
+}
+
 std::vector<NodeId> Placer::place(std::size_t factor) {
-    std::vector<NodeId> replicas = sets_of(factor).place(held_, random_);
+    // A node that is down counts as full, so that a copyset without one is chosen if it exists.
+    constexpr std::size_t kFull = std::size_t{1} << 40;
+    std::map<NodeId, std::size_t> loads;
+    if (!down_.empty()) loads = held_;
+    for (auto& [node, load] : loads) load += contains(down_, node) ? kFull : 0;
+    std::vector<NodeId> replicas = sets_of(factor).place(down_.empty() ? held_ : loads, random_);
+    avoid_down(replicas, {});
     lead_first(replicas);
     count(replicas);
     return replicas;
@@ -104,11 +131,13 @@ const consensus::Copyset& Placer::nearest(std::span<const NodeId> replicas,
     const auto cost = [&](const consensus::Copyset& set) {
         std::size_t copied = 0;
         std::size_t load = 0;
+        bool adds_down = false;
         for (const NodeId node : set) {
             if (!contains(replicas, node)) ++copied;
+            adds_down |= contains(down_, node) && !contains(replicas, node);
             load += held_.at(node);
         }
-        return std::tuple{with && !contains(set, *with), copied, load};
+        return std::tuple{with && !contains(set, *with), adds_down, copied, load};
     };
     return *std::ranges::min_element(copysets(replicas.size()), {}, cost);
 }
@@ -122,6 +151,7 @@ std::vector<NodeId> Placer::move_into(const consensus::Copyset& set,
         if (contains(moved, node)) continue;
         *std::ranges::find_if_not(moved, stays) = node;
     }
+    avoid_down(moved, replicas);
     if (is_leader_gone) lead_first(moved);
     for (const NodeId node : replicas) {
         const auto found = held_.find(node);
@@ -152,6 +182,7 @@ std::optional<std::vector<NodeId>> Placer::move_to(NodeId node, std::span<const 
     std::size_t held_by_takers = 0;
     for (const NodeId taker : set) {
         if (contains(replicas, taker)) continue;
+        if (contains(down_, taker)) return std::nullopt;
         ++copied;
         held_by_takers += held_.at(taker);
     }

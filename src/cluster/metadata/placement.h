@@ -25,8 +25,9 @@ namespace dlog::metadata {
 class Placer {
   public:
     /// `scatter_width` is the minimum number of other nodes that a node shares partitions with; 0
-    /// selects 2 * (replication factor - 1).
-    Placer(const State& state, std::size_t scatter_width);
+    /// selects 2 * (replication factor - 1). A node in `down` gets a replica only if too few others
+    /// are up.
+    Placer(const State& state, std::size_t scatter_width, std::span<const NodeId> down = {});
 
     /// The number of nodes that may hold new replicas.
     [[nodiscard]] std::size_t node_count() const { return held_.size(); }
@@ -54,12 +55,15 @@ class Placer {
                                                     std::optional<NodeId> with);
     [[nodiscard]] std::vector<NodeId> move_into(const consensus::Copyset& set,
                                                 std::span<const NodeId> replicas);
+    /// Replaces the nodes that are down, except those in `held`, by the least loaded other nodes.
+    void avoid_down(std::vector<NodeId>& replicas, std::span<const NodeId> held) const;
     /// Moves the node that is the preferred leader of the fewest partitions to the front.
     void lead_first(std::vector<NodeId>& replicas) const;
     void count(std::span<const NodeId> replicas);
 
     const State& state_;
     const std::size_t scatter_width_;
+    const std::vector<NodeId> down_;
     Random random_;
     /// How many replicas each active node holds, and how many partitions prefer it as leader.
     std::map<NodeId, std::size_t> held_;

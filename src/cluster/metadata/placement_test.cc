@@ -60,6 +60,18 @@ TEST_CASE("the replicas of a partition lie in different racks") {
     }
 }
 
+TEST_CASE("a node that is down gets no replica unless it is needed, and then leads nothing") {
+    for (const std::int32_t count : {3, 4, 9}) {
+        CAPTURE(count);
+        TestCluster cluster;
+        cluster.add_nodes(1, count);
+        cluster.defaults.down = count == 9 ? nodes_of({1, 2, 3, 4, 5, 6}) : nodes_of({1});
+        CHECK(cluster.create("t", 20, 3).code == ErrorCode::kNone);
+        for (const NodeId node : cluster.defaults.down)
+            CHECK(cluster.state.load_of(node) == NodeLoad{.replicas = count == 3 ? 20U : 0U});
+    }
+}
+
 TEST_CASE("the same history gives the same copysets, and a new node leaves those that are") {
     TestCluster one;
     TestCluster other;

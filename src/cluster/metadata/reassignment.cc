@@ -98,6 +98,9 @@ std::expected<PartitionState, Rejection> altered(const State& state, const Reass
                       topic == nullptr ? "There is no topic with this name."
                                        : "The topic has no such partition.");
     }
+    if (asked.expected && asked.expected != std::pair(topic->id, partition->revision)) {
+        return reject(ErrorCode::kInvalidUpdateVersion, "The partition was reassigned meanwhile.");
+    }
     if (!asked.replicas) {
         if (partition->target_replicas.empty()) {
             return reject(ErrorCode::kNoReassignmentInProgress,

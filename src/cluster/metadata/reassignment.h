@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -19,6 +20,8 @@ struct Reassignment {
     std::int32_t partition = 0;
     /// If unset, the ongoing reassignment is cancelled.
     std::optional<std::vector<NodeId>> replicas;
+    /// If set, the topic's id and the partition's revision must still be these.
+    std::optional<std::pair<TopicId, std::int32_t>> expected = {};
 
     bool operator==(const Reassignment&) const = default;
 };
@@ -36,7 +39,7 @@ struct AlterPartitionReassignments {
 
 /// One result per requested partition, in order: kNone; kUnknownTopicOrPartition;
 /// kNoReassignmentInProgress; kInvalidReplicaAssignment; kInvalidReplicationFactor; kInvalidRequest
-/// for a duplicate partition.
+/// for a duplicate partition; kInvalidUpdateVersion unless it is as expected.
 using AlterPartitionReassignmentsReply = std::vector<Rejection>;
 
 [[nodiscard]] Decision<AlterPartitionReassignmentsReply> decide(

@@ -9,10 +9,10 @@
 namespace dlog::metadata {
 
 DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
-                     std::size_t moves_max) {
+                     std::size_t moves_max, std::span<const NodeId> down) {
     DLOG_ASSERT(state.nodes().contains(node), node);
     DrainPlan plan;
-    Placer placer(state, scatter_width);
+    Placer placer(state, scatter_width, down);
     for (const auto& [name, topic] : state.topics()) {
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const std::vector<NodeId>& wanted = topic->partitions[i].wanted();
@@ -64,9 +64,9 @@ std::vector<Candidate> candidates_for(const State& state, NodeId node, std::size
 }  // namespace
 
 std::vector<Reassignment> plan_fill(const State& state, NodeId node, std::size_t scatter_width,
-                                    std::size_t moves_max) {
+                                    std::size_t moves_max, std::span<const NodeId> down) {
     std::vector<Reassignment> moves;
-    Placer placer(state, scatter_width);
+    Placer placer(state, scatter_width, down);
     const std::size_t share = placer.share();
     std::vector<Candidate> candidates = candidates_for(state, node, placer.node_count());
     for (std::size_t copies = 1; copies <= kReplicationFactorMax; ++copies) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,15 +28,16 @@ struct DrainPlan {
 };
 
 /// Plans up to `moves_max` moves of replicas from the draining `node` into copysets of the active
-/// nodes. Partitions that are already moving off the node are skipped. For `scatter_width`, see
-/// Defaults.
+/// nodes. Partitions that are already moving off the node are skipped. For `scatter_width` and
+/// `down`, see Defaults.
 [[nodiscard]] DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
-                                   std::size_t moves_max);
+                                   std::size_t moves_max, std::span<const NodeId> down = {});
 
 /// Plans up to `moves_max` moves of replicas to the active `node`, until it holds the average
 /// number of replicas or no move improves the balance. Moves that copy the fewest replicas come
 /// first. Partitions that are already moving are skipped.
 [[nodiscard]] std::vector<Reassignment> plan_fill(const State& state, NodeId node,
-                                                  std::size_t scatter_width, std::size_t moves_max);
+                                                  std::size_t scatter_width, std::size_t moves_max,
+                                                  std::span<const NodeId> down = {});
 
 }  // namespace dlog::metadata

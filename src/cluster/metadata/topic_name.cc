@@ -69,11 +69,11 @@ std::string collision_key(std::string_view name) {
 bool is_internal_topic(std::string_view name) {
     return name == "__consumer_offsets" || name == "__transaction_state" ||
            name == "__share_group_state" || name == kAuditTopicName || name == kMetadataTopicName ||
-           name == kCheckpointsTopicName || name == "__tiers";
+           name == kCheckpointsTopicName || name == "__tiers" || name == kAutopilotTopicName;
 }
 
 bool is_for_super_users(std::string_view name) {
-    return name == kAuditTopicName || name == kPendingSpansTopicName;
+    return name == kAuditTopicName || name == kPendingSpansTopicName || name == kAutopilotTopicName;
 }
 
 }  // namespace dlog::metadata

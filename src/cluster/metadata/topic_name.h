@@ -19,6 +19,9 @@ inline constexpr std::string_view kAuditTopicName = "__audit";
 /// The log of signed checkpoints of verified topics. Only nodes write to it.
 inline constexpr std::string_view kCheckpointsTopicName = "__checkpoints";
 
+/// The autopilot's decisions. Only super users can read them, and only nodes write them.
+inline constexpr std::string_view kAutopilotTopicName = "__autopilot";
+
 /// Trace spans awaiting tail sampling. Only super users can read them, and only nodes write them.
 inline constexpr std::string_view kPendingSpansTopicName = "__pending_spans";
 

@@ -304,7 +304,7 @@ std::expected<std::vector<Record>, Rejection> hidden_topic_records(const State& 
         return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
     DLOG_TRY(check_request_size(request.topics, defaults, &HiddenTopic::topic));
-    Placer placer(state, defaults.scatter_width);
+    Placer placer(state, defaults.scatter_width, defaults.down);
     std::vector<Record> records;
     std::set<TopicId> ids;
     for (const auto& [id, topic] : request.topics) {
@@ -397,7 +397,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
     const auto fits = check_request_size(request.topics, defaults);
     AcceptedNames accepted;
     RelationNames relation_names(state);
-    Placer placer(state, defaults.scatter_width);
+    Placer placer(state, defaults.scatter_width, defaults.down);
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
         const NewTopic& topic = request.topics[i];
         const auto add_rejection = [&](ErrorCode code, std::string message) {
@@ -474,7 +474,7 @@ Decision<CreatePartitionsReply> decide(const State& state, const CreatePartition
     Decision<CreatePartitionsReply> decision;
     std::map<std::string_view, int> times_named;
     for (const MorePartitions& more : request.topics) ++times_named[more.name];
-    Placer placer(state, defaults.scatter_width);
+    Placer placer(state, defaults.scatter_width, defaults.down);
     for (const MorePartitions& more : request.topics) {
         if (times_named[more.name] > 1) {
             decision.reply.emplace_back(

@@ -22,6 +22,34 @@ constexpr ConfigDefinition kNodeSettings[] = {
      "Whether a metadata request for a nonexistent topic creates it."},
     {"auto.leader.rebalance.enable", ConfigType::kBoolean, "true",
      "Whether leadership moves back to the preferred leaders automatically."},
+    {"autopilot.balance.min.bytes.per.second", ConfigType::kLong, "1000000",
+     "The autopilot leaves a node alone if its traffic exceeds the mean by less than this.", 0},
+    {"autopilot.balance.percent", ConfigType::kInt, "10",
+     "The autopilot moves load off a node whose traffic is this many percent above the mean.", 5,
+     1000},
+    {"autopilot.client.limits.enable", ConfigType::kBoolean, "true",
+     "Whether the autopilot limits a client that saturates a core which others use."},
+    {"autopilot.interval.ms", ConfigType::kInt, "10000",
+     "The time between the autopilot's rounds. It measures load for 30 rounds, and leaves a "
+     "partition that it has moved alone for 180.",
+     20, 3'600'000},
+    {kAutopilotModeSetting, ConfigType::kString, "propose",
+     "Whether the autopilot is off, only records what it would do, or acts.", 0, 0,
+     "off|propose|act"},
+    {"autopilot.move.bytes.per.second", ConfigType::kLong, "100000000",
+     "While the autopilot moves replicas, each node copies at most this much, plus what is "
+     "produced to it. leader.replication.throttled.rate takes precedence.",
+     1000},
+    {"autopilot.moves.max", ConfigType::kInt, "20",
+     "The autopilot moves no replica for balance while this many reassignments are in progress. "
+     "Repairs may have ten times as many.",
+     1, 200},
+    {"autopilot.node.lost.ms", ConfigType::kInt, "600000",
+     "The autopilot replaces the replicas of a node that has been down for this long.", 1000,
+     INT32_MAX},
+    {"autopilot.pinned.topics", ConfigType::kList, "",
+     "The topics that the autopilot repairs but does not balance. A name that ends with * is a "
+     "prefix."},
     {"connections.max.idle.ms", ConfigType::kLong, "600000",
      "Idle connections are closed after this time.", 1},
     {"default.replication.factor", ConfigType::kInt, "1",
@@ -404,6 +432,7 @@ std::vector<BrokerSetting> make_settings() {
     std::set<std::string_view> names;
     for (const ConfigDefinition& definition : kNodeSettings) {
         const bool is_dynamic =
+            definition.name.starts_with("autopilot.") ||
             std::ranges::find(kDynamicSettings, definition.name) != std::end(kDynamicSettings);
         settings.push_back({.definition = definition, .is_dynamic = is_dynamic});
         names.insert(definition.name);

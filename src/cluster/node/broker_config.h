@@ -17,6 +17,8 @@ namespace dlog::node {
 using metadata::BrokerSetting;
 
 // Broker settings that can be changed dynamically.
+/// All settings with its prefix are dynamic.
+inline constexpr std::string_view kAutopilotModeSetting = "autopilot.mode";
 inline constexpr std::string_view kDrainingSetting = "node.draining";
 inline constexpr std::string_view kFillingSetting = "node.filling";
 inline constexpr std::string_view kScatterWidthSetting = "placement.scatter.width";

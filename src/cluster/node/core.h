@@ -39,7 +39,7 @@ struct Core;
 inline constexpr CoreId kControllerCore{0};
 
 /// State shared by all cores of a node. It is immutable once the node accepts connections, except
-/// for `dir.meta.is_refilling` and `missed_rescue`, which core 0 owns.
+/// for `dir.meta.is_refilling`, `missed_rescue` and `move_throttle`, which core 0 owns.
 struct NodeShared {
     DataDirectory dir;
     /// Null for a standalone node.
@@ -56,6 +56,11 @@ struct NodeShared {
     std::vector<Core*> cores;
     std::shared_ptr<partition::CleanerBudget> cleaner_budget;
     partition::ByteRate catch_up;
+    /// The autopilot's limit for `catch_up`, which applies unless the operator has set one.
+    struct {
+        double bytes_per_second = 0;
+        Instant until;
+    } move_throttle;
 };
 
 /// Accessed only on its own core, except for `ports.spawn`, which a coroutine uses to hop back to

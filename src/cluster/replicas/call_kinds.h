@@ -45,6 +45,10 @@ enum CallKind : std::uint16_t {
     kTierListCall = 320,    ///< tiercoordinator
     kTierStatusCall = 321,  ///< tiermanager
     kReadQuorumCall = 350,  ///< snapshots/read_quorum
+    // Handled by autopilot/autopilot.
+    kLoadCall = 360,
+    kDirectivesCall = 361,
+    kAutopilotStatusCall = 362,
 };
 /// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -82,6 +86,9 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kLookCall:
         case kAlertsCall:
         case kLocksCall:
+        case kLoadCall:
+        case kDirectivesCall:
+        case kAutopilotStatusCall:
         case kTierListCall:
         case kTierStatusCall:
         case kReadQuorumCall:

@@ -187,17 +187,17 @@ Task<void> CoreCutter::advance(CutSlot* slot) {
 }
 
 Task<void> CoreCutter::confirm_quorums(std::vector<CutSlot>* slots) {
-    std::vector<CutSlot*> needy;
+    std::vector<ErrorCode> errors(slots->size(), ErrorCode::kNone);
     std::vector<QuorumRead> reads;
-    for (CutSlot& slot : *slots) {
-        if (!slot.needs_quorum()) continue;
-        needy.push_back(&slot);
-        reads.push_back({slot.partition.topic, slot.partition.partition});
+    for (std::size_t i = 0; i < slots->size(); ++i) {
+        const CutSlot& slot = (*slots)[i];
+        if (slot.needs_quorum())
+            reads.push_back({slot.partition.topic, slot.partition.partition, &errors[i]});
     }
     co_await confirm_reads(&owner_, reads);
-    for (std::size_t i = 0; i < reads.size(); ++i) {
-        if (reads[i].error == ErrorCode::kNone) continue;
-        fail(*needy[i], reads[i].error, "cannot reach the replicas that its read.quorum requires");
+    for (std::size_t i = 0; i < errors.size(); ++i) {
+        if (errors[i] == ErrorCode::kNone) continue;
+        fail((*slots)[i], errors[i], "cannot reach the replicas that its read.quorum requires");
     }
 }
 

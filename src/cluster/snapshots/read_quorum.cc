@@ -107,7 +107,7 @@ std::optional<OpenRead> open_read(node::Core& owner, QuorumRead& read) {
     }
     replicas::ReplicaPtr replica = find_replica(owner, read.topic, read.partition);
     if (replica == nullptr) {
-        read.error = ErrorCode::kNotLeaderOrFollower;
+        *read.error = ErrorCode::kNotLeaderOrFollower;
         return std::nullopt;
     }
     // After an unclean recovery, the lost replicas still count, or the quorum would shrink.
@@ -157,9 +157,9 @@ Task<void> confirm_on_core(node::Core* owner, std::vector<QuorumRead*> reads) {
             round->stop_listening();
             outcome = open.outcome();
         }
-        open.read->error = outcome.value_or(ErrorCode::kReplicaNotAvailable);
-        ++(open.read->error == ErrorCode::kNone ? counters.confirmed_reads
-                                                : counters.unconfirmed_reads);
+        const bool is_served = outcome == ErrorCode::kNone;
+        if (!is_served) *open.read->error = outcome.value_or(ErrorCode::kReplicaNotAvailable);
+        ++(is_served ? counters.confirmed_reads : counters.unconfirmed_reads);
     }
 }
 

@@ -50,9 +50,9 @@ struct ReadQuorum {
 struct QuorumRead {
     TopicId topic;
     PartitionId partition;
-    /// kReplicaNotAvailable without enough confirmations, and kNotLeaderOrFollower if this node has
-    /// no replica. Clients retry both.
-    protocol::ErrorCode error = protocol::ErrorCode::kNone;
+    /// Receives kReplicaNotAvailable without enough confirmations, and kNotLeaderOrFollower if this
+    /// node has no replica. Clients retry both. A confirmed read leaves it unchanged.
+    protocol::ErrorCode* error = nullptr;
 };
 
 /// Sets the error of each read that may not be served, within 500 ms. Call it on any core, after

@@ -3,6 +3,8 @@
 #include <memory>
 #include <utility>
 
+#include "autopilot/autopilot.h"
+#include "autopilot/meters.h"
 #include "control/catalog_sweeper.h"
 #include "control/reclaimer.h"
 #include "control/unclean_recovery.h"
@@ -54,6 +56,7 @@ registry::KafkaAccess registry_access(node::Core& core) {
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
     core.parts.add<kafka::TopicTraffic>(core);
+    core.parts.add<autopilot::Meters>(core);
     core.parts.add<kafka::ClientMetrics>(core);
     core.parts.add<kafka::Gateway>(core);
     core.parts.add<registry::Lookup>(core, registry_access(core));
@@ -61,6 +64,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<control::UncleanRecoveries>(core);
     core.parts.add<control::Reclaimer>(core);
     core.parts.add<control::CatalogSweeper>(core);
+    core.parts.add<autopilot::Autopilot>(core);
     core.parts.add<keyrings::Keyrings>(core);
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);

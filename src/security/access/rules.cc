@@ -451,7 +451,7 @@ std::optional<bool> may_use_reserved(Reason reason, Operation operation, Resourc
                                      std::string_view name) {
     if (type != ResourceType::kTopic || !name.starts_with("__")) return std::nullopt;
     const bool is_super = is_super_user(reason);
-    if (name == "__audit" || name == "__cluster_metadata")
+    if (name == "__audit" || name == "__cluster_metadata" || name == "__autopilot")
         return is_super && operation != Operation::kWrite && operation != Operation::kDelete;
     if (name == "__pending_spans")
         return operation == Operation::kWrite ? reason == Reason::kOwner : is_super;

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "autopilot/status.h"
 #include "http/accept.h"
 #include "monitor/series.h"
 #include "port/spawn.h"
@@ -81,6 +82,19 @@ Task<Response> get_cluster(const Request* request) {
     Response response = web::json_response("data: " + json + '\n');
     response.content_type = shape->content_type;
     co_return response;
+}
+
+Task<Response> get_autopilot(const Request* request) {
+    constexpr std::int64_t kDecisions = 100;
+    if (request->at) {
+        co_return web::json_rejection(400, "The autopilot's status has no history.",
+                                      "Omit the parameter at.");
+    }
+    const auto entries =
+        co_await autopilot::describe(&request->core(), request->caller, kDecisions);
+    if (entries) co_return web::json_response(planner::status_json(*entries));
+    co_return web::rejection_of(
+        client::broker_error(entries.error().code, entries.error().message));
 }
 
 Task<Response> get_history(const Request* request) {

@@ -12,5 +12,6 @@ namespace dlog::console {
 [[nodiscard]] port::Task<http::Response> get_cluster(const Request* request);
 /// `GET /v1/cluster/past?minutes=30&group=ID`: time series of record counts and consumer lag.
 [[nodiscard]] port::Task<http::Response> get_history(const Request* request);
+[[nodiscard]] port::Task<http::Response> get_autopilot(const Request* request);
 
 }  // namespace dlog::console

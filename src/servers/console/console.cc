@@ -41,6 +41,7 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/sign-in", get_user},
     {"GET", "/v1/cluster", get_cluster},
     {"GET", "/v1/cluster/past", get_history},
+    {"GET", "/v1/autopilot", get_autopilot},
     {"GET", "/v1/groups/", get_group},
     {"PATCH", "/v1/groups/", reset_group, sasl::Json::kBytesMax},
     {"GET", "/v1/dropped-topics", get_dropped_topics},

@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "autopilot/meters.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_fetch.h"
@@ -92,10 +93,15 @@ void settle_quota(guard::CoreGuard& guard, RequestQuota& quota, std::size_t fetc
         charge(guard, limits.fetch, static_cast<double>(fetched_bytes), quota,
                core.metrics.fetch_throttles);
     }
-    if (!limits.request_time.is_set()) return;
+    if (!quota.is_timed()) return;
     const Instant now = core.ports.clock.now();
     const Duration busy =
         quota.has_waited ? quota.busy : core.ports.clock.exact_now() - quota.begun;
+    if (quota.meter != nullptr) {
+        const Duration wait = quota.meter->charge(busy, quota.request_bytes + fetched_bytes, now);
+        throttle(quota, wait, now, core.part<autopilot::Meters>().throttles());
+    }
+    if (!limits.request_time.is_set()) return;
     // The rate is in hundredths of one core.
     const Duration cost = guard::cost_of(busy.seconds() * 100, limits.request_time.rate);
     const Duration wait = guard.node.meters->charge(limits.request_time.meter, cost, now);
@@ -128,6 +134,12 @@ RequestQuota ClientThrottle::begin(std::string_view user, std::string_view clien
 
 RequestQuota ClientThrottle::begin(const Request& request) {
     RequestQuota quota = begin(request.caller->principal.name, request.client_id);
+    quota.meter =
+        guard_.core.part<autopilot::Meters>().meter_of(*request.caller, request.client_id);
+    if (quota.meter != nullptr) {
+        quota.begun = guard_.core.ports.clock.exact_now();
+        quota.request_bytes = request.frame.bytes.size();
+    }
     quota.is_consuming = request.api->byte_quota == ByteQuota::kConsumer;
     if (quota.limits.produce.is_set() && request.api->byte_quota == ByteQuota::kProducer) {
         charge(guard_, quota.limits.produce, static_cast<double>(request.frame.bytes.size()), quota,

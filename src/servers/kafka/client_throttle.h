@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,6 +17,9 @@
 
 namespace dlog::access {
 struct Caller;
+}
+namespace dlog::autopilot {
+struct ClientMeter;
 }
 namespace dlog::node {
 struct Core;
@@ -69,6 +73,12 @@ struct RequestQuota {
     std::size_t extra_written_bytes = 0;
     /// Whether the costs that are known only at the end of the request have been charged.
     bool is_settled = false;
+    /// Set while the autopilot measures the clients of the connection's core.
+    std::shared_ptr<autopilot::ClientMeter> meter = {};
+    std::size_t request_bytes = 0;
+
+    /// Whether `begun`, `busy` and `has_waited` are maintained.
+    [[nodiscard]] bool is_timed() const { return limits.request_time.is_set() || meter != nullptr; }
 };
 
 /// Belongs to a connection. While no quota is set, a request costs one lookup in the metadata

@@ -266,7 +266,7 @@ void ClientConnection::begin_pipelined(Request request, RequestQuota begun) {
     }
     // `quota` is still valid: its response slot is freed only by the writer, which does not run
     // during this call.
-    if (quota.limits.request_time.is_set()) {
+    if (quota.is_timed()) {
         quota.busy = core_.ports.clock.exact_now() - quota.begun;
         quota.has_waited = true;
     }
@@ -296,7 +296,7 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();
     if (is_closing_) co_return false;
     const RequestQuota quota = throttle_.begin(request);
-    if (quota.limits.request_time.is_set()) {
+    if (quota.is_timed()) {
         begin_pipelined(std::move(request), quota);
         while (!slots_.empty() && !is_closing_) co_await changed_.wait();
         co_return co_await may_go_on();

@@ -70,9 +70,10 @@ port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_lat
     node::Core& owner, TopicId topic, PartitionId number) {
     auto found = co_await find_confirmed(owner, topic, number);
     if (!found || !(*found)->config().has_read_quorum) co_return found;
-    snapshots::QuorumRead reads[] = {{topic, number}};
+    auto error = protocol::ErrorCode::kNone;
+    snapshots::QuorumRead reads[] = {{topic, number, &error}};
     co_await snapshots::confirm_reads(&owner, reads);
-    if (reads[0].error != protocol::ErrorCode::kNone) co_return std::unexpected(reads[0].error);
+    if (error != protocol::ErrorCode::kNone) co_return std::unexpected(error);
     co_return co_await find_confirmed(owner, topic, number);
 }
 

@@ -153,9 +153,10 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
     if (what == "witness") co_return co_await tell_witness(core);
     if (what == "changed") co_return tell_changed(*ledger);
     if (ledger->log()->config().has_read_quorum) {
-        snapshots::QuorumRead reads[] = {{topic, partition}};
+        auto error = protocol::ErrorCode::kNone;
+        snapshots::QuorumRead reads[] = {{topic, partition, &error}};
         co_await snapshots::confirm_reads(core, reads);
-        if (reads[0].error != protocol::ErrorCode::kNone) {
+        if (error != protocol::ErrorCode::kNone) {
             co_return say(
                 503, "This node cannot reach the replicas that the topic's read.quorum requires.");
         }

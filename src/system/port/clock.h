@@ -39,6 +39,8 @@ class Clock {
     [[nodiscard]] virtual Instant now() const = 0;
     /// Uncached monotonic time, for measuring durations within one event loop iteration.
     [[nodiscard]] virtual Instant exact_now() const { return now(); }
+    /// The total time in which this core's event loop has not slept. 0 in the simulator.
+    [[nodiscard]] virtual Duration busy_time() const { return {}; }
     /// Milliseconds since the Unix epoch; may jump.
     [[nodiscard]] virtual Timestamp wall_now() const = 0;
 

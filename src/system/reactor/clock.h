@@ -16,12 +16,19 @@ namespace dlog::reactor {
 /// heap ordered by (deadline, sequence). Arming and disarming take O(log n) and do not allocate.
 class CoreClock final : public port::Clock {
   public:
-    CoreClock() { refresh(); }
+    CoreClock() { refresh_after_sleep(); }
     [[nodiscard]] Instant now() const override { return now_; }
     [[nodiscard]] Instant exact_now() const override { return monotonic_now(); }
     [[nodiscard]] Timestamp wall_now() const override;
+    [[nodiscard]] Duration busy_time() const override { return now_ - awake_since_; }
 
     void refresh();
+    /// Like `refresh`, but the time since the last refresh does not count as busy.
+    void refresh_after_sleep() {
+        const Instant asleep_since = now_;
+        refresh();
+        awake_since_ = awake_since_ + (now_ - asleep_since);
+    }
     /// Fires the expired timers. A timer armed during the call waits for the next call, even if its
     /// deadline has passed.
     void fire_due();
@@ -49,6 +56,7 @@ class CoreClock final : public port::Clock {
 
     std::vector<Entry> heap_;
     Instant now_;
+    Instant awake_since_;  ///< The start of the loop, plus all time that it has slept.
 };
 
 }  // namespace dlog::reactor

@@ -205,11 +205,14 @@ void Loop::turn() {
     if (prepare_to_sleep()) {
         event_count = wait_for_events(clock_.next_deadline());
         polls_skipped_ = 0;
-    } else if (++polls_skipped_ > kPollsSkippedMax || !line_.is_empty()) {
-        event_count = wait_for_events(clock_.now());
-        polls_skipped_ = 0;
+        clock_.refresh_after_sleep();
+    } else {
+        if (++polls_skipped_ > kPollsSkippedMax || !line_.is_empty()) {
+            event_count = wait_for_events(clock_.now());
+            polls_skipped_ = 0;
+        }
+        clock_.refresh();
     }
-    clock_.refresh();
     // Read the mailbox before the flags, because setters poke the mailbox after setting a flag.
     (void)mailbox_.take(ready_, false);
     if (is_drain_wanted_.load(std::memory_order_acquire)) {

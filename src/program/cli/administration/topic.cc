@@ -36,6 +36,9 @@ struct CreatePlan {
 };
 
 std::expected<std::int32_t, std::string> partition_count(const Invocation& invocation) {
+    // Enough to spread a topic over many nodes, and cheap while it is small (decisions/0077).
+    constexpr std::int32_t kAutoPartitions = 64;
+    if (invocation.option("partitions") == "auto") return kAutoPartitions;
     DLOG_TRY_ASSIGN(const std::int64_t count,
                     whole_number("partitions", invocation.option("partitions"), 1, 10'000));
     return static_cast<std::int32_t>(count);

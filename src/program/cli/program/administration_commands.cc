@@ -26,7 +26,8 @@ Command topic_create_command() {
                      .letter = 'p',
                      .value_name = "N",
                      .documentation =
-                         "The number of partitions. Default: the broker's num.partitions."},
+                         "The number of partitions, or auto for 64, which the autopilot spreads by "
+                         "load. Default: the broker's num.partitions."},
                     {.name = "replication-factor",
                      .letter = 'r',
                      .value_name = "N",

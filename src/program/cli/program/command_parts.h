@@ -53,6 +53,7 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> actor_commands();
 /// The commands `produce`, `consume`, `forget`, `bench` and `top`.
 [[nodiscard]] std::vector<Command> record_commands();
+[[nodiscard]] std::vector<Command> autopilot_commands();
 /// The command `mirror`.
 [[nodiscard]] std::vector<Command> mirror_commands();
 /// The command `federation`.

@@ -319,12 +319,26 @@ const std::vector<Command>& commands() {
             cluster_secret_command(),  cluster_rotate_key_command(), cluster_local_command(),
             log_dump_command(),        log_check_command(),          alerts_check_command(),
             completion_command()};
-        for (const auto& family :
-             {administration_commands(), transaction_commands(), access_commands(),
-              record_commands(), sql_commands(), view_commands(), registry_commands(),
-              pipeline_commands(), actor_commands(), coordination_commands(), graph_commands(),
-              key_value_commands(), table_commands(), proof_commands(), federation_commands(),
-              backup_commands(), mirror_commands(), tier_commands(), nodes}) {
+        for (const auto& family : {administration_commands(),
+                                   transaction_commands(),
+                                   access_commands(),
+                                   record_commands(),
+                                   sql_commands(),
+                                   view_commands(),
+                                   registry_commands(),
+                                   pipeline_commands(),
+                                   actor_commands(),
+                                   coordination_commands(),
+                                   graph_commands(),
+                                   key_value_commands(),
+                                   table_commands(),
+                                   proof_commands(),
+                                   federation_commands(),
+                                   backup_commands(),
+                                   mirror_commands(),
+                                   tier_commands(),
+                                   nodes,
+                                   autopilot_commands()}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {

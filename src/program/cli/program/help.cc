@@ -18,7 +18,7 @@ constexpr std::size_t kLineWidth = 100;
 
 /// The top-level commands, grouped by subject.
 constexpr std::pair<const char*, const char*> kSubjects[] = {
-    {"Nodes and clusters", "serve, demo, cluster, federation, config, log"},
+    {"Nodes and clusters", "serve, demo, cluster, autopilot, federation, config, log"},
     {"Topics and records", "topic, produce, consume, group, txn"},
     {"SQL and schemas", "sql, view, schema, registry"},
     {"Pipelines and actors", "function, trigger, actor"},

@@ -15,6 +15,7 @@
 #include "cli/actors/commands.h"
 #include "cli/administration/acl.h"
 #include "cli/administration/alerts.h"
+#include "cli/administration/autopilot.h"
 #include "cli/administration/capability.h"
 #include "cli/administration/cluster.h"
 #include "cli/administration/cluster_recovery.h"
@@ -202,6 +203,8 @@ constexpr CommandHandler kHandlers[] = {
     {"cluster upgrade", cluster_upgrade},
     {"cluster balance", cluster_balance},
     {"cluster loss", cluster_loss},
+    {"autopilot", autopilot_status},
+    {"autopilot mode", autopilot_mode},
     {"cluster recover", cluster_recover},
     {"cluster secret", cluster_secret},
     {"cluster rotate-key", rotate_key},

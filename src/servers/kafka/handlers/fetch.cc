@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "autopilot/meters.h"
 #include "kafka/authorization.h"
 #include "kafka/busy_time.h"
 #include "kafka/capabilities.h"
@@ -332,17 +333,14 @@ std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node:
 port::Task<void> confirm_parts(node::Core& home, std::span<FetchPart* const> route,
                                BusyTime* busy) {
     std::vector<snapshots::QuorumRead> reads;
-    for (const FetchPart* const part : route) {
-        if (!part->needs_quorum) continue;
-        reads.push_back({part->topic_id, PartitionId(part->item->key.partition)});
+    for (FetchPart* const part : route) {
+        if (!std::exchange(part->needs_quorum, false)) continue;
+        reads.push_back(
+            {part->topic_id, PartitionId(part->item->key.partition), &part->quorum_error});
     }
     busy->pause(home.ports.clock);
     co_await snapshots::confirm_reads(&home, reads);
     busy->resume(home.ports.clock);
-    auto read = reads.begin();
-    for (FetchPart* const part : route) {
-        if (std::exchange(part->needs_quorum, false)) part->quorum_error = (read++)->error;
-    }
 }
 
 /// Reads every partition. Each core applies the full byte limit to its own partitions.
@@ -525,6 +523,8 @@ Response fetch_response(const Request& request, FetchSession& session,
         records_bytes += part.records_bytes;
         if (part.records_bytes > 0) {
             core.part<TopicTraffic>().add(part.topic_id, {.bytes_out = part.records_bytes});
+            core.part<autopilot::Meters>().count(part.topic_id, part.item->key.partition,
+                                                 {.fetched_bytes = part.records_bytes});
         }
     }
     body.session_id = request.gateway->sessions().end(session);
@@ -571,7 +571,7 @@ port::Task<Response> handle_fetch(Request request) {
     const bool may_read_followers = request.version >= kFirstVersionWithFollowers;
     std::string_view rack = body->rack_id;
     RequestQuota& quota = *request.quota;
-    BusyTime busy = quota.limits.request_time.is_set() ? BusyTime(quota.begun) : BusyTime();
+    BusyTime busy = quota.is_timed() ? BusyTime(quota.begun) : BusyTime();
     while (true) {
         Pass pass = co_await read_all(core, route,
                                       {.bytes_max = bytes_max,

@@ -124,16 +124,14 @@ template <class Part, class Body, class Response, class Find, class Check>
 template <class Part>
 port::Task<void> confirm_routed(node::Core* home, std::vector<Part>* parts) {
     std::vector<snapshots::QuorumRead> reads;
-    std::vector<protocol::ErrorCode*> errors;
     for (const Part& part : *parts) {
         const node::TopicView* const topic = home->view->find(part.topic_id);
         if (topic == nullptr || !topic->config.read_quorum) continue;
-        reads.push_back({part.topic_id, PartitionId(part.answer->partition_index)});
-        errors.push_back(&part.answer->error_code);
+        reads.push_back(
+            {part.topic_id, PartitionId(part.answer->partition_index), &part.answer->error_code});
     }
     if (reads.empty()) co_return;
     co_await snapshots::confirm_reads(home, reads);
-    for (std::size_t i = 0; i < reads.size(); ++i) *errors[i] = reads[i].error;
     std::erase_if(*parts, [](const Part& part) {
         return part.answer->error_code != protocol::ErrorCode::kNone;
     });

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "autopilot/meters.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
@@ -202,6 +203,8 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     owner.part<TopicTraffic>().add(part.topic_id,
                                    {.records_in = static_cast<std::uint64_t>(records),
                                     .bytes_in = records > 0 ? size_bytes : 0});
+    owner.part<autopilot::Meters>().count(part.topic_id, partition->key().partition.value,
+                                          {.produced_bytes = size_bytes});
     if (part.watch != nullptr) part.watch->appended(*partition, *admitted, records);
     answer.base_offset = admitted->base_offset.value;
     // Clients treat this error as success without an offset. It is sent once the batch is

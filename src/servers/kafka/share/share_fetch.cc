@@ -9,6 +9,7 @@
 #include <map>
 #include <utility>
 
+#include "autopilot/meters.h"
 #include "coordination/group/managed_group.h"
 #include "guard/memory_budget.h"
 #include "kafka/api_table.h"
@@ -131,7 +132,7 @@ class ShareRequest {
             for (const TopicPartition& place : order_) seen.push_back(parts_[place].records.watch);
             std::ranges::sort(seen, {}, &node::WatchedPartition::owner);
             co_await node::wait_for_progress(core_, seen, deadline);
-            // Nobody would release the locks of a session that another connection has closed.
+            // If another connection has closed the session, its new locks would never be released.
             const auto is_open = [&](node::Core& there) {
                 return there.part<ShareService>().is_open(key_);
             };
@@ -179,8 +180,7 @@ class ShareRequest {
         if (core_.view->state().feature_level() < metadata::kCoordinationLevel) {
             co_return ErrorCode::kUnsupportedVersion;
         }
-        // Sessions and locks belong to a user, so nobody can close those of another by its member
-        // id.
+        // Sessions and locks belong to a user, so that a member id gives no access to another's.
         key_.member_id += '\n' + guard::share_of(*request_.caller);
         wanted.key = key_;
         std::vector<ShareSessionKey>& opened = *request_.share_sessions;
@@ -214,6 +214,8 @@ class ShareRequest {
         };
         if (std::ranges::count_if(parts_, has_error) > kFailedPartitionsMax) {
             co_await close_share_sessions(&core_, std::vector(1, key_));
+            // Records that this request acquired could never be acknowledged.
+            is_closing_ = true;
         }
         co_return ErrorCode::kNone;
     }
@@ -247,13 +249,12 @@ class ShareRequest {
     Task<void> confirm() {
         std::vector<snapshots::QuorumRead> reads;
         for (const TopicPartition& place : order_) {
-            const node::TopicView* const topic = view_->find(place.topic);
-            if (parts_[place].error != ErrorCode::kNone || !topic->config.read_quorum) continue;
-            reads.push_back({place.topic, PartitionId(place.partition)});
+            ErrorCode& error = parts_[place].error;
+            if (error != ErrorCode::kNone || !view_->find(place.topic)->config.read_quorum)
+                continue;
+            reads.push_back({place.topic, PartitionId(place.partition), &error});
         }
         if (!reads.empty()) co_await snapshots::confirm_reads(&core_, reads);
-        for (const snapshots::QuorumRead& one : reads)
-            parts_[{one.topic, one.partition.value}].error = one.error;
     }
 
     ErrorCode apply_acknowledgements(node::Core& owner, TopicPartition place, SharePart& part) {
@@ -388,6 +389,8 @@ Task<Response> handle_share_fetch(Request request) {
         bytes += batches.size();
         if (batches.empty()) return;
         core.part<TopicTraffic>().add(place.topic, {.bytes_out = batches.size()});
+        core.part<autopilot::Meters>().count(place.topic, place.partition,
+                                             {.fetched_bytes = batches.size()});
     });
     core.metrics.fetched_bytes += bytes;
     message.throttle_time_ms = throttle_ms(request, bytes);

@@ -9,6 +9,7 @@
 
 #include "access/caller_settings.h"
 #include "access/rule.h"
+#include "autopilot/status.h"
 #include "base/joined.h"
 #include "base/rank.h"
 #include "kafka/authentication.h"
@@ -217,6 +218,19 @@ void describe_subscription(const node::Core& core, const DescribeConfigsRequest&
     }
 }
 
+port::Task<void> describe_autopilot(const Request* request, ConfigsResult* answer, bool is_first) {
+    if (!is_first) {
+        co_return reject_resource(*answer, ErrorCode::kInvalidRequest,
+                                  "A request can describe the autopilot only once.");
+    }
+    auto entries =
+        co_await autopilot::describe(request->core, *request->caller,
+                                     metadata::parse_integer(answer->resource_name).value_or(-1));
+    if (!entries) co_return reject_resource(*answer, entries.error().code, entries.error().message);
+    for (auto& [section, json] : *entries)
+        answer->configs.push_back({.name = section, .value = std::move(json), .read_only = true});
+}
+
 /// Describes a role, which DLog exposes as a config resource (metadata/roles.h).
 void describe_role(const node::Core& core, const std::string& role, ConfigsResult& answer) {
     const access::NameSet* const members = core.view->state().rules().roles().find(role);
@@ -369,6 +383,7 @@ port::Task<Response> handle_describe_configs(Request request) {
         return std::pair(one.resource_type, one.resource_name);
     });
     DescribeConfigsResponse response;
+    bool has_autopilot = false;
     for (auto& asked : body->resources) {
         co_await share_loop(&request);
         ConfigsResult& answer = response.results.emplace_back();
@@ -384,6 +399,10 @@ port::Task<Response> handle_describe_configs(Request request) {
                 std::string(addressed_name(request, *core.view, asked.resource_name));
         }
         const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
+        if (type == metadata::ConfigResource::kAutopilot) {
+            co_await describe_autopilot(&request, &answer, !std::exchange(has_autopilot, true));
+            continue;
+        }
         const ErrorCode denied = may_read_table_settings(request, asked)
                                      ? ErrorCode::kNone
                                      : check_config_access(request, type, asked.resource_name);

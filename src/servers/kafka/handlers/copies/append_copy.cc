@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "autopilot/meters.h"
 #include "base/result.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
@@ -154,7 +155,7 @@ port::Task<record::Result<record::BatchRun>> read_batches(
     co_return run;
 }
 
-void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
+void count(node::Core& owner, TopicId topic, std::int32_t partition, const record::BatchRun& run) {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
     for (const record::RunBatch& batch : run) {
@@ -162,6 +163,7 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
         bytes += batch.bytes.size();
     }
     owner.part<TopicTraffic>().add(topic, {.records_in = records, .bytes_in = bytes});
+    owner.part<autopilot::Meters>().count(topic, partition, {.produced_bytes = bytes});
 }
 
 /// Returns the GC threshold that these batches require: none if they lack no record. If the client
@@ -231,7 +233,7 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
     if (!admitted) co_return reject_copy(*part, admitted.error());
     log->commit_times().inherit_compacted_end(
         copied_compacted_end(*run, Offset(part->asked->compacted_end)));
-    count(*owner, part->topic_id, *run);
+    count(*owner, part->topic_id, log->key().partition.value, *run);
     part->answer->is_appended = is_due;
     part->log = log;
     part->admitted = *admitted;

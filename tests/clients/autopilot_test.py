@@ -1,0 +1,134 @@
+"""The autopilot with real nodes and clients. `src/cluster/autopilot` has its simulator tests."""
+
+import contextlib
+import json
+import subprocess
+import threading
+
+import confluent_kafka.admin
+import pytest
+from dlog_command import dlog, dlog_at
+from messages import Client
+from node import BINARY, Node, NodeCluster
+from waiting import PATIENCE_S, eventually
+
+BRISK = {"autopilot-interval-ms": "50", "autopilot-node-lost-ms": "2000"}
+
+
+def status(node) -> dict:
+    return json.loads(dlog(node, "autopilot", "--json", "-n", 500))
+
+
+def decisions(node, action: str, state: str = "started") -> list[dict]:
+    return [one for one in status(node)["decisions"] if (one["action"], one["state"]) == (action, state)]
+
+
+def partitions(node, topic: str) -> list:
+    admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
+    return list(admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions.values())
+
+
+@contextlib.contextmanager
+def repeating(step, threads: int = 1):
+    """Calls `step` until the block ends."""
+    ended = threading.Event()
+
+    def repeat():
+        while not ended.is_set():
+            step()
+
+    workers = [threading.Thread(target=repeat) for _ in range(threads)]
+    for worker in workers:
+        worker.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        for worker in workers:
+            worker.join()
+
+
+def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
+    with NodeCluster(tmp_path, 4, BRISK) as cluster:
+        node = cluster.nodes[1]
+        dlog(node, "topic", "create", "orders", "--partitions", 4)
+        dlog(node, "produce", "orders", text="".join(f"{number}\n" for number in range(100)))
+        cluster.nodes[4].kill()
+        proposal = eventually(lambda: decisions(node, "replace-replica", "proposed"), "a proposal")[0]
+        assert proposal["reason"].startswith("node 4 has been down for")
+        assert "`dlog autopilot mode act`" in dlog(node, "autopilot")
+        assert any(4 in one.replicas for one in partitions(node, "orders"))
+        dlog(node, "topic", "create", "later", "--partitions", "auto")
+        assert [sorted(one.replicas) for one in partitions(node, "later")] == [[1, 2, 3]] * 64
+
+        assert dlog(node, "autopilot", "mode", "act") == "autopilot mode act\n"
+        eventually(lambda: [sorted(one.replicas) for one in partitions(node, "orders")], equals=[[1, 2, 3]] * 4)
+        assert len(dlog(node, "consume", "orders").split()) == 100
+        assert decisions(node, "replace-replica")
+
+
+def test_the_status_is_for_administrators_and_only_nodes_write_decisions(tmp_path):
+    with Node(tmp_path / "node") as node:
+        assert "mode=propose" in dlog(node, "autopilot")
+        assert "off, propose or act" in dlog(node, "autopilot", "mode", "on", code=2)
+        assert "applies to the cluster" in dlog(node, "config", "set", "--broker", 1, "autopilot.mode=act", code=1)
+        dlog(node, "topic", "create", "__autopilot", code=1)
+        owner = f"unix:{node.data}/dlog.sock"
+        dlog_at(owner, "acl", "add", "--allow", "ANONYMOUS", "--operation", "describe-configs", "--cluster")
+        assert "Alter privilege" in dlog(node, "autopilot", code=1)
+        dlog(node, "autopilot", "mode", "act", code=1)
+        assert "mode=propose" in dlog_at(owner, "autopilot")
+
+
+def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tmp_path):
+    with Node(tmp_path / "node", BRISK | {"autopilot-mode": "act"}) as node:
+        split = "partitions.split.bytes.per.second=4000"
+        assert "partitioning=range" in dlog(node, "topic", "create", "plain", "-c", split, code=1)
+        for topic in ("many", "one"):
+            dlog(node, "topic", "create", topic, "-c", "partitioning=range", "-c", split, "-c", "partitions.max=3")
+        sent = []
+        with contextlib.ExitStack() as stack:
+            producers = {
+                topic: stack.enter_context(subprocess.Popen(
+                    [BINARY, "produce", topic, "--key-separator", ":", "--quiet", "-b", node.bootstrap],
+                    stdin=subprocess.PIPE, text=True, bufsize=1))
+                for topic in ("many", "one")
+            }  # fmt: skip
+            pace = threading.Event()
+
+            def produce():
+                sent.append(f"{len(sent) % 50}:{len(sent):0100}")
+                producers["many"].stdin.write(sent[-1] + "\n")
+                producers["one"].stdin.write(f"hot:{0:0100}\n")
+                pace.wait(0.002)
+
+            with repeating(produce):
+                eventually(lambda: len(decisions(node, "split")), "two splits", equals=2)
+                (hot,) = eventually(lambda: decisions(node, "none", "blocked"), "the hot key")
+        assert [each.returncode for each in producers.values()] == [0, 0]
+        assert hot["subject"] == "one partition 0" and "is one key" in hot["reason"]
+        dlog(node, "topic", "alter", "many", "-c", "partitions.merge.bytes.per.second=1000")
+        eventually(lambda: len(decisions(node, "merge")), "two merges", equals=2)
+        received = dlog(node, "consume", "many", "--format", "%k:%v\\n").split()
+
+        def by_key(lines):
+            return sorted(lines, key=lambda line: line.partition(":")[0])
+
+        assert by_key(received) == by_key(sent)
+
+
+@pytest.mark.full
+def test_a_client_that_saturates_a_core_is_limited_and_released(tmp_path):
+    with Node(tmp_path / "node", {"autopilot-mode": "act", "autopilot-interval-ms": "300", "cores": "1"}) as node:
+        dlog(node, "topic", "create", "t")
+        flood = [BINARY, "bench", "produce", "t", "-n", "1000000000", "--size", "100", "-X", "client.id=flood"]
+        flood += ["--batch-size", "100", "--linger-ms", "0", "--acks", "0", "--no-idempotent", "-b", node.bootstrap]
+        pace = threading.Event()
+        with Client(node.bootstrap) as quiet, repeating(lambda: (quiet.ask("ApiVersions", 3), pace.wait(0.02))):
+            with contextlib.ExitStack() as stack:
+                for _ in range(3):
+                    stack.callback(stack.enter_context(subprocess.Popen(flood, stdout=subprocess.DEVNULL)).kill)
+                limit = eventually(lambda: status(node)["limits"], "a limit")[0]
+                assert limit["client"] == "client-id flood"
+                eventually(lambda: node.metric("dlog_autopilot_throttled_requests_total") > 0, "throttling")
+            eventually(lambda: decisions(node, "lift-limit"), "the limit is lifted")
