@@ -37,6 +37,7 @@ nav:
           - install.md
           - cluster.md
           - quorums.md
+          - autopilot.md
           - kubernetes.md
           - security.md
           - capabilities.md
@@ -226,4 +227,5 @@ nav:
           - decisions/0074-share-and-streams-groups.md
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
+          - decisions/0077-autopilot.md
   - FAQ: faq.md
