@@ -5,10 +5,10 @@
 #include <string_view>
 #include <utility>
 
+#include "kafka/admin_relay.h"
 #include "kafka/gateway.h"
 #include "port/spawn.h"
 #include "postgres/gateway.h"
-#include "wireguard/admin_relay.h"
 
 namespace dlog::wireguard {
 
@@ -74,7 +74,7 @@ void Service::receive(guard::AcceptedClient client) {
     if (name == kKafka) return home_.part<kafka::Gateway>().receive(std::move(client));
     if (name == kPostgres) return home_.part<postgres::Gateway>().receive(std::move(client));
     if (name == kHttp) return http_.receive(std::move(client));
-    home_.ports.spawn.spawn(relay_to_node(&home_, std::move(client)));
+    home_.ports.spawn.spawn(kafka::relay_to_node(&home_, std::move(client)));
 }
 
 void Service::notified() {

@@ -5,10 +5,10 @@
 #include "node/core.h"
 #include "port/task.h"
 
-namespace dlog::wireguard {
+namespace dlog::kafka {
 
 /// The client first sends a node id as a big-endian int32, or -1 for this node. Returns when either
 /// side closes, or the core stops.
 port::Task<void> relay_to_node(node::Core* core, guard::AcceptedClient client);
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::kafka

@@ -1,4 +1,4 @@
-#include "wireguard/admin_relay.h"
+#include "kafka/admin_relay.h"
 
 #include <cstdint>
 #include <utility>
@@ -10,7 +10,7 @@
 #include "port/close_after.h"
 #include "port/run_all.h"
 
-namespace dlog::wireguard {
+namespace dlog::kafka {
 
 namespace {
 
@@ -44,8 +44,8 @@ port::Task<void> relay_to_node(node::Core* core, guard::AcceptedClient client) {
     const auto number = load_big_endian<std::int32_t>(prefix);
     const NodeId id = number == -1 ? core->config.node_id : NodeId(number);
     if (!core->view->state().nodes().contains(id)) co_return;
-    kafka::InternalNet net(core->part<kafka::Gateway>(), client.caller);
-    const auto server = co_await net.connect(kafka::inner_address(id));
+    InternalNet net(core->part<Gateway>(), client.caller);
+    const auto server = co_await net.connect(inner_address(id));
     if (!server) co_return;
     std::vector<port::Task<void>> directions;
     directions.push_back(copy_stream(client.connection.get(), server->get()));
@@ -53,4 +53,4 @@ port::Task<void> relay_to_node(node::Core* core, guard::AcceptedClient client) {
     co_await port::run_all(&core->ports.spawn, std::move(directions));
 }
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::kafka
