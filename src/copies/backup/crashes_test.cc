@@ -539,6 +539,19 @@ TEST_CASE("a backup saves the readable partitions, and does not replace a comple
     CHECK(site.logs() == before);
     const auto older = site.run(site.restore({.selection = {.topics = {"one"}}, .new_name = "b"}));
     CHECK((!older && older.error().text.contains("could not read one")));
+
+    // The retention of scheduled backups does not count the incomplete backup.
+    const backup::Manifest last = site.succeed(site.create()).manifest;
+    REQUIRE(last.incomplete.empty());
+    const auto removed_by = [&](backup::PruneOptions options) {
+        options.is_dry = true;
+        return site.succeed(backup::prune(site.tool().at, std::move(options))).removed.size();
+    };
+    CHECK(removed_by({.keep = 2}) == 1);
+    CHECK(removed_by({.keep = 2, .cluster_id = last.cluster_id}) == 0);
+    CHECK(removed_by({.keep = 1, .cluster_id = last.cluster_id}) == 2);
+    CHECK(removed_by({.keep = 1, .cluster_id = "another"}) == 0);
+    CHECK(removed_by({.keep = 1, .keep_since = created.manifest.started_at}) == 1);
 }
 
 TEST_CASE("a disk that is full at any step gives an error, and the next run goes on") {

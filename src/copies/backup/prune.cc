@@ -28,11 +28,13 @@ Task<Result<Manifest>> read_kept(Destination at, Listed listed) {
 /// newest to oldest.
 struct Series {
     std::size_t count = 0;
+    std::size_t complete_count = 0;
     /// The topics that are incomplete in every backup visited so far.
     std::set<std::string> lacking;
 
     /// Returns true if `manifest` has the newest complete copy of a topic in `lacking`.
     bool add(const Manifest& manifest) {
+        complete_count += manifest.incomplete.empty();
         if (count++ == 0) lacking = manifest.incomplete;
         return std::erase_if(lacking, [&](const std::string& name) {
                    return !manifest.incomplete.contains(name);
@@ -56,12 +58,18 @@ Task<Result<Pruned>> choose(Destination at, const PruneOptions* options) {
         if (!goes) {
             DLOG_CO_TRY_ASSIGN(const Manifest manifest, co_await read_kept(at, listed));
             Series& series = all_series[{manifest.cluster_id, manifest.scope}];
-            const std::size_t newer = series.count;
+            const std::size_t newer = options->cluster_id ? series.complete_count : series.count;
             const std::int64_t silent_ms = at.ports.clock.wall_now().ms - manifest.written_at.ms;
             goes =
                 options->keep && (listed.is_finished ? newer >= *options->keep
                                                      : newer > 0 && silent_ms > kSilenceMax.ms());
             if (listed.is_finished && series.add(manifest)) goes = false;
+            if (listed.is_finished && options->keep_since &&
+                manifest.started_at >= *options->keep_since)
+                goes = false;
+            if (options->cluster_id &&
+                (manifest.cluster_id != *options->cluster_id || manifest.scope != "cluster"))
+                goes = false;
         }
         if (goes) pruned.removed.insert(pruned.removed.begin(), listed);
         pruned.kept_count += !goes && listed.is_finished;

@@ -9,6 +9,7 @@
 
 #include "backup/destination.h"
 #include "backup/error.h"
+#include "base/time.h"
 #include "port/task.h"
 
 namespace dlog::backup {
@@ -16,6 +17,11 @@ namespace dlog::backup {
 struct PruneOptions {
     /// The number of newest backups to keep for each cluster and scope. If unset, all are kept.
     std::optional<std::size_t> keep = {};
+    /// Despite `keep`, finished backups that started at or after this time are kept.
+    std::optional<Timestamp> keep_since = {};
+    /// If set, `keep` applies only to backups of this whole cluster, and counts only complete ones.
+    /// A series of failed retries therefore displaces no complete backup.
+    std::optional<std::string> cluster_id = {};
     /// Id prefixes of backups to remove, even if they are unreadable.
     std::vector<std::string> backups = {};
     /// Dry run: only reports what would be removed.
