@@ -95,7 +95,8 @@ bool take_time_of_day(std::string_view& text, std::int64_t& ms) {
     return true;
 }
 
-/// Parses a duration into milliseconds: "1h" -> 3600000.
+}  // namespace
+
 std::expected<std::int64_t, std::string> parse_span(std::string_view text) {
     struct Unit {
         std::string_view name;
@@ -116,8 +117,6 @@ std::expected<std::int64_t, std::string> parse_span(std::string_view text) {
         "\"-" + std::string(text) +
         "\" is not a duration: write a number and ms, s, m, h, d or w, as in -90s or -1h");
 }
-
-}  // namespace
 
 std::string utc_text(Timestamp time) {
     std::int64_t days = time.ms / kMsOfDay;

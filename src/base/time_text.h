@@ -17,6 +17,10 @@ namespace dlog {
 /// second.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text);
 
+/// Parses a number with the unit ms, s, m, h, d or w into milliseconds: "1h" -> 3600000. The error
+/// message is that of `parse_time`.
+[[nodiscard]] std::expected<std::int64_t, std::string> parse_span(std::string_view text);
+
 /// Parses an RFC 3339 timestamp, a date (midnight UTC), or a time relative to `now` such as "-1h".
 /// The error message lists the valid forms.
 [[nodiscard]] std::expected<Timestamp, std::string> parse_time(std::string_view text,

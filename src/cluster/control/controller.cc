@@ -20,6 +20,7 @@
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
 #include "metadata/scram_users.h"
+#include "metadata/settings/backup_history.h"
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/topic_name.h"
@@ -665,6 +666,7 @@ template port::Task<Rejection> Controller::change(metadata::RemoveNode);
 template port::Task<Rejection> Controller::change(metadata::UpgradeFeature);
 template port::Task<Rejection> Controller::change(metadata::FinishReassignment);
 template port::Task<Rejection> Controller::change(metadata::RotateLogKey);
+template port::Task<Rejection> Controller::change(metadata::StoreBackupHistory);
 template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
 template port::Task<Rejection> Controller::change(metadata::Purge);
 template port::Task<Rejection> Controller::change(metadata::LowerStarts);

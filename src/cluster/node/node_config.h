@@ -21,6 +21,10 @@
 #include "node/proof_config.h"
 #include "port/net.h"
 
+namespace dlog::backupplan {
+struct Settings;
+}
+
 namespace dlog::node {
 
 struct TierSettings;
@@ -113,6 +117,8 @@ struct NodeConfig {
     ProofConfig proofs;
     /// Null if the node has no `tier.url` (tier_settings.h).
     std::shared_ptr<const TierSettings> tier;
+    /// Null if the node has no `backup.url`.
+    std::shared_ptr<const backupplan::Settings> backups;
 
     std::size_t tail_bytes = 64 << 20;           ///< Newest batches in memory, per core.
     std::size_t open_files_max = 4096;           ///< Segment files kept open, per core.
