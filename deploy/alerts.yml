@@ -96,6 +96,13 @@ groups:
     annotations:
       summary: Records on {{ $labels.instance }} have waited {{ $value | humanizeDuration }} for their upload to tiered storage.
       description: They stay on disk until they are uploaded, so the disk may fill. `dlog tier status` shows the cause.
+  - alert: DLogBackupOverdue
+    expr: max by (job) (dlog_backup_overdue) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: A scheduled backup is overdue.
+      description: "`dlog backup status` shows the last attempts and their errors."
   - alert: DLogGroupLagGrowing
     expr: |
       sum by (job, group, topic) (dlog_group_lag_records) > 10000

@@ -20,6 +20,16 @@ export interface Cluster {
   groups: Group[];
   requests: { api: string; per_second: number; p50_ms: number | null; p99_ms: number | null }[];
   problems: Problem[];
+  /// Absent without scheduled backups, and null without the privilege to see them.
+  backups?: Backups | null;
+}
+
+export interface Backups {
+  destination: string;
+  schedule: string;
+  next_run: string | null;
+  problem: string | null;
+  attempts: { started_at: string; node: number; outcome: string; backup: string | null; error: string | null }[];
 }
 
 export interface ClusterNode {

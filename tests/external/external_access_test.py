@@ -21,9 +21,10 @@ NUMBERS = itertools.count()
 class Site:
     """`root` is a super user. `ann` and `eve` have the topics with their prefix, and `ann` may read `raw/`."""
 
-    def __init__(self, folder: pathlib.Path, lake: pathlib.Path):
+    def __init__(self, folder: pathlib.Path, lake: pathlib.Path, more: dict[str, str] | None = None):
         self.port, self.lake = free_port(), lake
         settings = {"postgres": f"sasl://127.0.0.1:{self.port}", "super-users": "User:root", "external-dir": str(lake)}
+        settings |= more or {}
         self.node = Node(folder, settings | {"tier": "s3://history/tier?endpoint=http://127.0.0.1:1"})
         self.socket = f"unix:{self.node.data}/dlog.sock"
         (folder / "password").write_text(PASSWORD)
@@ -195,6 +196,20 @@ def test_the_tiers_prefix_is_closed(site):
     assert "tiered storage" in read_as(site, "eve", "s3://history/tier/")
     for user in ("eve", "root"):
         assert "tiered storage" in site.run(user, "COPY (SELECT 1) TO 's3://history/tier/a.csv'")
+
+
+@full
+def test_the_prefix_of_scheduled_backups_is_closed(tmp_path, monkeypatch):
+    # Without a key, the backups would look for credentials on the network.
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "key")
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
+    (tmp_path / "lake").mkdir()
+    site = Site(tmp_path / "node", tmp_path / "lake", {"backup-url": "s3://history/saved?endpoint=http://127.0.0.1:1"})
+    with site.node:
+        site.must("root", "CREATE EXTERNAL LOCATION history URL 's3://history/?endpoint=http://localhost:1'",
+                  "GRANT SELECT, INSERT ON history TO eve")
+        assert "scheduled backups" in read_as(site, "eve", "s3://history/saved/")
+        assert "scheduled backups" in site.run("eve", "COPY (SELECT 1) TO 's3://history/saved/a.csv'")
 
 
 @full

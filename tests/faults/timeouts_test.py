@@ -30,6 +30,7 @@ actor stop lost ann
 actor tell lost ann Get
 backup create saved
 backup restore nothing
+backup status
 bench consume lost
 bench e2e lost -n 10
 bench produce lost -n 10

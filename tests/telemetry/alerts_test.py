@@ -183,6 +183,7 @@ def test_the_shipped_rules_and_the_dashboard_name_only_what_nodes_write(tmp_path
     settings = {"observe": "true", "observe-interval-ms": "1000", "alerts-rules": "builtin"}
     (tmp_path / "tier").mkdir()
     settings["tier"] = (tmp_path / "tier").as_uri()
+    settings["backup-url"] = str(tmp_path / "backups")
     with NodeCluster(tmp_path, settings=settings) as cluster:
         node = cluster.nodes[1]
         port, there = node.http_port, ["-b", node.bootstrap]

@@ -9,7 +9,7 @@ import { Command, State, Trouble, Waiting } from '../parts/small';
 import { Table } from '../parts/Table';
 import { shown, useRecords } from '../records';
 import { momentSeen, to } from '../route';
-import type { Cluster, ClusterNode } from '../shapes';
+import type { Backups, Cluster, ClusterNode } from '../shapes';
 import { bytes, moment, plural, rough, span } from '../text';
 
 const rowsMax = 6;
@@ -122,6 +122,34 @@ const Nodes = ({ nodes }: { nodes: ClusterNode[] }) => (
   />
 );
 
+const ScheduledBackups = ({ backups }: { backups: Backups }) => (
+  <div class="stack">
+    <h2>Scheduled backups</h2>
+    <p class="soft">
+      Schedule {backups.schedule}, to {backups.destination}.
+      {backups.next_run && ` Next run at ${moment(new Date(backups.next_run))}.`}
+    </p>
+    {backups.problem && <p>{backups.problem}</p>}
+    <Table
+      label="Scheduled backups"
+      rows={backups.attempts.slice(0, rowsMax)}
+      columns={[
+        { name: 'Started', width: 'minmax(0, 1fr)', cell: (one) => moment(new Date(one.started_at)) },
+        { name: 'Node', width: '48px', isNumber: true, cell: (one) => `${one.node}` },
+        {
+          name: 'Outcome',
+          width: '112px',
+          cell: ({ outcome, error }) => (
+            <State is={outcome === 'running' ? 'idle' : outcome !== 'succeeded' ? 'bad' : error ? 'warn' : 'ok'}>
+              {outcome}
+            </State>
+          ),
+        },
+      ]}
+    />
+  </div>
+);
+
 export default function Overview({ cluster, trouble, session }: PageProps) {
   const past = usePast();
   const alerts = useFiring(!momentSeen() && !!cluster?.topics.some(({ name }) => name === 'dlog_metrics'));
@@ -199,6 +227,7 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
           <h2>Nodes</h2>
           <Nodes nodes={cluster.nodes} />
         </div>
+        {cluster.backups && !momentSeen() && <ScheduledBackups backups={cluster.backups} />}
       </div>
     </main>
   );

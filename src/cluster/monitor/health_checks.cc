@@ -147,6 +147,13 @@ std::vector<Problem> find_problems(const Snapshot& look, const Report& report,
         check_partitions(look, scope.topics_of(look), check, problems);
     for (const std::string& complaint : look.complaints)
         problems.push_back({Level::kWarning, complaint, std::string(kStatus)});
+    // The error itself may name topics that the user may not see.
+    if (look.has_backup_problem && scope.sees_nodes()) {
+        problems.push_back({look.is_backup_overdue ? Level::kFault : Level::kWarning,
+                            look.is_backup_overdue ? "A scheduled backup is overdue."
+                                                   : "Scheduled backups have an error.",
+                            "dlog backup status"});
+    }
     check_views(look, scope.topics_of(look), problems);
     check_groups(report, problems);
     std::vector<Problem> sorted;

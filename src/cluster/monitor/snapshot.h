@@ -125,6 +125,9 @@ struct Snapshot {
     std::shared_ptr<const std::vector<GroupSnapshot>> groups = {};
     /// Error messages about sources that did not respond.
     std::vector<std::string> complaints = {};
+    /// The state of scheduled backups. An overdue backup is a problem too.
+    bool has_backup_problem = false;
+    bool is_backup_overdue = false;
 
     [[nodiscard]] std::span<const PartitionSnapshot> partitions_of(const Topic& topic) const {
         return std::span(*partitions).subspan(topic.first, topic.partition_count);

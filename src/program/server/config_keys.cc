@@ -450,6 +450,52 @@ std::vector<ConfigKey> authentication_keys() {
     };
 }
 
+std::vector<ConfigKey> backup_keys() {
+    return {
+        {.name = "backup.url",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URL",
+         .documentation =
+             "Enables scheduled backups to this `s3://`, `gs://` or `az://` URL, or to "
+             "this directory, which all nodes must share. Give all nodes the same "
+             "`backup` settings."},
+        {.name = "backup.schedule",
+         .type = KeyType::kText,
+         .default_value = "6h",
+         .value_name = "WHEN",
+         .documentation = "The interval between backups, or a cron expression in UTC such as "
+                          "`30 2 * * *`."},
+        {.name = "backup.keep",
+         .type = KeyType::kInteger,
+         .default_value = "28",
+         .value_name = "N",
+         .documentation = "How many complete backups of this cluster are kept.",
+         .minimum = 1,
+         .maximum = kInt32Max},
+        {.name = "backup.retention.ms",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "MS",
+         .documentation = "Backups younger than this are kept even if they exceed `backup.keep`.",
+         .maximum = kTokenMsMax},
+        {.name = "backup.overdue.ms",
+         .type = KeyType::kInteger,
+         .default_value = "3600000",
+         .value_name = "MS",
+         .documentation = "A backup is overdue if it is not complete this long after it was due.",
+         .minimum = 1,
+         .maximum = kTokenMsMax},
+        {.name = "backup.timeout.ms",
+         .type = KeyType::kInteger,
+         .default_value = "1800000",
+         .value_name = "MS",
+         .documentation = "A backup that makes no progress for this long is killed and retried.",
+         .minimum = 1,
+         .maximum = kTokenMsMax},
+    };
+}
+
 std::vector<ConfigKey> tier_keys() {
     return {
         {.name = "tier.url",
@@ -850,8 +896,8 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
     for (auto& more : {listener_keys(), wireguard_keys(), authentication_keys(), ldap_keys(),
-                       cluster_keys(), proof_keys(), tier_keys(), sql_keys(), observe_keys(),
-                       alert_keys(), pipeline_keys(), limit_keys()}) {
+                       cluster_keys(), proof_keys(), tier_keys(), backup_keys(), sql_keys(),
+                       observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {

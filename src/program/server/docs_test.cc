@@ -5,6 +5,8 @@
 #include <sstream>
 #include <string>
 
+#include "backupplan/plan.h"
+#include "backuprunner/runner.h"
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
 #include "control/cluster_metrics.h"
@@ -85,6 +87,8 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     dlog::node::NodeConfig config;
     config.tier = std::make_shared<dlog::node::TierSettings>(dlog::node::TierSettings{
         .make_store = [](const auto& ports) { return dlog::objects::open_dir(ports, "/tier"); }});
+    config.backups = std::make_shared<dlog::backupplan::Settings>(dlog::backupplan::Settings{
+        .url = "/backups", .schedule = *dlog::backupplan::Schedule::parse("1h")});
     dlog::broker::testing::Cluster node(1, config);
     const dlog::supervisor::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;
@@ -95,7 +99,9 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     check_part(
         "metrics",
         metrics_table(
-            node.metrics() + sql.text() + gateway.metrics_text() + dlog::otlp::Counts().text() +
+            node.metrics() + sql.text() +
+            dlog::backuprunner::metrics_text(*node.program().node->cores().front()) +
+            gateway.metrics_text() + dlog::otlp::Counts().text() +
             dlog::control::render_cluster_metrics({}) + dlog::server::process_metrics_text() +
             dlog::observe::render_disk_metrics({}) + dlog::observe::render_topic_metrics({}, {})));
 }

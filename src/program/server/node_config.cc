@@ -16,6 +16,7 @@
 #include "node/tier_settings.h"
 #include "objects/location.h"
 #include "objects/open.h"
+#include "server/backup_settings.h"
 #include "server/config_keys.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
@@ -150,8 +151,10 @@ std::string real_directory(const std::string& path) {
 
 ConfigResult<void> check_external_directories(const Config& config) {
     std::vector<std::string> own = {config.text("data.dir")};
-    const auto tier = objects::parse_location(config.text("tier.url"));
-    if (tier && tier->scheme.empty()) own.push_back(tier->text);
+    for (const std::string_view key : {"tier.url", "backup.url"}) {
+        const auto store = objects::parse_location(config.text(key));
+        if (store && store->scheme.empty()) own.push_back(store->text);
+    }
     for (const std::string& directory : external_directories(config)) {
         const std::string real = real_directory(directory);
         for (const std::string& path : own) {
@@ -190,6 +193,7 @@ ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
     }
     DLOG_TRY(set_cluster(config, node));
     DLOG_TRY(set_tier(config, node));
+    DLOG_TRY(set_backups(config, node));
     DLOG_TRY(check_external_directories(config));
     DLOG_TRY_ASSIGN(node.proofs, make_proof_config(config));
     if (auto applied = node::apply_settings(node); !applied) {

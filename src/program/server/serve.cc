@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "alerts/service.h"
+#include "backuprunner/runner.h"
 #include "base/assert.h"
 #include "base/heap.h"
 #include "base/log.h"
@@ -45,6 +46,7 @@
 #include "registry/service.h"
 #include "server/alert_settings.h"
 #include "server/authentication.h"
+#include "server/backup_settings.h"
 #include "server/cloud_launcher.h"
 #include "server/engine_command.h"
 #include "server/executable.h"
@@ -272,6 +274,7 @@ class Server {
         pipelines_.serve();
         if (security_.http) console_.start();
         if (observer_ != nullptr) observer_->start();
+        DLOG_CO_TRY(co_await start_backups(node_.cores()[0]));
         if (wireguard_) DLOG_CO_TRY(co_await wireguard_->serve());
         co_return std::expected<void, std::string>();
     }
@@ -325,6 +328,7 @@ class Server {
     port::Task<std::string> metrics_text() {
         std::string text = process_metrics_text();
         if (wireguard_) text += wireguard_->metrics_text();
+        if (node_.is_ready()) text += backuprunner::metrics_text(*node_.cores()[0]);
         if (node_.is_ready()) text += co_await observe::disk_metrics_text(node_.cores()[0]);
         // Check again: shutdown may have begun during the await.
         if (node_.is_ready())

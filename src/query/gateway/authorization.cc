@@ -5,6 +5,7 @@
 
 #include "access/caller_text.h"
 #include "access/rules.h"
+#include "backupplan/plan.h"
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/split.h"
@@ -41,6 +42,12 @@ std::string action_on(Operation operation, const std::string& url) {
 bool may_share_bucket(const schema::ObjectUrl& one, const schema::ObjectUrl& other) {
     return !one.bucket.empty() && (one.scheme == "az") == (other.scheme == "az") &&
            equal_ignoring_case(one.bucket, other.bucket);
+}
+
+schema::ObjectUrl bucket_prefix_of(std::string_view location) {
+    const auto at = objects::parse_location(location);
+    if (!at) return {};
+    return {.scheme = at->scheme, .bucket = at->bucket, .key = at->prefix};
 }
 
 /// Azure may drop the dots at the end of a segment. The result ends with a slash.
@@ -196,20 +203,26 @@ contract::Result<void> Authorizer::check_definition(const User& user, std::strin
 contract::Result<void> Authorizer::check_key(const User& user, Operation operation,
                                              const schema::ObjectUrl& url, std::string_view key) {
     if (!tier_) {
-        tier_.emplace();
-        const auto at = objects::parse_location(core_.config.tier ? core_.config.tier->url : "");
-        if (at) tier_ = {.scheme = at->scheme, .bucket = at->bucket, .key = at->prefix};
+        tier_ = bucket_prefix_of(core_.config.tier ? core_.config.tier->url : "");
+        backups_ = bucket_prefix_of(core_.config.backups ? core_.config.backups->url : "");
     }
     // A directory is protected when the node starts, by rejecting `Settings::directories` that
     // overlap it.
     const bool is_read = operation == Operation::kRead;
-    if (!may_share_bucket(*tier_, url) || (is_read && is_super(user.caller))) return {};
-    // If only matching keys were rejected, the error would reveal which keys exist.
-    const bool may_reach = is_read && key == url.prefix() && url.selects(tier_->key);
-    if (!may_reach && !without_final_dots(key).starts_with(without_final_dots(tier_->key)))
-        return {};
-    return denied(action_on(operation, url.text()) + ": it overlaps the objects of tiered storage",
-                  "Use another prefix than that of --tier.");
+    const auto overlaps = [&](const schema::ObjectUrl& own) {
+        if (!may_share_bucket(own, url) || (is_read && is_super(user.caller))) return false;
+        // If only matching keys were rejected, the error would reveal which keys exist.
+        return (is_read && key == url.prefix() && url.selects(own.key)) ||
+               without_final_dots(key).starts_with(without_final_dots(own.key));
+    };
+    if (overlaps(*tier_)) {
+        return denied(
+            action_on(operation, url.text()) + ": it overlaps the objects of tiered storage",
+            "Use another prefix than that of --tier.");
+    }
+    if (!overlaps(backups_)) return {};
+    return denied(action_on(operation, url.text()) + ": it overlaps the scheduled backups",
+                  "Use another prefix than that of --backup-url.");
 }
 
 }  // namespace dlog::gateway

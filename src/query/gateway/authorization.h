@@ -68,8 +68,10 @@ class Authorizer {
     /// The metadata that `locations_` comes from.
     std::weak_ptr<const node::MetadataSnapshot> seen_;
     std::vector<Location> locations_;
-    /// The bucket and prefix of `tier.url`. Set at first use; the scheme is empty without a bucket.
+    /// The buckets and prefixes of `tier.url` and `backup.url`. Set at first use; the scheme is
+    /// empty without a bucket.
     std::optional<schema::ObjectUrl> tier_;
+    schema::ObjectUrl backups_;
 };
 
 /// Returns the allowed directory above a `file://` URL, or an empty string.

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "backupplan/plan.h"
 #include "base/assert.h"
 #include "console/reporter.h"
 #include "control/cluster_side.h"
@@ -103,6 +104,11 @@ port::Task<void> SnapshotPoller::take_snapshot() {
     monitor::Snapshot look = assemble(*layout_, std::move(reports), peer_reports());
     look.at = began;
     look.wall = wall;
+    if (core_.config.backups != nullptr) {
+        const auto status = backupplan::status_of(*core_.config.backups, core_.view->state(), wall);
+        look.has_backup_problem = !status.problem.empty();
+        look.is_backup_overdue = status.is_overdue;
+    }
     if (last_ != nullptr) monitor::share_equal_parts(look, *last_);
     entry_count_ = look.entry_count();
     before_ = std::exchange(last_, std::make_shared<const monitor::Snapshot>(std::move(look)));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "backupplan/plan.h"
 #include "base/decimal.h"
 #include "base/json.h"
 #include "console/files.h"
@@ -25,6 +26,15 @@ constexpr Duration kPaceOfChangedRow = microseconds(500);
 void renew(Buffer& member, std::string_view name, const std::string& json) {
     const std::string text = ',' + json_string(name) + ':' + json;
     if (as_text(member.view()) != text) member = Buffer::copy_of(as_bytes(text));
+}
+
+/// Needs the same privilege as `dlog backup status`.
+std::string backups_json(const node::Core& core, const access::Caller& caller) {
+    const metadata::State& state = core.view->state();
+    if (!state.rules().may(core.config.access, caller, Operation::kDescribeConfigs,
+                           ResourceType::kCluster, access::kClusterName))
+        return "null";
+    return backupplan::status_of(*core.config.backups, state, core.ports.clock.wall_now()).json;
 }
 
 }  // namespace
@@ -87,6 +97,8 @@ const ClusterText& Viewer::text_of(const monitor::Snapshots& looks) {
          {"requests", monitor::requests_json(report)},
          {"problems", monitor::problems_json(monitor::find_problems(*looks.now, report, scope_))}});
     text_.head.pop_back();
+    if (core_.config.backups != nullptr)
+        text_.head += ",\"backups\":" + backups_json(core_, caller_);
     look_ = looks.now;
     return text_;
 }

@@ -1,6 +1,9 @@
 /// The commands `dlog backup …`. Each returns the exit code.
 #pragma once
 
+#include <span>
+#include <string>
+
 namespace dlog::cli {
 
 struct Invocation;
@@ -10,5 +13,9 @@ int backup_list(const Invocation& invocation);
 int backup_verify(const Invocation& invocation);
 int backup_restore(const Invocation& invocation);
 int backup_prune(const Invocation& invocation);
+int backup_status(const Invocation& invocation);
+
+/// Runs as a node's backup process. `words` follow `server::kScheduledBackupArgument`.
+int scheduled_backup(std::span<const std::string> words);
 
 }  // namespace dlog::cli

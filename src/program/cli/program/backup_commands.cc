@@ -192,11 +192,23 @@ Command backup_prune_command() {
     };
 }
 
+Command backup_status_command() {
+    return {
+        .name = "backup status",
+        .summary = "Show the backup schedule and the recent attempts",
+        .description =
+            "Nodes with --backup-url make and prune backups on a schedule. The exit code is 1 if "
+            "a backup\nis overdue, or none is scheduled.",
+        .options = {json_option(), bootstrap_option(), timeout_option()},
+        .examples = {{"dlog backup status", "Show the next run and the last ten attempts"}},
+    };
+}
+
 }  // namespace
 
 std::vector<Command> backup_commands() {
-    return {backup_create_command(), backup_list_command(), backup_verify_command(),
-            backup_restore_command(), backup_prune_command()};
+    return {backup_create_command(),  backup_list_command(),  backup_verify_command(),
+            backup_restore_command(), backup_prune_command(), backup_status_command()};
 }
 
 }  // namespace dlog::cli

@@ -67,6 +67,7 @@
 #include "cli/tier/status.h"
 #include "cli/tier/tier.h"
 #include "cli/top/top.h"
+#include "server/backup_settings.h"
 #include "server/config.h"
 #include "server/executable.h"
 #include "server/serve.h"
@@ -315,6 +316,7 @@ constexpr CommandHandler kHandlers[] = {
     {"backup verify", backup_verify},
     {"backup restore", backup_restore},
     {"backup prune", backup_prune},
+    {"backup status", backup_status},
     {"tier status", tier_status},
     {"tier verify", tier_verify},
     {"tier recover", tier_recover},
@@ -336,6 +338,8 @@ constexpr CommandHandler kHandlers[] = {
 
 int run(std::span<const std::string> words, std::string_view commit) {
     if (!words.empty() && words.front() == "tunnel") return exec_tunnel(words.subspan(1));
+    if (!words.empty() && words.front() == server::kScheduledBackupArgument)
+        return scheduled_backup(words.subspan(1));
     const auto invocation = parse(words);
     if (!invocation) {
         const UsageError& error = invocation.error();

@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "backupplan/plan.h"
 #include "base/result.h"
 #include "cli/parse.h"
 #include "cli/session.h"
@@ -14,6 +15,7 @@
 #include "client/admin/overview.h"
 #include "http/client.h"
 #include "port/clock.h"
+#include "protocol/messages/describe_catalog.h"
 
 namespace dlog::cli {
 
@@ -135,6 +137,21 @@ port::Task<std::vector<monitor::GroupSnapshot>> collect_groups(Session& session,
     co_return all;
 }
 
+port::Task<void> collect_backup_problem(Session& session, Snapshot* look) {
+    // Apache Kafka would log an error for each request. Only DLog has DescribeCatalog.
+    const auto connection = co_await session.cluster.any_connection();
+    if (!connection || !(*connection)->version_of<protocol::DescribeCatalogRequest>()) co_return;
+    const auto settings = co_await client::describe_settings(
+        session.cluster,
+        {client::ConfigTarget::Kind::kBroker, std::string(backupplan::kStatusResource)},
+        session.deadline());
+    if (!settings) co_return;
+    for (const client::Setting& setting : *settings) {
+        if (setting.name == "problem" && !setting.value.value_or("").empty())
+            look->complaints.push_back(*setting.value);
+    }
+}
+
 }  // namespace
 
 std::expected<MetricsAddress, std::string> parse_metrics_address(std::string_view text) {
@@ -162,6 +179,7 @@ port::Task<client::Result<monitor::SnapshotPtr>> take_snapshot(Session& session,
     co_await collect_nodes(session, &look, &partitions);
     look.partitions = std::make_shared<const Partitions>(std::move(partitions));
     co_await collect_metrics(session, &look, std::move(places));
+    co_await collect_backup_problem(session, &look);
     look.groups = std::make_shared<const std::vector<monitor::GroupSnapshot>>(
         co_await collect_groups(session, &look));
     co_return std::make_shared<const Snapshot>(std::move(look));

@@ -9,6 +9,7 @@
 
 #include "access/caller_settings.h"
 #include "access/rule.h"
+#include "backupplan/plan.h"
 #include "base/joined.h"
 #include "base/rank.h"
 #include "kafka/authentication.h"
@@ -345,10 +346,24 @@ metadata::ConfigMap told_settings(const node::Core& core) {
     return told;
 }
 
+void describe_backups(const node::Core& core, ConfigsResult& answer) {
+    if (core.config.backups == nullptr) return;
+    const backupplan::Status status = backupplan::status_of(
+        *core.config.backups, core.view->state(), core.ports.clock.wall_now());
+    for (const auto& [name, value] :
+         {std::pair("status", status.json), std::pair("problem", status.problem)}) {
+        Line& line = answer.configs.emplace_back();
+        line.name = name;
+        line.value = value;
+        line.read_only = true;
+    }
+}
+
 void describe_broker(const node::Core& core, const DescribeConfigsRequest& body,
                      const DescribeConfigsRequest::DescribeConfigsResource& asked,
                      ConfigsResult& answer) {
     if (asked.resource_name.empty()) return describe_every_node(core, body, asked, answer);
+    if (asked.resource_name == backupplan::kStatusResource) return describe_backups(core, answer);
     if (asked.resource_name != std::to_string(core.config.node_id.value)) {
         return reject_resource(answer, ErrorCode::kInvalidRequest,
                                "This is node " + std::to_string(core.config.node_id.value) +
