@@ -226,4 +226,5 @@ nav:
           - decisions/0074-share-and-streams-groups.md
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
+          - decisions/0079-scheduled-backups.md
   - FAQ: faq.md
