@@ -228,4 +228,5 @@ nav:
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
           - decisions/0077-autopilot.md
+          - decisions/0079-scheduled-backups.md
   - FAQ: faq.md

@@ -32,6 +32,7 @@ autopilot
 autopilot mode off
 backup create saved
 backup restore nothing
+backup status
 bench consume lost
 bench e2e lost -n 10
 bench produce lost -n 10
