@@ -11,6 +11,13 @@ groups:
     annotations:
       summary: Node {{ $labels.node }} is unreachable from other nodes.
       description: Start the node or repair the network. `dlog cluster status` shows its replicas.
+  - alert: DLogSiteLeaseExpired
+    expr: dlog_site_lease_expired > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} rejects writes, because its site lease has expired."
+      description: "`dlog mirror status` shows whether the standby has taken over. If not, check the network, the mirror and the guard."
   - alert: DLogNodeAbsent
     expr: present_over_time(dlog_partitions[1h]) unless present_over_time(dlog_partitions[2m])
     for: 3m

@@ -35,6 +35,7 @@ COURSES = {
     'dlog_request_latency_seconds_bucket{api="Produce",le="+Inf"}': (RISING, RISING),
     'dlog_group_lag_records{group="g",topic="t"}': ("90000-10x40", "20000+600x40"),
     "dlog_tier_upload_lag_seconds{}": ("600+0x40", "600+60x40"),
+    "dlog_site_lease_expired{}": (CALM, ONE),
     "dlog_live_views_broken{}": (CALM, ONE),
     "dlog_pipelines_failing{}": (CALM, ONE),
     'dlog_telemetry_dropped_total{signal="logs",reason="a"}': (ONE, RISING),

@@ -15,6 +15,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
+#include "node/site_lease.h"
 #include "port/spawn.h"
 
 namespace dlog::coordinators {
@@ -126,7 +127,14 @@ Task<TransactionResult> call_transaction(node::Core* home, std::string_view tran
     if (topic == nullptr) co_return std::unexpected(ErrorCode::kNotCoordinator);
     const PartitionId partition(partition_of(transactional_id, topic->partition_count()));
     node::Core* const owner = &home->other(topic->owner(partition.value));
+    const auto* const end = std::get_if<transaction::End>(&input);
+    const auto is_fenced_commit = [home, is_commit = end != nullptr && end->is_commit] {
+        return is_commit && !node::may_acknowledge_writes(*home);
+    };
+    // Clients retry after this error, and do not assume that the commit has failed.
+    constexpr ErrorCode kNoSiteLease = ErrorCode::kCoordinatorNotAvailable;
     while (true) {
+        if (is_fenced_commit()) co_return std::unexpected(kNoSiteLease);
         TransactionResult answer = co_await node::on(home, owner, [&](node::Core& there) {
             return there.part<Transactions>().ask(partition, input);
         });
@@ -138,6 +146,7 @@ Task<TransactionResult> call_transaction(node::Core* home, std::string_view tran
             std::get<transaction::End>(input).batches_until = until;
             continue;
         }
+        if (is_fenced_commit()) co_return std::unexpected(kNoSiteLease);
         if (!wants_producer_id(answer)) co_return answer;
         const auto fresh = co_await control::next_producer_id(*home);
         if (!fresh) co_return std::unexpected(fresh.error());

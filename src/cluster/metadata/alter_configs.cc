@@ -316,6 +316,20 @@ class ConfigAlteration {
         return {};
     }
 
+    /// Also preserves the setting, so that a tool that replaces all settings does not unfence a
+    /// site.
+    std::expected<void, Rejection> check_site_lease(NodeId target, const ConfigMap& now,
+                                                    ConfigMap& next) const {
+        const auto known = now.find(kSiteLeaseSetting);
+        if (known != now.end() && replaces_all_) next.insert(*known);
+        if (known != now.end() || !next.contains(kSiteLeaseSetting)) return {};
+        std::string fault = target == kEveryNode
+                                ? feature_level_error(state_, kAutopilotLevel, "Automatic failover")
+                                : "Configuration mirror.site.lease cannot be set for one node.";
+        if (!fault.empty()) return reject(ErrorCode::kInvalidRequest, std::move(fault));
+        return {};
+    }
+
     std::expected<void, Rejection> alter_broker(const AlteredResource& resource) {
         auto target = target_node(resource.name);
         if (!target) return std::unexpected(std::move(target.error()));
@@ -330,6 +344,7 @@ class ConfigAlteration {
         };
         auto next = changed(replaces_all_ ? ConfigMap() : now, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
+        DLOG_TRY(check_site_lease(*target, now, *next));
         // Kafka returns INVALID_REQUEST, not INVALID_CONFIG, for broker settings (KAFKA-13609).
         const auto check = check_broker(*target, *next);
         if (!check) return reject(ErrorCode::kInvalidRequest, check.error());

@@ -1,4 +1,4 @@
-/// The setting that makes a topic a mirror of another log.
+/// The settings that make a topic a mirror of another log, and a cluster a fenced source.
 #pragma once
 
 #include <string_view>
@@ -8,6 +8,8 @@
 namespace dlog::metadata {
 
 inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
+/// A dynamic setting of the whole cluster, which arms automatic site failover.
+inline constexpr std::string_view kSiteLeaseSetting = "mirror.site.lease";
 
 /// A failover relies on every topic with such a name, so only mirrors may create them.
 [[nodiscard]] inline bool is_mirror_journal(std::string_view topic) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/assert.h"
+#include "metadata/mirror_source.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
 #include "node/peer_address.h"
@@ -160,6 +161,9 @@ constexpr ConfigDefinition kNodeSettings[] = {
      "The bytes of metadata changes after which a new snapshot is taken.", 1},
     {"metadata.log.segment.bytes", ConfigType::kInt, "134217728",
      "The segment size of the metadata log, and the maximum snapshot size.", 1'048'576, INT32_MAX},
+    {metadata::kSiteLeaseSetting, ConfigType::kString, "",
+     "While it is set for the whole cluster, nodes acknowledge writes only under this site lease. "
+     "Set and cleared by dlog mirror arm and dlog mirror disarm."},
     {kDrainingSetting, ConfigType::kBoolean, "false",
      "true: the node accepts no new replicas, and its existing ones move to other nodes."},
     {kFillingSetting, ConfigType::kBoolean, "false",
@@ -391,13 +395,15 @@ std::expected<void, std::string> check_settings(const ConfigMap& settings) {
             return std::unexpected("Unknown broker configuration: " + name + ".");
         }
         if (auto check = metadata::check_config(found->definition, value); !check) return check;
+        if (name == metadata::kSiteLeaseSetting && !value.empty())
+            return std::unexpected("Only dlog mirror arm can set " + name + ".");
     }
     return metadata::check_topic_configs({}, settings);
 }
 
-constexpr std::string_view kDynamicSettings[] = {kDrainingSetting, kFillingSetting,
-                                                 kScatterWidthSetting, kCatchUpSetting,
-                                                 kFollowerCatchUpSetting};
+constexpr std::string_view kDynamicSettings[] = {
+    kDrainingSetting, kFillingSetting,         kScatterWidthSetting,
+    kCatchUpSetting,  kFollowerCatchUpSetting, metadata::kSiteLeaseSetting};
 
 std::vector<BrokerSetting> make_settings() {
     std::vector<BrokerSetting> settings;

@@ -24,6 +24,9 @@ inline constexpr std::size_t kValueBytesMax = 4096;
 inline constexpr Duration kTtlMin = milliseconds(100);
 inline constexpr Duration kTtlMax = seconds(86'400);
 
+/// Addresses a node's site lease (docs/formats/failover-record.md). No topic can have this name.
+inline constexpr const char* kSiteLeaseTable = "@site";
+
 struct LeaseRequest {
     Operation operation = Operation::kDescribe;
     std::string name;

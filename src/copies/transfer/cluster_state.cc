@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "client/outcome.h"
+#include "metadata/mirror_source.h"
 #include "protocol/messages/describe_acls.h"
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/prove_leaves.h"
@@ -92,6 +93,8 @@ Task<Result<Settings>> read_node_settings(client::Cluster* cluster, Instant dead
     DLOG_CO_TRY_ASSIGN(
         auto found,
         co_await describe_all(*cluster, client::ConfigTarget::Kind::kBroker, every_node, deadline));
+    // A restored cluster has no guard, so with this setting it would reject all writes.
+    found[""].own.erase(std::string(metadata::kSiteLeaseSetting));
     co_return std::move(found[""].own);
 }
 

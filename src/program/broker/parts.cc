@@ -22,6 +22,7 @@
 #include "ledger/ledgers.h"
 #include "lockmanager/lock_manager.h"
 #include "node/core.h"
+#include "node/site_lease.h"
 #include "postgres/gateway.h"
 #include "registry/lookup.h"
 #include "registry/schema_log.h"
@@ -53,6 +54,7 @@ registry::KafkaAccess registry_access(node::Core& core) {
 
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
+    core.parts.add<node::SiteLease>(core);
     core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<kafka::ClientMetrics>(core);
     core.parts.add<kafka::Gateway>(core);

@@ -29,9 +29,11 @@
 #include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "node/log_start.h"
+#include "node/site_lease.h"
 #include "node/topic_access.h"
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
@@ -79,6 +81,20 @@ void reject_append(ProduceResult& answer, partition::Error error) {
     }
     const bool is_full = error == partition::Error::kStorageFull;
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
+}
+
+/// Adds the new site to the error of a topic that a failover has fenced (mirror/origin.h).
+void name_active_cluster(const ProducePart& part) {
+    const std::string_view source = metadata::mirror_source_of(part.topic->topic->configs);
+    if (!source.starts_with("return:") || !part.answer->error_message) return;
+    const std::string_view origin = source.substr(source.find(':') + 1);
+    part.answer->error_message->append("; the active cluster has the id ")
+        .append(origin.substr(0, origin.rfind('/')));
+}
+
+bool lacks_site_lease(const node::Core& owner, const ProducePart& part) {
+    return !node::may_acknowledge_writes(owner) && !part.topic->is_internal &&
+           !part.topic->config.is_copy;
 }
 
 /// Returns false if the batch was built or checked for another definition of the topic.
@@ -195,7 +211,9 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     auto admitted = partition->append(std::move(part.batch), now, part.keys.get());
     if (!admitted) {
         ++owner.metrics.produce_errors;
-        return reject_append(answer, admitted.error());
+        reject_append(answer, admitted.error());
+        if (admitted.error() == partition::Error::kReadOnly) name_active_cluster(part);
+        return;
     }
     // A retried duplicate does not advance the log end, so it is not counted twice.
     const std::int64_t records = std::max<std::int64_t>(0, admitted->next_offset.since(end_before));
@@ -385,6 +403,10 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
             answer, ErrorCode::kPolicyViolation,
             "A lease table is read-only. Use the lease functions or `dlog lease`.");
     }
+    if (lacks_site_lease(owner, part)) {
+        return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
+                              std::string(node::kNoSiteLeaseText));
+    }
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
@@ -455,6 +477,9 @@ port::Task<void> await_safe(node::Core* owner, std::span<ProducePart> parts,
         } else if (!part.unmet.empty() && !part.appended_to->may_serve_reads()) {
             // Without a lease this node may have lost the partition to a leader whose log differs.
             reject_produce(*part.answer, ErrorCode::kNotLeaderOrFollower);
+        } else if (part.unmet.empty() && lacks_site_lease(*owner, part)) {
+            reject_produce(*part.answer, ErrorCode::kNotEnoughReplicasAfterAppend,
+                           std::string(node::kNoSiteLeaseText));
         }
         if (part.watch != nullptr) part.watch->end(part.answer->error_code);
         part.appended_to.reset();

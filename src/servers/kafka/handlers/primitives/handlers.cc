@@ -3,12 +3,15 @@
 #include <string>
 #include <utility>
 
+#include "control/controller.h"
 #include "issuers/generators.h"
 #include "issuers/leases.h"
 #include "kafka/api_table.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
 #include "node/core.h"
+#include "node/cross_core.h"
+#include "node/site_lease.h"
 #include "protocol/messages/generate_ids.h"
 #include "protocol/messages/update_lease.h"
 
@@ -27,6 +30,53 @@ bool unpack_outcome(issuers::Outcome<T>& outcome, Message& response) {
         response.error_message = std::move(outcome->error().message);
     }
     return outcome && *outcome;
+}
+
+/// Runs on the controller's core. The token is a reading of this node's monotonic clock, from which
+/// a later grant is measured. A grant that was delayed on its way therefore ends no later.
+port::Task<protocol::UpdateLeaseResponse> update_site_lease(
+    node::Core* core, const protocol::UpdateLeaseRequest* request) {
+    node::SiteLease& lease = core->part<node::SiteLease>();
+    const Instant start{request->token};
+    const Duration ttl = milliseconds(request->ttl_ms);
+    // A grant for an earlier process is ignored, and the response has a token of this one.
+    if (static_cast<primitives::Operation>(request->operation) == primitives::Operation::kRenew &&
+        request->value == lease.incarnation() && start <= core->ports.clock.exact_now() &&
+        ttl >= primitives::kTtlMin && ttl <= primitives::kTtlMax &&
+        request->name.size() <= primitives::kNameBytesMax) {
+        for (node::Core* const other : core->shared.cores) {
+            co_await node::on(core, other, [&](node::Core& there) {
+                there.part<node::SiteLease>().grant(request->name,
+                                                    primitives::valid_until(start, ttl));
+            });
+        }
+    }
+    protocol::UpdateLeaseResponse response;
+    response.holder = node::site_lease_id(*core);
+    response.value = lease.incarnation();
+    response.token = core->ports.clock.exact_now().ns;
+    response.remaining_ms = static_cast<std::int32_t>(lease.remaining().ms());
+    response.is_controller =
+        core->shared.cluster == nullptr || core->shared.controller->read_index().has_value();
+    co_return response;
+}
+
+/// A grant overrides the setting `mirror.site.lease`, so it takes the privilege to change that.
+port::Task<Response> handle_site_lease(Request* request, const protocol::UpdateLeaseRequest* body) {
+    ApiEntry api = *request->api;
+    api.on_cluster = access::Operation::kAlterConfigs;
+    const ApiEntry* const listed = std::exchange(request->api, &api);
+    const bool is_allowed = may_use_cluster(*request);
+    request->api = listed;
+    if (!is_allowed) {
+        co_return reject_all<protocol::UpdateLeaseResponse>(
+            *request, protocol::ErrorCode::kClusterAuthorizationFailed);
+    }
+    node::Core* const home = request->core;
+    const auto response =
+        co_await node::on(home, &home->other(node::kControllerCore),
+                          [body](node::Core& there) { return update_site_lease(&there, body); });
+    co_return respond(*request, response);
 }
 
 }  // namespace
@@ -56,6 +106,8 @@ port::Task<Response> handle_update_lease(Request request) {
     using protocol::UpdateLeaseResponse;
     auto body = decode_request<protocol::UpdateLeaseRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    if (body->table == primitives::kSiteLeaseTable)
+        co_return co_await handle_site_lease(&request, &*body);
     const auto operation = static_cast<primitives::Operation>(body->operation);
     const node::MetadataPtr view = request.core->view;
     // Describing a lease takes Read instead of Write.
@@ -65,6 +117,10 @@ port::Task<Response> handle_update_lease(Request request) {
     const NamedTopic table = find_topic(request, *view, body->table);
     request.api = listed;
     if (table.topic == nullptr) co_return reject_all<UpdateLeaseResponse>(request, table.error);
+    // Otherwise a lock could have one holder at each site.
+    constexpr auto kNoSiteLease = protocol::ErrorCode::kNotEnoughReplicas;
+    if (!node::may_acknowledge_writes(*request.core))
+        co_return reject_all<UpdateLeaseResponse>(request, kNoSiteLease);
     auto lease = co_await request.core->part<issuers::Leases>().serve(
         table.topic, {.operation = operation,
                       .name = std::move(body->name),
@@ -72,6 +128,8 @@ port::Task<Response> handle_update_lease(Request request) {
                       .value = std::move(body->value),
                       .ttl = milliseconds(body->ttl_ms),
                       .token = body->token});
+    if (!node::may_acknowledge_writes(*request.core))
+        co_return reject_all<UpdateLeaseResponse>(request, kNoSiteLease);
     UpdateLeaseResponse response;
     if (unpack_outcome(lease, response)) {
         response.holder = std::move((*lease)->holder);
