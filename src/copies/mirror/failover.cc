@@ -392,10 +392,14 @@ port::Task<Result<FailedOver>> take_over(Sites& sites, MirrorConfig config, Dura
 }
 
 port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
-                                                           Selection selection,
-                                                           bool uses_snapshots) {
+                                                           Selection selection, bool uses_snapshots,
+                                                           std::string source) {
     DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target, selection));
-    std::erase_if(site.topics, [](const auto& named) { return !named.second.origin(); });
+    std::erase_if(site.topics, [&](const auto& named) {
+        const std::optional<Origin> origin = named.second.origin();
+        return !origin || (!source.empty() &&
+                           (origin->cluster != source || origin->stage != Origin::Stage::kFollows));
+    });
     std::map<std::string, std::string> examples;
     for (const auto& [name, side] : site.topics) {
         examples.try_emplace(side.origin()->cluster, name + " of " + side.origin()->cluster);

@@ -41,10 +41,12 @@ struct CopyAtRisk {
     Timestamp snapshot = kNoTimestamp;
 };
 
-/// Lists the selected mirror topics. Fails if they come from several source clusters.
+/// Lists the selected mirror topics, or only those that follow the cluster with the id `source`.
+/// Fails if they come from several source clusters.
 [[nodiscard]] port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
                                                                          Selection selection,
-                                                                         bool uses_snapshots);
+                                                                         bool uses_snapshots,
+                                                                         std::string source = {});
 
 /// Marks the pipelines among `copies` that are not at one snapshot with their inputs and outputs
 /// (transfer/pipeline_copies.h). Call it before `promote_all`.

@@ -188,6 +188,7 @@ port::Task<Result<std::vector<transfer::TopicDefinition>>> Mirror::read_definiti
 }
 
 port::Task<Result<void>> Mirror::update_topics() {
+    const Instant started_at = sites_.ports().clock.now();
     DLOG_CO_TRY_ASSIGN(Survey found,
                        co_await survey(sites_, config_.topics, config_.uses_snapshots));
     take_survey(std::move(found));
@@ -229,6 +230,9 @@ port::Task<Result<void>> Mirror::update_topics() {
     }
     co_await run_together(sites_.ports().spawn, std::move(tasks), kTopicsAtOnce);
     has_set_up_topics_ = true;
+    const auto has_failed = [&](const auto& name) { return topics_.at(name).failure_count > 0; };
+    if (survey_problems_.empty() && std::ranges::none_of(names, has_failed))
+        surveyed_at_ = started_at;
     co_await update_source_ends();
     co_return at_target(co_await remove_served_cuts());
 }
@@ -517,6 +521,23 @@ port::Task<Result<void>> Mirror::update_users() {
 
 void Mirror::say_once(const std::string& sentence) {
     if (said_.insert(sentence).second) sites_.say(sentence);
+}
+
+std::optional<Instant> Mirror::synced_at() const {
+    if (!surveyed_at_ || !survey_problems_.empty()) return std::nullopt;
+    Instant time = *surveyed_at_;
+    for (const auto& [name, topic] : topics_) {
+        const Relation relation = topic.pair.relation;
+        if (relation == Relation::kReversed || relation == Relation::kDeleted) continue;
+        if (relation != Relation::kCopied ||
+            std::ssize(topic.partitions) < topic.pair.source.partition_count())
+            return std::nullopt;
+        for (const auto& partition : topic.partitions) {
+            if (!partition->synced_at()) return std::nullopt;
+            time = std::min(time, *partition->synced_at());
+        }
+    }
+    return time;
 }
 
 Status Mirror::status() const {

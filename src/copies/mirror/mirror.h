@@ -63,6 +63,10 @@ class Mirror {
     /// `stop`, before closing the source. With `is_once`, `run` calls it.
     [[nodiscard]] port::Task<void> check_schemas_at_end(Instant deadline);
     [[nodiscard]] Status status() const;
+    /// Returns a time before which the source committed no record of a selected topic that the
+    /// target lacks. Returns nothing while a topic is not copied, or has not caught up once.
+    [[nodiscard]] std::optional<Instant> synced_at() const;
+    [[nodiscard]] const MirrorConfig& config() const { return config_; }
 
   private:
     struct Topic {
@@ -127,6 +131,8 @@ class Mirror {
     std::set<TopicId> source_ids_;
     std::vector<Orphan> orphans_;
     bool has_set_up_topics_ = false;
+    /// The start of the last survey after which all topics were set up without an error.
+    std::optional<Instant> surveyed_at_;
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;
     std::map<Duty, Error> errors_;

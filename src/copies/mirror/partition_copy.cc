@@ -157,7 +157,7 @@ port::Task<Result<void>> PartitionCopy::follow() {
         if (!is_alone) break;
         if (!is_behind) complete_at_ = requested_at;
         DLOG_CO_TRY(co_await complete_tree());
-        note_progress(*page);
+        note_progress(*page, requested_at);
         is_done_ = is_last && until_ == Until::kCaughtUp;
         if (is_last) break;
     }
@@ -225,7 +225,7 @@ port::Task<Result<void>> PartitionCopy::finish_round(Instant snapshot_at) {
     error_.reset();
     has_followed_ = is_done_ = true;
     caught_up_at_ = snapshot_at;
-    complete_at_ = snapshot_at;
+    complete_at_ = synced_at_ = snapshot_at;
     co_return co_await complete_tree();
 }
 
@@ -378,11 +378,13 @@ port::Task<Result<void>> PartitionCopy::complete_tree() {
     co_return Result<void>();
 }
 
-void PartitionCopy::note_progress(const Page& page) {
+void PartitionCopy::note_progress(const Page& page, Instant requested_at) {
     error_.reset();
     has_followed_ = has_followed_ || copy_.end == page.next;
-    if (!mark_ || copy_.end >= page.log.end) mark_ = {.end = page.log.end, .time = now()};
-    if (copy_.end >= mark_->end) caught_up_at_ = std::exchange(mark_, std::nullopt)->time;
+    if (!mark_ || copy_.end >= page.log.end) mark_ = {page.log.end, now(), requested_at};
+    if (copy_.end < mark_->end) return;
+    synced_at_ = mark_->requested_at;
+    caught_up_at_ = std::exchange(mark_, std::nullopt)->time;
 }
 
 PartitionStatus PartitionCopy::status() const {

@@ -92,6 +92,9 @@ class PartitionCopy {
     [[nodiscard]] PartitionStatus status() const;
     /// Returns the mirror's end offset, if the source is known to have the same records before it.
     [[nodiscard]] std::optional<Offset> checked_end() const;
+    /// Returns a time before which the source committed no record that the mirror lacks. Unlike
+    /// the reported lag, it is unknown until this process has caught up once.
+    [[nodiscard]] std::optional<Instant> synced_at() const { return synced_at_; }
     /// Keeps the reported lag accurate while the partition cannot be read or written.
     void note_source_end(Offset end);
     /// Sets the source's delete.retention.ms.
@@ -108,6 +111,7 @@ class PartitionCopy {
     struct Mark {
         Offset end;
         Instant time;
+        Instant requested_at;  ///< The source had no later end offset at this time.
     };
 
     /// The partition's part of the current round.
@@ -135,7 +139,7 @@ class PartitionCopy {
     port::Task<Result<bool>> append(const Page* page);
     port::Task<Result<client::CopyRange>> write(client::CopyAppend append);
     port::Task<Result<void>> complete_tree();
-    void note_progress(const Page& page);
+    void note_progress(const Page& page, Instant requested_at);
     [[nodiscard]] Offset stored_end() const { return staged_ ? staged_->stored_end : copy_.end; }
     [[nodiscard]] Instant now() const;
 
@@ -150,6 +154,7 @@ class PartitionCopy {
     std::optional<Witness> witness_;
     std::optional<Mark> mark_;
     Instant caught_up_at_;
+    std::optional<Instant> synced_at_;
     std::optional<Error> error_;
     Instant failing_since_;
     std::int64_t missed_ = 0;

@@ -80,6 +80,8 @@ class ClusterPair {
     /// Runs the world until the condition holds. The condition may run tasks.
     [[nodiscard]] bool eventually(const std::function<bool()>& condition);
 
+    /// Boots a further cluster. Reset its `client` before this object is destroyed.
+    void add_site(Site& site, const std::string& name, std::int32_t nodes);
     Application& add_application(Site& site, std::string transactional_id = {});
     void create(Site& site, std::string topic, std::int32_t partitions = 1, Configs configs = {});
     /// Returns false if the values were rejected.
@@ -105,7 +107,6 @@ class ClusterPair {
     static Task<void> keep(Task<T> task, std::optional<T>* result) {
         result->emplace(co_await std::move(task));
     }
-    void add_site(Site& site, const std::string& name, std::int32_t nodes);
 
     std::vector<std::unique_ptr<Application>> applications_;
     int process_count_ = 0;

@@ -193,6 +193,19 @@ std::expected<Selection, std::string> Selection::make(const std::vector<std::str
     return selection;
 }
 
+std::expected<Selection, std::string> Selection::parse(std::string_view patterns) {
+    std::vector<std::string> wanted;
+    std::vector<std::string> unwanted;
+    while (!patterns.empty()) {
+        const std::size_t end = patterns.find('\n');
+        if (end == std::string_view::npos || (patterns[0] != '+' && patterns[0] != '-'))
+            return unexpected<std::string>("a topic pattern must not contain a line break");
+        (patterns[0] == '+' ? wanted : unwanted).emplace_back(patterns.substr(1, end - 1));
+        patterns.remove_prefix(end + 1);
+    }
+    return make(wanted, unwanted);
+}
+
 bool Selection::has(std::string_view name) const {
     return (wanted_.empty() || matches(wanted_, name)) && !matches(unwanted_, name);
 }

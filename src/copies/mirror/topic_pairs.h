@@ -27,6 +27,8 @@ class Selection {
     /// the user.
     [[nodiscard]] static std::expected<Selection, std::string> make(
         const std::vector<std::string>& wanted, const std::vector<std::string>& unwanted);
+    /// The inverse of `patterns`.
+    [[nodiscard]] static std::expected<Selection, std::string> parse(std::string_view patterns);
     [[nodiscard]] bool has(std::string_view name) const;
     /// Never selects an internal topic. A conflict table is selected together with its table.
     [[nodiscard]] bool has_topic(std::string_view name) const;
