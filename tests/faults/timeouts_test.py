@@ -80,6 +80,8 @@ lease release a 1 --table lost
 lease renew a 1 --table lost
 lock a --table lost
 mirror --from SITE --to SITE --once
+mirror arm --from SITE --to SITE --witness SITE
+mirror disarm --from SITE --to SITE
 mirror failback --from SITE --to SITE --once
 mirror status --from SITE --to SITE
 mirror failover --from SITE --to SITE
@@ -141,7 +143,7 @@ view list
 whoami
 """
 # These go on until they are stopped.
-ENDLESS = {"federation run", "kv watch"}
+ENDLESS = {"federation run", "kv watch", "mirror guard"}
 
 FILES = {
     "facts.ttl": "<http://a.example/ann> <http://a.example/knows> <http://a.example/bob> .\n",

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -35,12 +36,13 @@ struct ClusterPairRun {
     Site target;
     Reach reach;
     ClusterPairBody body;
+    std::optional<Site> witness = {};
     std::function<void()> stop = {};
     int exit_code = kFailed;
 };
 
-/// `option` is "from" or "to". DLOG_PROFILE is ignored, since it would apply the same credentials
-/// to both clusters.
+/// `option` is "from", "to" or "witness". DLOG_PROFILE is ignored, since it would apply the same
+/// credentials to both clusters.
 std::expected<Site, std::string> site_of(const Invocation& invocation, const std::string& option) {
     const std::string given = invocation.option(option);
     if (given.empty()) {
@@ -71,11 +73,11 @@ std::expected<Site, std::string> site_of(const Invocation& invocation, const std
 }
 
 port::Task<int> run_pair_body(ClusterPair* both, ClusterPairRun* run) {
-    if (run->reach != Reach::kLater) {
+    if (run->reach != Reach::kLater && run->reach != Reach::kSourceOnly) {
         const auto target = mirror::at_target(co_await both->sites.target.any_connection());
         if (!target) co_return report_mirror_error(target.error());
     }
-    if (run->reach == Reach::kBoth) {
+    if (run->reach == Reach::kBoth || run->reach == Reach::kSourceOnly) {
         const auto source = mirror::at_source(co_await both->sites.source.any_connection());
         if (!source) co_return report_mirror_error(source.error());
     }
@@ -83,7 +85,8 @@ port::Task<int> run_pair_body(ClusterPair* both, ClusterPairRun* run) {
 }
 
 port::Task<void> connect_and_run(const port::Ports* ports, ClusterPairRun* run) {
-    for (Site* const site : {&run->source, &run->target}) {
+    for (Site* const site : {&run->source, &run->target, run->witness ? &*run->witness : nullptr}) {
+        if (site == nullptr) continue;
         auto secured = client::SecurePorts::open(*ports, site->security);
         if (!secured) {
             run->exit_code = tell(kUsage, secured.error());
@@ -95,19 +98,26 @@ port::Task<void> connect_and_run(const port::Ports* ports, ClusterPairRun* run) 
     client::Cluster source(run->source.secured->ports(), run->source.config);
     client::Cluster target(run->target.secured->ports(), run->target.config);
     mirror::Sites sites{source, target, [](const std::string& text) { tell(kOk, text); }};
-    ClusterPair both{*ports, sites, run->stop};
+    std::optional<client::Cluster> witness;
+    if (run->witness) witness.emplace(run->witness->secured->ports(), run->witness->config);
+    ClusterPair both{*ports, sites, run->stop, witness ? &*witness : nullptr};
     run->exit_code = co_await run_pair_body(&both, run);
 }
 
 }  // namespace
 
 int run_on_cluster_pair(const Invocation& invocation, Reach reach, ClusterPairBody body) {
-    auto target = site_of(invocation, "to");
+    auto target = site_of(invocation, reach == Reach::kSourceOnly ? "from" : "to");
     if (!target) return tell(kUsage, target.error());
-    auto source = reach == Reach::kTargetOnly ? Site{target->config, target->security}
-                                              : site_of(invocation, "from");
+    const bool is_one = reach == Reach::kTargetOnly || reach == Reach::kSourceOnly;
+    auto source = is_one ? Site{target->config, target->security} : site_of(invocation, "from");
     if (!source) return tell(kUsage, source.error());
     ClusterPairRun run{*std::move(source), *std::move(target), reach, std::move(body)};
+    if (!invocation.all("witness").empty()) {
+        auto witness = site_of(invocation, "witness");
+        if (!witness) return tell(kUsage, witness.error());
+        run.witness = *std::move(witness);
+    }
     reactor::Reactor reactor(
         {.core_count = 1, .io_threads = 1, .compute_threads = 2, .handles_signals = true});
     reactor.on_signal([&run](int signal) {

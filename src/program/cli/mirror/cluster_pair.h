@@ -18,15 +18,19 @@ struct ClusterPair {
     mirror::Sites& sites;
     /// Called on the first stop signal. If it is not set, the signal terminates the process.
     std::function<void()>& stop;
+    /// Null unless --witness is given.
+    client::Cluster* witness = nullptr;
 };
 
 /// A command that runs against both clusters and returns the exit code.
 using ClusterPairBody = std::move_only_function<port::Task<int>(ClusterPair&)>;
 
 enum class Reach {
-    kBoth,        ///< Fail immediately unless both clusters respond.
-    kTargetOnly,  ///< The source is never contacted, and --from is optional.
-    kLater,       ///< The command waits for the clusters to become reachable.
+    kBoth,         ///< Fail immediately unless both clusters respond.
+    kTargetOnly,   ///< The source is never contacted, and --from is optional.
+    kSourceOnly,   ///< The target is never contacted, and --to is optional.
+    kTargetFirst,  ///< Fail immediately unless the target responds.
+    kLater,        ///< The command waits for the clusters to become reachable.
 };
 
 [[nodiscard]] int run_on_cluster_pair(const Invocation& invocation, Reach reach,

@@ -21,6 +21,7 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/partition_text.h"
+#include "mirror/automatic/arming.h"
 #include "mirror/failback.h"
 #include "mirror/failover.h"
 #include "mirror/status.h"
@@ -54,10 +55,27 @@ std::string status_table(const mirror::Status& status) {
 }
 
 port::Task<int> show_status(ClusterPair* both, mirror::Selection topics, bool is_json) {
-    const auto status = co_await mirror::read_status(both->sites, topics);
+    // The report of a failover is needed most while the source is unreachable.
+    const auto failover = co_await mirror::read_failover_record(both->sites.target);
+    const bool has_failover = failover && !failover->id.empty();
+    if (has_failover && !is_json) print_result(mirror::failover_text(*failover));
+    const std::string member =
+        has_failover ? "\"failover\":" + mirror::failover_json(*failover) : "";
+    client::Result<mirror::Status> status;
+    if (const auto source = mirror::at_source(co_await both->sites.source.any_connection());
+        source) {
+        status = co_await mirror::read_status(both->sites, topics);
+    } else {
+        status = unexpected(source.error());
+    }
+    if (!status && has_failover && is_json) print_result('{' + member + "}\n");
     if (!status) co_return report_mirror_error(status.error());
-    int exit_code =
-        print_result(is_json ? mirror::status_json(*status) + '\n' : status_table(*status));
+    // A monitoring user need not have the privileges on the record.
+    if (!failover && failover.error().code != protocol::ErrorCode::kTopicAuthorizationFailed)
+        status->problems.push_back("automatic failover: " + failover.error().text());
+    std::string json = mirror::status_json(*status);
+    if (has_failover) json.insert(json.size() - 1, ',' + member);
+    int exit_code = print_result(is_json ? json + '\n' : status_table(*status));
     for (const std::string& problem : status->all_problems()) exit_code = tell(kFailed, problem);
     if (const std::int64_t missed = status->totals().missed; missed > 0) {
         exit_code = tell(kFailed, "the source has deleted " + plural(missed, "record") +
@@ -153,6 +171,12 @@ port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
         if (!invocation->is_on("yes") && !is_confirmed()) {
             co_return tell(kFailed, "nothing was changed; use --yes to confirm");
         }
+    }
+    // This command is the last resort, so it continues even if the record is unavailable.
+    const auto noted = co_await mirror::note_forced_failover(both->sites.target, selection);
+    if (!noted) tell(kOk, "the source may keep its site lease: " + noted.error().text());
+    if (noted && *noted) tell(kOk, "the source's site lease is no longer renewed");
+    if (!topics.empty()) {
         const auto marked = co_await mirror::mark_unaligned_pipelines(both->sites, *copies);
         if (!marked) co_return report_mirror_error(marked.error());
         const auto promoted = co_await mirror::promote_all(both->sites, topics, uses_snapshots);
@@ -180,6 +204,9 @@ void tell_divergence(const mirror::DivergedTopic& topic) {
 }
 
 port::Task<int> return_and_follow(ClusterPair* both, FollowOptions options, bool saves) {
+    mirror::Sites reversed{both->sites.target, both->sites.source, both->sites.say};
+    const auto fenced = co_await mirror::fence_old_source(reversed);
+    if (!fenced) co_return report_mirror_error(fenced.error());
     const auto rejoined = co_await mirror::rejoin(both->sites, options.config.topics, saves);
     if (!rejoined) co_return report_mirror_error(rejoined.error());
     for (const std::string& name : rejoined->converted) tell(kOk, name + " now mirrors the source");
@@ -208,7 +235,7 @@ int mirror_follow(const Invocation& invocation) {
 int mirror_status(const Invocation& invocation) {
     const auto topics = topics_of(invocation);
     if (!topics) return tell(kUsage, topics.error());
-    return run_on_cluster_pair(invocation, Reach::kBoth, [&](ClusterPair& both) {
+    return run_on_cluster_pair(invocation, Reach::kTargetFirst, [&](ClusterPair& both) {
         return show_status(&both, *topics, invocation.is_on("json"));
     });
 }

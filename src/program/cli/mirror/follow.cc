@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <utility>
@@ -11,10 +12,12 @@
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
+#include "cli/mirror/automatic.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "http/server.h"
+#include "mirror/automatic/standby.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
@@ -29,16 +32,16 @@ constexpr std::size_t kProblemsShown = 5;
 
 class MetricsHandler final : public http::Handler {
   public:
-    explicit MetricsHandler(const mirror::Mirror& mirror) : mirror_(mirror) {}
+    explicit MetricsHandler(std::function<std::string()> metrics) : metrics_(std::move(metrics)) {}
     port::Task<http::Response> answer(http::Request request) override {
         if (request.head.path != "/metrics") co_return http::rejection(404);
         if (request.head.method != "GET") co_return http::method_not_allowed("GET, HEAD");
         co_return http::Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                                 .body = mirror::status_metrics(mirror_.status())};
+                                 .body = metrics_()};
     }
 
   private:
-    const mirror::Mirror& mirror_;
+    std::function<std::string()> metrics_;
 };
 
 std::string summary_of(const mirror::Status& status) {
@@ -64,6 +67,14 @@ struct Following {
     port::StopSignal ending = {};
     port::Gate helpers = {};
     std::set<std::string> told = {};
+    std::optional<mirror::Standby> standby = {};
+
+    [[nodiscard]] mirror::Status status() const {
+        return standby ? standby->status() : mirror.status();
+    }
+    [[nodiscard]] std::string metrics() const {
+        return mirror::status_metrics(status()) + (standby ? standby->metrics() : "");
+    }
 
     /// Prints each problem once, when it first appears.
     void tell_problems(const mirror::Status& status) {
@@ -86,7 +97,7 @@ port::Task<void> report_periodically([[maybe_unused]] port::Gate::Hold hold, Fol
     const FollowOptions& options = following->options;
     std::string last;
     while (co_await following->ending.pause_for(clock, options.config.interval)) {
-        const mirror::Status status = following->mirror.status();
+        const mirror::Status status = following->status();
         following->tell_problems(status);
         std::string line = summary_of(status);
         if (options.is_quiet || line == last) continue;
@@ -102,8 +113,9 @@ port::Task<void> accept_metrics_clients([[maybe_unused]] port::Gate::Hold hold,
     while (!following->ending.is_raised()) {
         auto connection = co_await listener->accept();
         if (connection) {
-            following->server.serve(*std::move(connection),
-                                    std::make_unique<MetricsHandler>(following->mirror));
+            following->server.serve(
+                *std::move(connection),
+                std::make_unique<MetricsHandler>([following] { return following->metrics(); }));
         } else {
             static_cast<void>(
                 co_await following->ending.pause_for(following->ports.clock, milliseconds(100)));
@@ -140,6 +152,11 @@ std::expected<FollowOptions, std::string> follow_options_of(const Invocation& in
     DLOG_TRY_ASSIGN(const std::int64_t interval_ms,
                     whole_number("interval-ms", invocation.option("interval-ms"), 10, 3'600'000));
     options.config.interval = milliseconds(interval_ms);
+    const bool has_witness = !invocation.all("witness").empty();
+    options.on_failover = invocation.option("on-failover");
+    if (has_witness && options.config.is_once) return unexpected("--witness contradicts --once");
+    if (!has_witness && !options.on_failover.empty())
+        return unexpected("--on-failover needs --witness");
     const std::string address = invocation.option("http");
     if (!address.empty() && !port::parse_endpoint(address, options.http.emplace())) {
         return unexpected("--http must be HOST:PORT, not " + address);
@@ -150,6 +167,7 @@ std::expected<FollowOptions, std::string> follow_options_of(const Invocation& in
 port::Task<void> stop_following([[maybe_unused]] port::Gate::Hold hold, Following* following,
                                 ClusterPair* both) {
     constexpr Duration kLastCheckTimeout = seconds(3);
+    if (following->standby) following->standby->stop();
     following->mirror.stop();
     both->sites.target.close();
     co_await following->mirror.check_schemas_at_end(both->ports.clock.now() + kLastCheckTimeout);
@@ -168,6 +186,12 @@ port::Task<int> follow(ClusterPair* both, FollowOptions options) {
         listener = *std::move(listening);
     }
     Following following{ports, options, {both->sites, options.config}, http::Server(ports)};
+    if (both->witness != nullptr) {
+        mirror::FailoverHook hook;
+        if (!options.on_failover.empty())
+            hook = [&] { return run_failover_hook(&ports, options.on_failover); };
+        following.standby.emplace(both->sites, *both->witness, following.mirror, std::move(hook));
+    }
     ports.spawn.spawn(report_periodically(following.helpers.enter(), &following));
     if (listener)
         ports.spawn.spawn(
@@ -178,7 +202,7 @@ port::Task<int> follow(ClusterPair* both, FollowOptions options) {
             both->ports.spawn.spawn(stop_following(following.helpers.enter(), &following, both));
         };
     }
-    co_await following.mirror.run();
+    co_await (following.standby ? following.standby->run() : following.mirror.run());
     both->stop = {};
     following.ending.raise();
     if (listener) listener->close();

@@ -19,6 +19,7 @@ struct FollowOptions {
     std::optional<port::Endpoint> http = {};
     bool is_quiet = false;
     bool is_json = false;
+    std::string on_failover = {};  ///< A shell command.
 };
 
 /// Reads --topics and --exclude.
@@ -26,11 +27,13 @@ struct FollowOptions {
 /// Reads the topic selection, --groups, --exclude-groups and --users.
 [[nodiscard]] std::expected<mirror::MirrorConfig, std::string> mirror_config_of(
     const Invocation& invocation);
-/// Reads the mirror configuration, --once, --interval-ms, --http, --quiet and --json.
+/// Reads the mirror configuration, --once, --interval-ms, --http, --quiet, --json and
+/// --on-failover.
 [[nodiscard]] std::expected<FollowOptions, std::string> follow_options_of(
     const Invocation& invocation);
 
-/// Runs the mirror until it is stopped or --once completes. Returns the exit code.
+/// Runs the mirror until it is stopped, --once completes, or an automatic failover has fenced the
+/// old source. Returns the exit code.
 [[nodiscard]] port::Task<int> follow(ClusterPair* both, FollowOptions options);
 
 }  // namespace dlog::cli

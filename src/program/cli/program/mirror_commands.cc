@@ -40,6 +40,22 @@ Options with_cluster_options(std::initializer_list<Options> more) {
     return options;
 }
 
+/// For commands that print no JSON, and possibly select no topics.
+Options without_output(Options options, bool selects_topics) {
+    std::erase_if(options, [&](const Option& one) {
+        return one.name == "json" ||
+               (!selects_topics && (one.name == "topics" || one.name == "exclude"));
+    });
+    return options;
+}
+
+Options witness_options() {
+    return {{.name = "witness",
+             .value_name = "CLUSTER",
+             .documentation = "A DLog node or cluster at a third site, for automatic failover."},
+            repeated("witness-setting", "NAME=VALUE", "A witness connection setting.")};
+}
+
 Options copy_options() {
     return {
         repeated("groups", "PATTERN", "Copy only these consumer groups' offsets. Default: all."),
@@ -66,6 +82,10 @@ Options follow_options() {
             {.name = "http",
              .value_name = "HOST:PORT",
              .documentation = "Serve Prometheus /metrics here, without authentication."},
+            {.name = "on-failover",
+             .value_name = "COMMAND",
+             .documentation = "A shell command that redirects the clients after an automatic "
+                              "failover. It is repeated until it succeeds."},
             {.name = "quiet", .letter = 'q', .documentation = "Print no progress."}};
 }
 
@@ -76,8 +96,9 @@ Command mirror_command() {
         .description =
             "The source is DLog or Apache Kafka. Mirror topics are read-only. The process is "
             "stateless, so it can\nbe killed and restarted on any machine. See also `dlog mirror "
-            "status`, `dlog mirror failover` and\n`dlog mirror failback`.",
-        .options = with_cluster_options({copy_options(), follow_options()}),
+            "status`, `dlog mirror failover` and\n`dlog mirror failback`. With --witness it fails "
+            "over automatically, after `dlog mirror arm`.",
+        .options = with_cluster_options({copy_options(), follow_options(), witness_options()}),
         .examples = {{"dlog mirror --from east.example.org:9092 --to west.example.org:9092",
                       "Mirror all topics continuously"},
                      {"dlog mirror --from kafka --to west --topics 'orders.*' --once",
@@ -135,18 +156,73 @@ Command mirror_failback_command() {
             "--from is the active cluster. The topics on --to become mirror topics and resume from "
             "their current\noffsets, as with `dlog mirror`. If a topic has records that --from "
             "lacks, the command reports their\ncount and changes nothing.",
-        .options = with_cluster_options({own, copy_options(), follow_options()}),
+        .options = with_cluster_options({own, copy_options(), follow_options(), witness_options()}),
         .examples = {{"dlog mirror failback --from west --to east", "Resynchronize east from west"},
                      {"dlog mirror failback --from west --to east --save",
                       "Resynchronize after both clusters accepted writes"}},
     };
 }
 
+Command mirror_arm_command() {
+    const Options own = {
+        {.name = "lease-ms",
+         .value_name = "N",
+         .documentation = "A source that is cut off stops accepting writes within this time.",
+         .default_value = "10000"},
+        {.name = "max-lag-ms",
+         .value_name = "N",
+         .documentation = "The longest period of acknowledged writes that a failover may lose, "
+                          "including the lease.",
+         .default_value = "30000"}};
+    return {
+        .name = "mirror arm",
+        .summary = "Enable automatic failover to the target cluster",
+        .description =
+            "The source then accepts writes only while its site lease is renewed. First start "
+            "`dlog "
+            "mirror\n--witness` near the target, with the same --topics and --exclude, and `dlog "
+            "mirror guard` near\nthe witness. If the command is interrupted, run it again.",
+        .options = without_output(with_cluster_options({witness_options(), own}), true),
+        .examples = {{"dlog mirror arm --from east --to west --witness north",
+                      "Fail over to west if east is lost, losing at most 30 seconds of writes"}},
+    };
+}
+
+Command mirror_disarm_command() {
+    const Options own = {
+        {.name = "force",
+         .documentation = "Disarm the source without the target. If the target is still running, "
+                          "both clusters may then accept writes."}};
+    return {
+        .name = "mirror disarm",
+        .summary = "Disable automatic failover",
+        .description = "The source then accepts writes without a site lease. The mirror continues.",
+        .options = without_output(with_cluster_options({own}), false),
+        .examples = {{"dlog mirror disarm --from east --to west", "Return to manual failover"},
+                     {"dlog mirror disarm --from east --force",
+                      "Resume writes after losing the other two sites for good"}},
+    };
+}
+
+Command mirror_guard_command() {
+    return {
+        .name = "mirror guard",
+        .summary = "Renew the source's site lease for automatic failover",
+        .description =
+            "Keeps the source writable while the mirror or its site is down. Run it as a service "
+            "near the\nwitness. The process is stateless, and several may run.",
+        .options = without_output(with_cluster_options({witness_options()}), false),
+        .examples = {{"dlog mirror guard --from east --to west --witness north",
+                      "Renew east's lease until stopped"}},
+    };
+}
+
 }  // namespace
 
 std::vector<Command> mirror_commands() {
-    return {mirror_command(), mirror_status_command(), mirror_failover_command(),
-            mirror_failback_command()};
+    return {mirror_command(),          mirror_status_command(), mirror_failover_command(),
+            mirror_failback_command(), mirror_arm_command(),    mirror_disarm_command(),
+            mirror_guard_command()};
 }
 
 }  // namespace dlog::cli

@@ -39,6 +39,7 @@
 #include "cli/files/log_dump.h"
 #include "cli/graphs/cypher.h"
 #include "cli/graphs/import.h"
+#include "cli/mirror/automatic.h"
 #include "cli/mirror/commands.h"
 #include "cli/mirror/repartition.h"
 #include "cli/parse.h"
@@ -322,6 +323,9 @@ constexpr CommandHandler kHandlers[] = {
     {"mirror status", mirror_status},
     {"mirror failover", mirror_failover},
     {"mirror failback", mirror_failback},
+    {"mirror arm", mirror_arm},
+    {"mirror disarm", mirror_disarm},
+    {"mirror guard", mirror_guard},
     {"top", top},
     {"alerts check", alerts_check},
     {"log dump", dump},
