@@ -46,6 +46,7 @@ nav:
           - backup.md
           - object-stores.md
           - mirror.md
+          - automatic-failover.md
           - move-from-kafka.md
           - console.md
           - observe.md
@@ -137,6 +138,7 @@ nav:
           - formats/iceberg.md
           - formats/backup.md
           - formats/mirror-journal.md
+          - formats/failover-record.md
           - formats/tree.md
           - formats/record-leaf.md
           - formats/receipt.md
@@ -226,4 +228,5 @@ nav:
           - decisions/0074-share-and-streams-groups.md
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
+          - decisions/0080-automatic-failover.md
   - FAQ: faq.md
