@@ -47,6 +47,7 @@ nav:
           - backup.md
           - object-stores.md
           - mirror.md
+          - automatic-failover.md
           - move-from-kafka.md
           - console.md
           - observe.md
@@ -138,6 +139,7 @@ nav:
           - formats/iceberg.md
           - formats/backup.md
           - formats/mirror-journal.md
+          - formats/failover-record.md
           - formats/tree.md
           - formats/record-leaf.md
           - formats/receipt.md
@@ -229,4 +231,5 @@ nav:
           - decisions/0076-read-quorums.md
           - decisions/0077-autopilot.md
           - decisions/0079-scheduled-backups.md
+          - decisions/0080-automatic-failover.md
   - FAQ: faq.md
