@@ -91,6 +91,7 @@ dlog_module(control COLD TEST_LIBRARIES dlog_sim)
 dlog_module(monitor COLD)
 dlog_module(coordinators TEST_LIBRARIES dlog_sim)
 dlog_module(definitions)
+dlog_module(splits COLD TEST_LIBRARIES dlog_client dlog_broker dlog_sim)
 dlog_module(snapshots TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(issuers TEST_LIBRARIES dlog_client dlog_broker dlog_sim)
 

@@ -98,6 +98,8 @@ export interface TopicDetail {
     first_offset: number;
     next_offset: number;
   }[];
+  /// Null unless the topic has partitioning=range.
+  ranges: { partition: number; hashes: string; state: string; parents: number[] }[] | null;
   /// Null for a user who may not see them.
   settings: Setting[] | null;
   /// Null unless the topic is tiered, and the user may read it.

@@ -133,6 +133,8 @@ struct ConsumerOptions {
     std::size_t queued_bytes_max = 16 << 20;
     /// A soft limit: `poll` returns whole batches, and stops once it has this many records.
     std::size_t poll_records_max = 1000;
+    /// In a topic with partitioning=range, a group without an offset always starts at the
+    /// beginning.
     MissingOffset on_missing_offset = MissingOffset::kFail;
     Isolation isolation = Isolation::kReadUncommitted;
     GroupOptions group = {};
@@ -222,7 +224,8 @@ class Consumer {
     Result<void> close();
 
     /// Adds all current partitions of the topic to the assignment. Blocks to look up the offsets.
-    /// Fails with kBadRequest after `subscribe`.
+    /// Fails with kBadRequest after `subscribe`. With partitioning=range, parents are read before
+    /// their children, and later children are added until a partition is unassigned.
     [[nodiscard]] Result<void> assign_topic(std::string_view topic, From from);
     /// Like `assign_topic`, for one partition. If it is already assigned, this seeks to `from`.
     [[nodiscard]] Result<void> assign(const TopicPartition& partition, From from);

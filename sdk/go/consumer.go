@@ -1,6 +1,7 @@
 package dlog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,9 +49,10 @@ func AtOffsets(offsets map[int32]int64) Start {
 type ConsumerConfig struct {
 	Topics []string
 	// Group names a consumer group, whose members share the partitions. Without a group, the consumer reads the
-	// partitions that exist when it is created.
+	// partitions that exist when it is created, and with partitioning=range also their children.
 	Group string
-	// Start applies to a group only where it has no valid offset, and must then be Beginning or End.
+	// Start applies to a group only where it has no valid offset, and must then be Beginning or End. With
+	// partitioning=range, it must be Beginning.
 	Start Start
 	// Options are franz-go's, such as kgo.FetchMaxBytes.
 	Options []kgo.Opt
@@ -59,36 +61,50 @@ type ConsumerConfig struct {
 // Consumer follows topics. It returns only committed records, in offset order within each partition. It waits through
 // outages, and never commits offsets by itself. Use it from one goroutine at a time; any goroutine may call Close.
 type Consumer struct {
-	client  *Client
-	kafka   *kgo.Client
-	group   string
-	pending []*Record
-	failure error
-	closed  atomic.Bool
+	client    *Client
+	kafka     *kgo.Client
+	group     string
+	pending   []*Record
+	failure   error
+	closed    atomic.Bool
+	followers followers
 }
 
-func (c *Client) consumerOptions(ctx context.Context, config ConsumerConfig) ([]kgo.Opt, error) {
+type followers = map[string]*follower
+
+func (c *Client) consumerOptions(ctx context.Context, config ConsumerConfig) ([]kgo.Opt, followers, error) {
 	if len(config.Topics) == 0 {
-		return nil, newError(ErrUsage, "ConsumerConfig.Topics is empty")
+		return nil, nil, newError(ErrUsage, "ConsumerConfig.Topics is empty")
 	}
 	options := []kgo.Opt{kgo.FetchIsolationLevel(kgo.ReadCommitted())}
 	if config.Group != "" {
 		if config.Start.time != nil || config.Start.offsets != nil {
-			return nil, newError(ErrUsage, "a group starts at Beginning or End; move it with `dlog group reset`")
+			return nil, nil, newError(ErrUsage, "a group starts at Beginning or End; move it with `dlog group reset`")
 		}
 		start := kgo.NewOffset().AtStart()
 		if config.Start.end {
 			start = start.AtEnd()
+			for _, topic := range config.Topics {
+				if ranges, err := c.Admin().ranges(ctx, topic); err != nil || ranges != nil {
+					return nil, nil, cmp.Or[error](err, newError(ErrUsage,
+						"%q has partitioning=range, so a group starts at Beginning; see `dlog group reset`", topic))
+				}
+			}
 		}
 		options = append(options, kgo.ConsumerGroup(config.Group), kgo.ConsumeTopics(config.Topics...),
 			kgo.ConsumeResetOffset(start), kgo.DisableAutoCommit())
-		return append(options, config.Options...), nil
+		return append(options, config.Options...), nil, nil
 	}
-	assignment := map[string]map[int32]kgo.Offset{}
+	assignment, following := map[string]map[int32]kgo.Offset{}, followers{}
 	for _, topic := range config.Topics {
-		offsets, err := c.Admin().Offsets(ctx, topic, config.Start)
+		ranges, offsets, err := c.starts(ctx, topic, config.Start)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
+		}
+		if ranges != nil {
+			following[topic] = newFollower(ranges, maps.Clone(offsets), config.Start.offsets == nil)
+			assignment[topic] = following[topic].takeReady()
+			continue
 		}
 		assignment[topic] = map[int32]kgo.Offset{}
 		for partition, offset := range offsets {
@@ -96,12 +112,22 @@ func (c *Client) consumerOptions(ctx context.Context, config ConsumerConfig) ([]
 		}
 	}
 	options = append(options, kgo.ConsumePartitions(assignment), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
-	return append(options, config.Options...), nil
+	return append(options, config.Options...), following, nil
+}
+
+// starts reads the layout first, so that it names each parent that may grow past the offsets that are read later.
+func (c *Client) starts(ctx context.Context, topic string, start Start) (*hashRanges, map[int32]int64, error) {
+	ranges, err := c.Admin().ranges(ctx, topic)
+	if err != nil {
+		return nil, nil, err
+	}
+	offsets, err := c.Admin().Offsets(ctx, topic, start)
+	return ranges, offsets, err
 }
 
 // NewConsumer returns a consumer. Without a group, it fails with [ErrNotFound] if a topic or partition is missing.
 func (c *Client) NewConsumer(ctx context.Context, config ConsumerConfig) (*Consumer, error) {
-	options, err := c.consumerOptions(ctx, config)
+	options, followers, err := c.consumerOptions(ctx, config)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +135,7 @@ func (c *Client) NewConsumer(ctx context.Context, config ConsumerConfig) (*Consu
 	if err != nil {
 		return nil, err
 	}
-	consumer := &Consumer{client: c, kafka: kafka, group: config.Group}
+	consumer := &Consumer{client: c, kafka: kafka, group: config.Group, followers: followers}
 	return consumer, c.adopt(kafka, consumer.Close)
 }
 
@@ -131,7 +157,7 @@ func (c *Consumer) Poll(ctx context.Context) ([]*Record, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, translate(err, "read records", reads)
 		}
-		fetches := c.kafka.PollRecords(ctx, pollRecordsMax)
+		fetches := c.poll(ctx)
 		if fetches.IsClientClosed() {
 			return nil, errClosed("consumer")
 		}
@@ -141,6 +167,33 @@ func (c *Consumer) Poll(ctx context.Context) ([]*Record, error) {
 	records := c.pending
 	c.pending = nil
 	return records, nil
+}
+
+// poll also starts the partitions of topics with partitioning=range whose parents have been returned.
+func (c *Consumer) poll(ctx context.Context) kgo.Fetches {
+	if len(c.followers) == 0 {
+		return c.kafka.PollRecords(ctx, pollRecordsMax)
+	}
+	for topic, f := range c.followers {
+		if time.Since(f.refreshed) > rangesRefreshInterval {
+			lookup, cancel := context.WithTimeout(ctx, rangesRefreshInterval)
+			ranges, _ := c.client.Admin().ranges(lookup, topic) // A consumer waits through outages.
+			cancel()
+			f.ranges, f.refreshed = cmp.Or(ranges, f.ranges), time.Now()
+		}
+		if ready := f.takeReady(); len(ready) > 0 {
+			c.kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{topic: ready})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, rangesRefreshInterval/4)
+	defer cancel()
+	fetches := c.kafka.PollRecords(ctx, pollRecordsMax)
+	fetches.EachRecord(func(record *Record) {
+		if f := c.followers[record.Topic]; f != nil {
+			f.positions[record.Partition] = record.Offset + 1
+		}
+	})
+	return fetches
 }
 
 func (c *Consumer) noteError(topic string, partition int32, cause error) {
@@ -204,7 +257,7 @@ func (c *Consumer) Close() error {
 // [Config.Timeout] applies to each fetch.
 func (c *Client) Consume(ctx context.Context, topic string, start Start) iter.Seq2[*Record, error] {
 	return sequence(func(yield func(*Record) bool) error {
-		starts, err := c.Admin().Offsets(ctx, topic, start)
+		ranges, starts, err := c.starts(ctx, topic, start)
 		if err != nil {
 			return err
 		}
@@ -213,6 +266,9 @@ func (c *Client) Consume(ctx context.Context, topic string, start Start) iter.Se
 			return err
 		}
 		for _, partition := range slices.Sorted(maps.Keys(starts)) {
+			if ranges != nil && partition >= ranges.opened {
+				break
+			}
 			for next := (Position{topic, partition, starts[partition]}); next.Offset < ends[partition]; {
 				from := next
 				batch, err := read(ctx, c, "read "+from.String(), func(ctx context.Context) (fetched, error) {

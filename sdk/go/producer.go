@@ -13,7 +13,8 @@ import (
 )
 
 // Record is franz-go's record. A nil Value is a tombstone. When it is written, its Key selects the partition as in
-// [PartitionFor], its Partition field is ignored, and a zero Timestamp means now.
+// [PartitionFor], or by its hash range with partitioning=range. Its Partition field is ignored, and a zero Timestamp
+// means now.
 type Record = kgo.Record
 
 // Header is a record header.
@@ -31,6 +32,7 @@ func (p Position) String() string { return fmt.Sprintf("%s:%d@%d", p.Topic, p.Pa
 // A writer has one record in flight, because the node rejects the whole batch of a conditional or invalid record.
 type writer struct {
 	kafka   *kgo.Client
+	router  *router
 	layouts map[string]layout // The topics that kafka has cached.
 }
 
@@ -66,16 +68,20 @@ func (c *Client) write(ctx context.Context, pool *freeList[*writer], record Reco
 		}
 	}
 	if w == nil {
-		w = &writer{layouts: map[string]layout{}}
-		if w.kafka, err = c.newKafka(append(own, kgo.ProducerLinger(0), unknownTopicRetries)...); err != nil {
+		w = &writer{router: newRouter(c, true), layouts: map[string]layout{}}
+		own = append(own, kgo.ProducerLinger(0), unknownTopicRetries, kgo.RecordPartitioner(w.router))
+		if w.kafka, err = c.newKafka(own...); err != nil {
 			return Position{}, err
 		}
+		w.router.kafka = w.kafka
 	}
 	w.layouts[record.Topic] = current
 	record.Context = nil
 	position, err := call(ctx, c, fmt.Sprintf("write to %q", record.Topic), writes,
 		func(ctx context.Context) (Position, error) {
-			if err := w.kafka.ProduceSync(ctx, &record).FirstErr(); err != nil {
+			done := make(chan error, 1)
+			w.router.produce(ctx, &record, func(_ *Record, err error) { done <- err })
+			if err := <-done; err != nil {
 				return Position{}, err
 			}
 			return Position{record.Topic, record.Partition, record.Offset}, nil
@@ -123,24 +129,28 @@ func (d *deliveries) take() error {
 type Producer struct {
 	client     *Client
 	kafka      *kgo.Client
+	router     *router
 	deliveries deliveries
 	report     func(*Record, error) // A method value would be allocated for each record.
 	closed     atomic.Bool
 }
 
-func (c *Client) producerOptions(options []kgo.Opt, required ...kgo.Opt) []kgo.Opt {
-	defaults := []kgo.Opt{kgo.AllowAutoTopicCreation(), unknownTopicRetries, kgo.RecordDeliveryTimeout(c.config.Timeout)}
+func (c *Client) producerOptions(router *router, options []kgo.Opt, required ...kgo.Opt) []kgo.Opt {
+	defaults := []kgo.Opt{kgo.AllowAutoTopicCreation(), unknownTopicRetries, kgo.RecordDeliveryTimeout(c.config.Timeout),
+		kgo.RecordPartitioner(router)}
 	return slices.Concat(defaults, options, required)
 }
 
 // NewProducer returns a batching producer. The options are franz-go's, such as kgo.ProducerBatchCompression.
 func (c *Client) NewProducer(options ...kgo.Opt) (*Producer, error) {
+	router := newRouter(c, true)
 	// Without this option, a record that is in flight would wait forever for a dead node.
-	kafka, err := c.newKafka(c.producerOptions(options, kgo.AllowIdempotentProduceCancellation())...)
+	kafka, err := c.newKafka(c.producerOptions(router, options, kgo.AllowIdempotentProduceCancellation())...)
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{client: c, kafka: kafka}
+	router.kafka = kafka
+	p := &Producer{client: c, kafka: kafka, router: router}
 	p.report = p.deliveries.report
 	return p, c.adopt(kafka, p.Close)
 }
@@ -160,7 +170,7 @@ func (p *Producer) Send(ctx context.Context, record *Record) error {
 		return newError(ErrUsage, "the record has no Topic")
 	}
 	record.Context = ctx // Otherwise a record that is sent again would fail with its earlier context.
-	p.kafka.Produce(ctx, record, p.report)
+	p.router.produce(ctx, record, p.report)
 	if p.closed.Load() { // Close may have flushed already, and then nothing would report this record's error.
 		return newError(ErrOutcomeUnknown, "the producer was closed while the record was being queued")
 	}
@@ -181,10 +191,14 @@ func (p *Producer) flush(ctx context.Context) error {
 	// The margin lets records expire first, because their errors name the cause.
 	ctx, cancel := p.client.bound(ctx, p.client.config.Timeout+2*time.Second)
 	defer cancel()
-	if err := p.kafka.Flush(ctx); err != nil {
+	if err := p.router.flush(ctx); err != nil {
 		return translate(err, "write records", writes)
 	}
-	return p.deliveries.take()
+	err := p.deliveries.take()
+	if err != nil {
+		p.router.settle(true)
+	}
+	return err
 }
 
 // Close flushes and closes the producer.

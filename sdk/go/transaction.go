@@ -31,7 +31,7 @@ func (tx *Tx) Send(record *Record) error {
 		return newError(ErrUsage, "the record has no Topic")
 	}
 	record.Context = tx.ctx // Otherwise a retry would fail with the context of the earlier transaction.
-	tx.producer.kafka.Produce(tx.ctx, record, tx.deliveries.report)
+	tx.producer.router.produce(tx.ctx, record, tx.deliveries.report)
 	return nil
 }
 
@@ -75,6 +75,7 @@ func (e *endRequests) conclusive() bool {
 type TransactionalProducer struct {
 	client  *Client
 	kafka   *kgo.Client
+	router  *router
 	session *kgo.GroupTransactSession // Only a Processor has one.
 	ends    *endRequests
 	closed  atomic.Bool
@@ -82,21 +83,21 @@ type TransactionalProducer struct {
 
 func (c *Client) transactionTimeout() time.Duration { return max(time.Minute, c.config.Timeout) }
 
-func (c *Client) transactionOptions(id string, ends *endRequests, options []kgo.Opt) []kgo.Opt {
+func (c *Client) transactionOptions(id string, router *router, ends *endRequests, options []kgo.Opt) []kgo.Opt {
 	own := []kgo.Opt{kgo.TransactionTimeout(c.transactionTimeout()), kgo.WithHooks(ends)}
-	return c.producerOptions(append(own, options...), kgo.TransactionalID(id))
+	return c.producerOptions(router, append(own, options...), kgo.TransactionalID(id))
 }
 
 // NewTransactionalProducer takes over a transactional ID. That fences the ID's earlier producer, and aborts any
 // transaction that it has left open.
 func (c *Client) NewTransactionalProducer(ctx context.Context, id string,
 	options ...kgo.Opt) (*TransactionalProducer, error) {
-	ends := &endRequests{}
-	kafka, err := c.newKafka(c.transactionOptions(id, ends, options)...)
+	ends, router := &endRequests{}, newRouter(c, false)
+	kafka, err := c.newKafka(c.transactionOptions(id, router, ends, options)...)
 	if err != nil {
 		return nil, err
 	}
-	p := &TransactionalProducer{client: c, kafka: kafka, ends: ends}
+	p := &TransactionalProducer{client: c, kafka: kafka, router: router, ends: ends}
 	if err := p.initialize(ctx, id); err != nil {
 		return nil, err
 	}
@@ -104,6 +105,7 @@ func (c *Client) NewTransactionalProducer(ctx context.Context, id string,
 }
 
 func (p *TransactionalProducer) initialize(ctx context.Context, id string) error {
+	p.router.kafka = p.kafka
 	err := p.client.adopt(p.kafka, p.Close)
 	if err == nil {
 		_, err = read(ctx, p.client, fmt.Sprintf("initialize the transactional ID %q", id), p.producerID)
@@ -157,6 +159,9 @@ func (p *TransactionalProducer) Transact(ctx context.Context, write func(*Tx) er
 		tx.ended.Store(true)
 		if errors.Is(err, ErrFenced) || !committed && !p.closed.Load() && p.end(ctx, kgo.TryAbort) != nil {
 			p.Close() // The node aborts the transaction when it times out.
+		}
+		if !committed && !p.closed.Load() {
+			p.router.settle(true)
 		}
 	}()
 	if err := write(tx); err != nil {
@@ -238,16 +243,17 @@ func (c *Client) NewProcessor(ctx context.Context, id string, input ConsumerConf
 	if input.Group == "" {
 		return nil, newError(ErrUsage, "a processor needs ConsumerConfig.Group")
 	}
-	options, err := c.consumerOptions(ctx, input)
+	options, _, err := c.consumerOptions(ctx, input)
 	if err != nil {
 		return nil, err
 	}
-	ends := &endRequests{}
-	session, err := kgo.NewGroupTransactSession(c.config.kafkaOptions(c.transactionOptions(id, ends, options)...)...)
+	ends, router := &endRequests{}, newRouter(c, false)
+	options = c.transactionOptions(id, router, ends, options)
+	session, err := kgo.NewGroupTransactSession(c.config.kafkaOptions(options...)...)
 	if err != nil {
 		return nil, newError(ErrUsage, "invalid franz-go options: %v", err)
 	}
-	producer := &TransactionalProducer{client: c, kafka: session.Client(), session: session, ends: ends}
+	producer := &TransactionalProducer{client: c, kafka: session.Client(), router: router, session: session, ends: ends}
 	if err := producer.initialize(ctx, id); err != nil {
 		return nil, err
 	}

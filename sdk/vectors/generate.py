@@ -34,6 +34,25 @@ def partitions():
     ]
 
 
+def ranges():
+    layouts = [
+        "00000000-15555554,15555555-2aaaaaa9,2aaaaaaa-3fffffff",
+        "00000000-1fffffff:sealing,20000000-3fffffff,00000000-0fffffff,10000000-1fffffff",
+        "00000000-1fffffff:7,20000000-3fffffff:0,00000000-0fffffff,10000000-1fffffff:3,10000000-3fffffff",
+    ]
+
+    def partition(layout, key):
+        for number, each in enumerate(layout.split(",")):
+            if not each[18:].isdigit() and int(each[:8], 16) <= murmur2(key) % 2**30 <= int(each[9:17], 16):
+                return number
+
+    keys = [case["key_hex"] for case in partitions()]
+    return [
+        {"layout": layout, "partitions": {key: partition(layout, bytes.fromhex(key)) for key in keys}}
+        for layout in layouts
+    ]
+
+
 def keys():
     uuid = "123e4567-e89b-12d3-a456-426614174000"
     cases = [
@@ -194,7 +213,7 @@ def forged_signatures():
 
 def files():
     receipts = valid_receipts() + forged_records() + forged_signatures()
-    return {"partitions.json": partitions(), "keys.json": keys(), "receipts.json": receipts}
+    return {"partitions.json": partitions(), "ranges.json": ranges(), "keys.json": keys(), "receipts.json": receipts}
 
 
 if __name__ == "__main__":

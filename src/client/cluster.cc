@@ -42,6 +42,15 @@ std::expected<std::vector<port::Endpoint>, std::string> parse_bootstrap(std::str
     return endpoints;
 }
 
+std::vector<std::int32_t> TopicInfo::opened_partitions() const {
+    std::vector<std::int32_t> numbers = partition_numbers();
+    const auto is_pending = [this](std::int32_t one) {
+        return ranges != nullptr && ranges->has(one) && ranges->is_pending(one);
+    };
+    numbers.erase(std::ranges::find_if(numbers, is_pending), numbers.end());
+    return numbers;
+}
+
 std::int32_t wire_ms(Duration span, std::int32_t least) {
     return static_cast<std::int32_t>(std::clamp<std::int64_t>(span.ms(), least, INT32_MAX));
 }
@@ -192,6 +201,7 @@ TopicInfoPtr Cluster::learn_topic(const Topic& topic) {
     info->name = topic.name.value_or("");
     info->id = topic.topic_id;
     info->is_internal = topic.is_internal;
+    info->ranges = share_hash_ranges(topic.hash_ranges);
     info->learned_at = ports_.clock.now();
     info->partitions.resize(topic.partitions.size());
     for (const auto& partition : topic.partitions) {
@@ -218,7 +228,7 @@ TopicInfoPtr Cluster::known_shape(std::string_view name) const {
     const auto found = topics_.find(name);
     if (found == topics_.end()) return nullptr;
     const TopicInfo& topic = *found->second;
-    const Duration age_max = topic.lacks_leaders
+    const Duration age_max = topic.lacks_leaders || topic.ranges != nullptr
                                  ? std::min(config_.backoff_max, config_.metadata_age_max)
                                  : config_.metadata_age_max;
     return ports_.clock.now() - topic.learned_at > age_max ? nullptr : found->second;

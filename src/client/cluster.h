@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/random.h"
 #include "base/time.h"
@@ -53,6 +54,9 @@ struct TopicInfo {
     TopicId id;
     bool is_internal = false;
     std::vector<PartitionInfo> partitions;  ///< by partition number
+    /// Null unless the topic has partitioning=range. Its metadata then expires quickly, so that
+    /// readers find new partitions. In a mirror, it may have more or fewer partitions.
+    HashRangesPtr ranges;
     Instant learned_at;
     /// Some partition has no leader, so this metadata expires quickly.
     bool lacks_leaders = false;
@@ -62,6 +66,9 @@ struct TopicInfo {
         std::iota(numbers.begin(), numbers.end(), 0);
         return numbers;
     }
+    /// Returns the partitions whose start and end a reader of the whole topic may look up now. The
+    /// children of a change in progress come later: their parent may still grow past its end.
+    [[nodiscard]] std::vector<std::int32_t> opened_partitions() const;
 };
 using TopicInfoPtr = std::shared_ptr<const TopicInfo>;
 using TopicNames = std::map<TopicId, std::string>;

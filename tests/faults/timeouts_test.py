@@ -121,8 +121,10 @@ topic export lost --to exported
 topic import lost nodes.csv
 topic infer lost
 topic list
+topic merge lost 0 1
 topic repartition lost new --partitions 2
 topic rewind lost --to -1s --yes
+topic split lost 0
 trigger create large --from lost --to new
 trigger delete large
 trigger list

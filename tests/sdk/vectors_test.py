@@ -8,6 +8,7 @@ import uuid
 
 import dlog
 import pytest
+from dlog._ranges import Ranges
 from node import BINARY, ROOT
 
 DIRECTORY = ROOT / "sdk/vectors"
@@ -26,6 +27,16 @@ def test_keys_go_to_their_partitions(client, run, name, count):
     assert {record.key(): record.partition() for record in client.consume(name)} == expected
     assert {key: client.produce(name, "python", key).partition for key in expected} == expected
     assert {key: dlog.partition_for(key, count) for key in expected} == expected
+
+
+def test_keys_go_to_their_hash_ranges(client, run, name):
+    for case in VECTORS["ranges.json"]:
+        ranges = Ranges(case["layout"])
+        assert {key: ranges.route(bytes.fromhex(key)) for key in case["partitions"]} == case["partitions"]
+    expected = {bytes.fromhex(key): number for key, number in VECTORS["ranges.json"][0]["partitions"].items()}
+    client.admin.create_topic(name, partitions=3, settings={"partitioning": "range"})
+    run(BINARY, "produce", name, "--key-separator", "=", stdin=b"".join(key + b"=cli\n" for key in expected))
+    assert {record.key(): record.partition() for record in client.consume(name)} == expected
 
 
 @pytest.mark.parametrize("case", VECTORS["keys.json"], ids=lambda case: "-".join(case["types"]))

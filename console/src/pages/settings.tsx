@@ -112,6 +112,25 @@ function Partitions({ partitions }: Pick<TopicDetail, 'partitions'>) {
   );
 }
 
+function HashRanges({ ranges }: { ranges: NonNullable<TopicDetail['ranges']> }) {
+  return (
+    <>
+      <h2>Hash ranges</h2>
+      <Table
+        label="Hash ranges"
+        isLong={ranges.length > 12}
+        rows={ranges}
+        columns={[
+          { name: 'No.', width: '32px', cell: (row) => row.partition },
+          { name: 'Hashes', width: 'minmax(0, 1fr)', cell: (row) => row.hashes },
+          { name: 'Parents', width: '64px', cell: (row) => row.parents.join(', ') },
+          { name: 'State', width: '64px', cell: (row) => row.state },
+        ]}
+      />
+    </>
+  );
+}
+
 function TieredStorage({ name, tier }: { name: string; tier: Tier }) {
   const { local_bytes, remote_bytes, remote_segments, lag_bytes, lag_ms, error } = tier;
   return (
@@ -191,6 +210,7 @@ export function Settings({ name }: { name: string }) {
         <section class="detail" aria-label="Partitions">
           <h2>Partitions</h2>
           <Partitions partitions={detail.partitions} />
+          {detail.ranges && <HashRanges ranges={detail.ranges} />}
           <Command text={`dlog topic describe ${lastWord(name)}`} />
           {detail.tier && <TieredStorage name={name} tier={detail.tier} />}
           {!isPast && (

@@ -117,10 +117,13 @@ port::Task<Result<std::vector<TopicOutcome>>> delete_topics(Cluster& cluster,
 }
 
 port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic, std::int32_t count,
-                                           Instant deadline) {
+                                           Instant deadline, std::vector<std::int32_t> parents) {
     protocol::CreatePartitionsRequest request;
     request.timeout_ms = timeout_ms(cluster, deadline);
-    request.topics.push_back({.name = topic, .count = count, .assignments = std::nullopt});
+    request.topics.push_back({.name = topic,
+                              .count = count,
+                              .assignments = std::nullopt,
+                              .parents = std::move(parents)});
     // Not retried: after a lost response, a retry would report that the partitions already exist.
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.any_connection());
     DLOG_CO_TRY_ASSIGN(const auto answer,

@@ -35,9 +35,12 @@ struct TopicOutcome {
 [[nodiscard]] port::Task<Result<std::vector<TopicOutcome>>> delete_topics(
     Cluster& cluster, std::vector<std::string> names, Instant deadline);
 
-/// Increases the topic's number of partitions to `count`.
+/// Increases the topic's number of partitions to `count`. With `parents`, it begins to split one
+/// partition of a topic with partitioning=range, or to merge two; `count` must then include exactly
+/// the children.
 [[nodiscard]] port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic,
-                                                         std::int32_t count, Instant deadline);
+                                                         std::int32_t count, Instant deadline,
+                                                         std::vector<std::int32_t> parents = {});
 
 /// The possible values of the config_source field of DescribeConfigs.
 enum class ConfigOrigin : std::int8_t {

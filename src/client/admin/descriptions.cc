@@ -36,6 +36,20 @@ std::string progress_json(const Progress& one) {
                         {"member", one.member == nullptr ? "null" : json_string(one.member->id)}});
 }
 
+std::string hash_ranges_json(const HashRanges& ranges) {
+    std::vector<std::string> all;
+    for (std::int32_t i = 0; i < ranges.size(); ++i) {
+        const Offset barrier = ranges.at(i).barrier;
+        all.push_back(json_object(
+            {{"partition", std::to_string(i)},
+             {"hashes", json_string(ranges.at(i).bounds_text())},
+             {"state", json_string(ranges.state_name(i))},
+             {"parents", "[" + joined(ranges.parents_of(i), ",") + "]"},
+             {"barrier", barrier == kNoBarrier ? "null" : std::to_string(barrier.value)}}));
+    }
+    return json_array(all);
+}
+
 }  // namespace
 
 std::string topic_id_text(TopicId id) {
@@ -131,7 +145,8 @@ std::string topic_json(const TopicDescription& described) {
          {"partitions", json_array(partitions)},
          {"settings", described.settings ? json_array(*described.settings, setting_json) : "null"},
          {"column_files", described.columns ? column_files_json(*described.columns) : "null"},
-         {"tier", described.tiers.empty() ? "null" : tier_json(described.tiers)}});
+         {"tier", described.tiers.empty() ? "null" : tier_json(described.tiers)},
+         {"ranges", topic.ranges ? hash_ranges_json(*topic.ranges) : "null"}});
 }
 
 port::Task<Result<std::map<PartitionName, std::int64_t>>> offsets_at(Cluster& cluster,

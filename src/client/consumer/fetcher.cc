@@ -56,6 +56,22 @@ void Fetcher::set_paused(const std::string& topic, std::int32_t partition, bool 
     found->second.is_paused = is_paused;
 }
 
+void Fetcher::watch_partitions(std::string topic, std::int32_t first) {
+    watched_[std::move(topic)] = first < 0 ? INT32_MAX : first;
+}
+
+std::vector<bool> Fetcher::follow_ranges(const std::string& name, const TopicInfo& topic) {
+    const auto count = static_cast<std::int32_t>(topic.partitions.size());
+    if (const auto watched = watched_.find(name); watched != watched_.end()) {
+        for (std::int32_t& next = watched->second; next < std::min(count, topic.ranges->size());)
+            new_partitions_.emplace_back(name, next++);
+    }
+    return topic.ranges->held([&](std::int32_t partition) {
+        const auto place = places_.find({name, partition});
+        return place == places_.end() ? kNoBarrier : place->second.position;
+    });
+}
+
 Offset Fetcher::position(const std::string& topic, std::int32_t partition) const {
     const auto found = places_.find({topic, partition});
     DLOG_ASSERT(found != places_.end(), topic, partition);
@@ -105,6 +121,7 @@ port::Task<Result<void>> Fetcher::fetch_from_idle_leaders(Instant deadline) {
     std::ranges::sort(open, {}, [](const Wanted& one) { return std::tie(one.served, one.key); });
     std::map<NodeId, std::vector<Wanted>> by_leader;
     std::optional<Key> without_leader;
+    std::map<TopicInfoPtr, std::vector<bool>> held;
     for (Wanted& wanted : open) {
         DLOG_CO_TRY_ASSIGN(const TopicInfoPtr topic,
                            co_await cluster_.shape_of(wanted.key.topic, deadline));
@@ -113,6 +130,11 @@ port::Task<Result<void>> Fetcher::fetch_from_idle_leaders(Instant deadline) {
             co_return unexpected(broker_error(ErrorCode::kUnknownTopicOrPartition,
                                               "topic " + wanted.key.topic + " has no partition " +
                                                   std::to_string(wanted.key.partition)));
+        }
+        if (config_.keeps_key_order && topic->ranges != nullptr) {
+            std::vector<bool>& flags = held[topic];
+            if (flags.empty()) flags = follow_ranges(wanted.key.topic, *topic);
+            if (index >= flags.size() || flags[index]) continue;
         }
         const NodeId leader = topic->partitions[index].leader;
         if (leader.value < 0) {
@@ -131,6 +153,9 @@ port::Task<Result<void>> Fetcher::fetch_from_idle_leaders(Instant deadline) {
             broker_error(ErrorCode::kLeaderNotAvailable,
                          partition_text(without_leader->topic, without_leader->partition)));
     }
+    // If all partitions wait for paused ancestors, the caller would poll again without a pause.
+    if (!held.empty() && asked_.empty() && !has_answer_)
+        static_cast<void>(co_await cluster_.wait(cluster_.config().backoff_min, deadline));
     co_return Result<void>();
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/buffer.h"
@@ -30,6 +31,9 @@ struct FetcherConfig {
     /// For mirroring: with kReadCommitted, still reads only up to the last stable offset, but also
     /// returns transaction markers and aborted batches.
     bool keeps_all_batches = false;
+    /// For topics with partitioning=range: does not fetch a partition before its assigned ancestors
+    /// are fetched up to their barriers.
+    bool keeps_key_order = false;
 };
 
 /// The fetched batches of one partition. The first batches may begin before the requested offset:
@@ -71,6 +75,13 @@ class Fetcher {
     void seek(const std::string& topic, std::int32_t partition, Offset from);
     /// A paused partition keeps its position and is not fetched.
     void set_paused(const std::string& topic, std::int32_t partition, bool is_paused);
+    /// Makes `poll` look for partitions from number `first` on, if the topic has
+    /// partitioning=range. A negative number ends that.
+    void watch_partitions(std::string topic, std::int32_t first);
+    /// Returns each partition that `watch_partitions` has found once. Read it from offset 0.
+    [[nodiscard]] std::vector<std::pair<std::string, std::int32_t>> take_new_partitions() {
+        return std::exchange(new_partitions_, {});
+    }
     /// True if any partition is neither suspended nor paused.
     [[nodiscard]] bool has_work() const;
     /// Returns the partition's next fetch offset.
@@ -108,6 +119,8 @@ class Fetcher {
     };
 
     port::Task<Result<void>> fetch_from_idle_leaders(Instant deadline);
+    /// Returns `HashRanges::held` for this fetcher's positions, and notes new partitions.
+    [[nodiscard]] std::vector<bool> follow_ranges(const std::string& name, const TopicInfo& topic);
     static port::Task<void> ask(Fetcher* self, port::Gate::Hold hold, NodeId leader,
                                 std::vector<Wanted> wanted);
     port::Task<Result<void>> ask_leader(NodeId leader, std::vector<Wanted> wanted);
@@ -124,6 +137,9 @@ class Fetcher {
     Cluster& cluster_;
     const FetcherConfig config_;
     std::map<Key, Place> places_;
+    /// The next partition number to look for, by topic.
+    std::map<std::string, std::int32_t> watched_;
+    std::vector<std::pair<std::string, std::int32_t>> new_partitions_;
     std::uint64_t last_served_ = 0;
     port::Gate gate_;
     std::set<NodeId> asked_;  ///< leaders with a fetch in flight

@@ -24,7 +24,8 @@ std::optional<std::int32_t> Accumulator::partition_count(std::string_view topic)
     return known->partition_count;
 }
 
-void Accumulator::set_partition_count(std::string_view topic, std::int32_t count) {
+bool Accumulator::set_partition_count(std::string_view topic, std::int32_t count,
+                                      HashRangesPtr ranges) {
     DLOG_ASSERT(count > 0, count);
     Topic* known = known_topic(topic);
     if (known == nullptr) {
@@ -33,6 +34,12 @@ void Accumulator::set_partition_count(std::string_view topic, std::int32_t count
                                                            config_.batch_bytes_max);
     }
     known->partition_count = count;
+    if (known->ranges == ranges) return false;
+    known->ranges = std::move(ranges);
+    for (const auto& place : known->places) {
+        if (place != nullptr && place->open != nullptr) seal(*place);
+    }
+    return true;
 }
 
 Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Timestamp now) {
@@ -44,9 +51,12 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     if (record.partition >= topic->partition_count) {
         return unexpected(no_such_partition(record, topic->partition_count));
     }
-    const std::int32_t partition =
-        record.partition >= 0 ? record.partition
-                              : topic->partitioner->next(record.key, bytes, topic->partition_count);
+    std::int32_t partition = record.partition;
+    if (partition < 0) {
+        partition = topic->ranges
+                        ? topic->partitioner->next(record.key, bytes, *topic->ranges)
+                        : topic->partitioner->next(record.key, bytes, topic->partition_count);
+    }
     AccumulatorPartition& place = place_of(*topic, record.topic, partition);
 
     bool is_due = false;
@@ -63,6 +73,7 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     const Timestamp timestamp = record.timestamp == kNoTimestamp ? now : record.timestamp;
     batch.builder.append(timestamp, record.key, record.value, record.headers);
     batch.tags.push_back(record.tag);
+    if (record.partition >= 0) batch.is_pinned = true;
     batch.memory_bytes += bytes;
     memory_bytes_ += bytes;
     ++records_;
@@ -135,6 +146,11 @@ bool Accumulator::release(AccumulatorPartition& place, std::size_t records,
     records_ -= records;
     memory_bytes_ -= memory_bytes;
     return place.open != nullptr && place.with_sender + 1 == config_.in_flight_max;
+}
+
+void Accumulator::release(std::size_t records) {
+    DLOG_ASSERT(records_ >= records, records_, records);
+    records_ -= records;
 }
 
 }  // namespace dlog::client

@@ -63,7 +63,10 @@ class Accumulator {
 
     /// Returns nothing if the count is unknown.
     [[nodiscard]] std::optional<std::int32_t> partition_count(std::string_view topic);
-    void set_partition_count(std::string_view topic, std::int32_t count);
+    /// `ranges` must come from `Producer::ranges_of`. A change seals the topic's open batches, so
+    /// that the sender gets them before any record that follows the new layout. Returns true in
+    /// that case.
+    bool set_partition_count(std::string_view topic, std::int32_t count, HashRangesPtr ranges = {});
 
     /// Removes and returns the batches that are full or older than `linger`, or all if `all` is
     /// set, in order per partition. A batch's age counts from the first call that sees it, so that
@@ -72,6 +75,8 @@ class Accumulator {
     /// Call it when a taken batch is delivered or has failed. Returns true if that made the open
     /// batch of its partition due.
     bool release(AccumulatorPartition& place, std::size_t records, std::size_t memory_bytes);
+    /// Call it instead for a part of a taken batch that has no origin (`reroute_batch`).
+    void release(std::size_t records);
 
     /// Records that are neither delivered nor failed.
     [[nodiscard]] std::uint64_t records() const { return records_; }
@@ -80,6 +85,7 @@ class Accumulator {
   private:
     struct Topic {
         std::int32_t partition_count = 0;
+        HashRangesPtr ranges;
         std::unique_ptr<Partitioner> partitioner;
         std::vector<std::unique_ptr<AccumulatorPartition>>
             places;  ///< by partition; null if unused

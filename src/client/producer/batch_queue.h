@@ -3,12 +3,14 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/error.h"
@@ -34,6 +36,7 @@ struct PendingBatch {
     std::size_t memory_bytes = 0;            ///< its share of the producer's memory limit
     AccumulatorPartition* origin = nullptr;  ///< nullptr if the batch is not from an accumulator
     bool is_sealed = false;                  ///< The batch accepts no more records.
+    bool is_pinned = false;                  ///< The caller chose the partition of a record.
     std::uint64_t number = 0;                ///< its position in the partition's send order
     Buffer bytes;                            ///< empty until the batch is built
     std::int32_t base_sequence = -1;
@@ -52,6 +55,12 @@ using PendingBatchPtr = std::unique_ptr<PendingBatch>;
 /// Writes the producer's identity, the sequence and a new CRC into the bytes of a built
 /// batch.
 void number_batch(MutableBytes batch, const ProducerIdentity& identity, std::int32_t base_sequence);
+
+/// Divides a batch that was not written among the writable partitions, and keeps the order of its
+/// records. Those without a key stay together. The first part takes over `origin` and the memory.
+[[nodiscard]] std::map<std::int32_t, PendingBatchPtr> reroute_batch(PendingBatch& batch,
+                                                                    const HashRanges& ranges,
+                                                                    std::uint64_t random);
 
 /// The batches waiting to be sent or retried, in order. The last one may still accept records.
 struct BatchQueue {

@@ -102,4 +102,11 @@ std::int32_t Partitioner::next(const std::optional<ByteView>& key, std::size_t r
     return *hashed;
 }
 
+std::int32_t Partitioner::next(const std::optional<ByteView>& key, std::size_t record_bytes,
+                               const HashRanges& ranges) {
+    if (key) return ranges.route(*key);
+    const auto count = static_cast<std::int32_t>(ranges.writable().size());
+    return ranges.writable()[static_cast<std::size_t>(next(key, record_bytes, count))];
+}
+
 }  // namespace dlog::client

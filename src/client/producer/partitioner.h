@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/hash_ranges.h"
 #include "base/random.h"
 
 namespace dlog::client {
@@ -59,6 +60,9 @@ class Partitioner {
 
     [[nodiscard]] std::int32_t next(const std::optional<ByteView>& key, std::size_t record_bytes,
                                     std::int32_t partition_count);
+    /// For a topic with partitioning=range, where the key's hash overrides the strategy.
+    [[nodiscard]] std::int32_t next(const std::optional<ByteView>& key, std::size_t record_bytes,
+                                    const HashRanges& ranges);
 
   private:
     const Partitioning partitioning_;

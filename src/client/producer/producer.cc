@@ -181,6 +181,7 @@ class Producer::Impl final : public TransactionalSender {
     void start() { ports_.spawn.spawn(run(gate_.enter())); }
     Result<bool> try_send(const ProducerRecord& record);
     void submit(std::vector<PendingBatchPtr> batches);
+    HashRangesPtr ranges_of(const TopicInfo& info);
     port::Task<Result<void>> ready(std::string topic);
     port::Task<void> flush() override;
     port::Task<void> close();
@@ -192,6 +193,11 @@ class Producer::Impl final : public TransactionalSender {
         std::unique_ptr<Partitioner> partitioner;
         std::map<std::int32_t, std::unique_ptr<BatchQueue>> queues;
         bool is_learning = false;
+        /// The layout in use, and its topic. Only pinned batches wait for its sealed partitions.
+        HashRangesPtr ranges;
+        TopicId id;
+        /// The last layout that was adopted or found to be no newer.
+        HashRangesPtr compared;
     };
     struct NodeState {
         std::uint32_t in_flight = 0;
@@ -206,6 +212,10 @@ class Producer::Impl final : public TransactionalSender {
     [[nodiscard]] std::int32_t choose_partition(TopicState& topic, const ProducerRecord& record,
                                                 std::size_t record_bytes, std::int32_t count);
     void add(BatchQueue& queue, const ProducerRecord& record, std::size_t record_bytes);
+
+    // These functions follow the splits and merges of a topic with partitioning=range.
+    void follow_ranges(TopicState& topic, const TopicInfo& info);
+    void enqueue(TopicState& topic, BatchQueue& queue, PendingBatchPtr batch);
 
     // These functions make up the loop that sends the batches.
     port::Task<void> run(port::Gate::Hold hold);
@@ -280,6 +290,7 @@ Result<bool> Producer::Impl::try_send(const ProducerRecord& record) {
     const auto count = static_cast<std::int32_t>(info->partitions.size());
     if (record.partition >= count) return unexpected(no_such_partition(record, count));
     TopicState& topic = topic_state(record.topic);
+    follow_ranges(topic, *info);
     const std::int32_t partition = choose_partition(topic, record, bytes, count);
     add(queue_of(topic, record.topic, partition), record, bytes);
     return true;
@@ -306,15 +317,15 @@ void Producer::Impl::submit(std::vector<PendingBatchPtr> batches) {
     for (PendingBatchPtr& batch : batches) {
         DLOG_ASSERT(batch->is_sealed && batch->origin != nullptr);
         const AccumulatorPartition& place = *batch->origin;
-        BatchQueue& queue = queue_of(topic_state(place.topic), place.topic, place.partition);
+        TopicState& topic = topic_state(place.topic);
+        BatchQueue& queue = queue_of(topic, place.topic, place.partition);
         undelivered_records_ += batch->tags.size();
         memory_bytes_ += batch->memory_bytes;
         if (is_closing_) {
             fail(queue, *batch, {.kind = ErrorKind::kClosed});
             continue;
         }
-        batch->number = queue.next_number++;
-        queue.waiting.push_back(std::move(batch));
+        enqueue(topic, queue, std::move(batch));
     }
     wake();
 }
@@ -326,6 +337,7 @@ std::int32_t Producer::Impl::choose_partition(TopicState& topic, const ProducerR
         topic.partitioner = std::make_unique<Partitioner>(
             Partitioning::kMurmur2, cluster_.random().next(), config_.batch_bytes_max);
     }
+    if (topic.ranges) return topic.partitioner->next(record.key, record_bytes, *topic.ranges);
     return topic.partitioner->next(record.key, record_bytes, count);
 }
 
@@ -347,6 +359,7 @@ void Producer::Impl::add(BatchQueue& queue, const ProducerRecord& record,
         record.timestamp == kNoTimestamp ? ports_.clock.wall_now() : record.timestamp;
     batch.builder.append(timestamp, record.key, record.value, record.headers);
     batch.tags.push_back(record.tag);
+    if (record.partition >= 0) batch.is_pinned = true;
     batch.memory_bytes += record_bytes;
     memory_bytes_ += record_bytes;
     ++undelivered_records_;
@@ -385,6 +398,56 @@ port::Task<void> Producer::Impl::close() {
     while (gate_.held() > 0) static_cast<void>(co_await gate_.left().wait());
 }
 
+// The functions below follow the splits and merges of a topic with partitioning=range.
+
+/// Adopts a newer layout once no batch for a sealed partition may still turn out to be written.
+/// Until then, new records queue behind those batches, so no record of a key overtakes another.
+void Producer::Impl::follow_ranges(TopicState& topic, const TopicInfo& info) {
+    if (info.ranges == topic.compared) return;
+    const HashRanges* const next = info.ranges.get();
+    const bool is_same_topic = next != nullptr && topic.ranges != nullptr && info.id == topic.id;
+    if (is_same_topic && next->sealed_count() <= topic.ranges->sealed_count()) {
+        topic.compared = info.ranges;
+        return;
+    }
+    std::vector<BatchQueue*> sealed;
+    for (const auto& [partition, queue] : topic.queues) {
+        if (!is_same_topic || !next->has(partition) || !next->at(partition).is_sealed()) continue;
+        // Sequence numbers have no gaps, so later batches are not written unless the first one is.
+        if (queue->in_flight > 0 || (!queue->waiting.empty() && queue->waiting.front()->is_unknown))
+            return;
+        sealed.push_back(queue.get());
+    }
+    topic.ranges = topic.compared = info.ranges;
+    topic.id = info.id;
+    for (BatchQueue* const queue : sealed) {
+        for (PendingBatchPtr& batch : std::exchange(queue->waiting, {}))
+            enqueue(topic, *queue, std::move(batch));
+    }
+    if (!sealed.empty()) wake();
+}
+
+/// Adds the batch to `queue`, or to the queues of the successors if its partition is sealed.
+void Producer::Impl::enqueue(TopicState& topic, BatchQueue& queue, PendingBatchPtr batch) {
+    const auto push = [](BatchQueue& to, PendingBatchPtr one) {
+        one->number = to.next_number++;
+        to.waiting.push_back(std::move(one));
+    };
+    const HashRanges* const ranges = topic.ranges.get();
+    if (ranges == nullptr || batch->is_pinned || !ranges->has(queue.partition) ||
+        !ranges->at(queue.partition).is_sealed()) {
+        return push(queue, std::move(batch));
+    }
+    for (auto& [partition, part] : reroute_batch(*batch, *ranges, cluster_.random().next()))
+        push(queue_of(topic, queue.topic, partition), std::move(part));
+}
+
+HashRangesPtr Producer::Impl::ranges_of(const TopicInfo& info) {
+    TopicState& topic = topic_state(info.name);
+    follow_ranges(topic, info);
+    return topic.ranges;
+}
+
 // The functions below make up the loop that sends the batches.
 
 port::Task<void> Producer::Impl::run([[maybe_unused]] port::Gate::Hold hold) {
@@ -411,6 +474,7 @@ Instant Producer::Impl::send_what_is_due() {
     std::map<NodeId, RequestBatches> requests;
     for (auto& [name, topic] : topics_) {
         const TopicInfoPtr info = cluster_.known_topic(name);
+        if (info != nullptr) follow_ranges(topic, *info);
         for (auto& [partition, queue] : topic.queues) {
             expire(*queue, now);
             if (!is_due(*queue, now, wake_at)) continue;
@@ -419,8 +483,8 @@ Instant Producer::Impl::send_what_is_due() {
                 break;
             }
             const auto index = static_cast<std::size_t>(partition);
-            if (index >= info->partitions.size()) continue;
-            const NodeId leader = info->partitions[index].leader;
+            const NodeId leader =
+                index < info->partitions.size() ? info->partitions[index].leader : NodeId(-1);
             if (leader.value < 0) {
                 // The partition has no leader. Wake up when the cached metadata has expired, to
                 // look it up again.
@@ -698,6 +762,13 @@ void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
             if (transactions_ != nullptr) return fail(queue, batch, error);
             needs_identity_ = true;
             return try_again(std::move(item), std::move(error));
+        case ErrorCode::kInvalidPartitions:
+            // The partition is sealed, and `follow_ranges` will reroute the batch.
+            if (config_.is_idempotent || !batch.is_pinned) batch.is_unknown = false;
+            if (transactions_ == nullptr && !batch.is_pinned)
+                return try_again(std::move(item), std::move(error));
+            cluster_.forget_topic(queue.topic);
+            break;
         default:
             break;
     }
@@ -788,6 +859,9 @@ port::Task<void> Producer::close() {
 }
 void Producer::submit(std::vector<PendingBatchPtr> batches) {
     impl_->submit(std::move(batches));
+}
+HashRangesPtr Producer::ranges_of(const TopicInfo& topic) {
+    return impl_->ranges_of(topic);
 }
 std::uint64_t Producer::undelivered_records() const {
     return impl_->undelivered_records();

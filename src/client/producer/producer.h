@@ -55,7 +55,8 @@ class Transactions;
 
 struct ProducerRecord {
     std::string_view topic;
-    /// -1: chosen by the key like Kafka's Java client, or sticky without a key.
+    /// -1: chosen by the key like Kafka's Java client, or sticky without a key. With
+    /// partitioning=range, only such records follow a split or merge.
     std::int32_t partition = -1;
     Timestamp timestamp = kNoTimestamp;  ///< kNoTimestamp: now
     std::optional<ByteView> key;
@@ -92,6 +93,7 @@ struct Delivery {
     /// With an error: the records may or may not have been written.
     bool is_unknown = false;
     /// The accumulator partition that the batch came from, and the memory charged to the batch.
+    /// If a split or merge has divided the batch, only one of its parts has them.
     AccumulatorPartition* origin = nullptr;
     std::size_t memory_bytes = 0;
 };
@@ -122,6 +124,10 @@ class Producer {
     /// Queues batches from an accumulator, in order per partition. The accumulator limits their
     /// memory.
     void submit(std::vector<PendingBatchPtr> batches);
+    /// Returns the layout by which to route the topic's next records, or null if it has none. It
+    /// follows `topic` once the earlier records for the sealed partitions are settled. It may call
+    /// the listener.
+    [[nodiscard]] HashRangesPtr ranges_of(const TopicInfo& topic);
     /// Waits until `try_send` may succeed for `topic`.
     [[nodiscard]] port::Task<Result<void>> ready(std::string topic);
     /// Calls `ready` and `try_send`. The record's memory must stay valid until this returns.

@@ -20,6 +20,7 @@
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
 #include "metadata/scram_users.h"
+#include "metadata/settings/range_partitioning.h"
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/topic_name.h"
@@ -668,6 +669,7 @@ template port::Task<Rejection> Controller::change(metadata::RotateLogKey);
 template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
 template port::Task<Rejection> Controller::change(metadata::Purge);
 template port::Task<Rejection> Controller::change(metadata::LowerStarts);
+template port::Task<Rejection> Controller::change(metadata::SetBarriers);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::RescuePartitions);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);

@@ -32,6 +32,7 @@ class SnapshotTopics final : public coordination::Topics {
         }
         return topics;
     }
+    [[nodiscard]] bool has_hash_ranges() const override { return view_.has_hash_ranges(); }
     [[nodiscard]] std::uint64_t version() const override { return view_.version(); }
     [[nodiscard]] coordination::OwnSettings own_settings(std::string_view group_id) const override {
         const metadata::ConfigMap& configs = view_.state().group_configs(group_id);
@@ -67,7 +68,8 @@ class SnapshotTopics final : public coordination::Topics {
         if (topic == nullptr || topic->is_hidden()) return false;
         found = {.id = topic->topic->id,
                  .name = topic->topic->name,
-                 .partition_count = topic->partition_count()};
+                 .partition_count = topic->partition_count(),
+                 .ranges = topic->ranges.get()};
         if (view_.state().feature_level() < metadata::kCatalogLevel) return true;
         found.version = topic->topic->catalog.current.version;
         found.named_version = named_version(topic->topic->catalog);

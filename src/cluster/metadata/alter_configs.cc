@@ -28,6 +28,7 @@
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/external_settings.h"
+#include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -212,6 +213,7 @@ class ConfigAlteration {
         }
         const ConfigMap broker = broker_.effective();
         auto valid = check_topic_configs(*next, broker);
+        if (valid) valid = keep_hash_ranges(topic, *next);
         if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);
         if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
         if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);

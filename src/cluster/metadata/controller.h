@@ -121,6 +121,8 @@ struct MorePartitions {
     std::string name;
     std::int32_t count = 0;  ///< The new total.
     std::optional<std::vector<std::vector<NodeId>>> assignments;
+    /// For partitioning=range: the partition to split, or the two to merge.
+    std::vector<std::int32_t> parents = {};
 };
 
 struct CreatePartitions {

@@ -47,6 +47,8 @@ constexpr NewSetting kNewSettings[] = {
     {"metrics.pack.after.ms", kPackedSamplesLevel},
     {"metrics.pack.source", kPackedSamplesLevel},
     {"mirror.writer", kMirrorWriterLevel},
+    {"partition.ranges", kAutopilotLevel},
+    {"partitioning", kAutopilotLevel},
     {"pipeline.definition", kRulesLevel},
     {"read.quorum", kCoordinationLevel},
     {"rule", kRulesLevel},

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <map>
 #include <set>
 #include <string_view>
@@ -24,6 +25,7 @@
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
+#include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -258,6 +260,10 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (!layout) return std::unexpected(std::move(layout.error()));
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
+    const auto partition_count = static_cast<std::int32_t>(layout->count);
+    if (auto check = begin_hash_ranges(topic.name, partition_count, *configs); !check) {
+        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
+    }
     if (auto check = record_authors(state, author, {}, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
@@ -278,7 +284,7 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
         return reject(ErrorCode::kInvalidConfig, std::move(fault));
     }
     CreatedTopic created{.name = topic.name,
-                         .partition_count = static_cast<std::int32_t>(layout->count),
+                         .partition_count = partition_count,
                          .replication_factor = static_cast<std::int16_t>(layout->factor),
                          .configs = *std::move(configs)};
     Assignments assignments = layout->manual.empty() ? place(placer, layout->count, layout->factor)
@@ -488,12 +494,15 @@ Decision<CreatePartitionsReply> decide(const State& state, const CreatePartition
                                                              "There is no topic with this name."});
             continue;
         }
-        auto assignments = place_more(state, *topic, more, placer);
+        auto layout = grow_hash_ranges(*topic, more);
+        auto assignments =
+            layout ? place_more(state, *topic, more, placer) : std::unexpected(layout.error());
         if (!assignments) {
             decision.reply.emplace_back(more.name, std::move(assignments.error()));
             continue;
         }
         if (!request.validate_only) {
+            std::ranges::move(*layout, std::back_inserter(decision.records));
             record_partitions(decision.records, *topic, *assignments, defaults.broker);
         }
         decision.reply.emplace_back(more.name, Rejection{});

@@ -8,6 +8,7 @@
 #include "metadata/config_definition.h"
 #include "metadata/features.h"
 #include "metadata/settings/lease_table.h"
+#include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_name.h"
 
@@ -71,6 +72,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
     view->holds_leases = metadata::is_lease_table(topic->configs);
+    view->ranges = metadata::hash_ranges_of(topic->configs);
     view->core_count = viewer.core_count;
     view->self = viewer.self;
     if (viewer.self) view->neighbours = neighbours_of(*topic, *viewer.self);
@@ -96,6 +98,7 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
     by_id_ = previous->by_id_;
     by_name_ = previous->by_name_;
     neighbours_ = previous->neighbours_;
+    range_topic_count_ = previous->range_topic_count_;
     // A renamed topic appears under both names, in either order, so remove before adding.
     std::vector<metadata::TopicPtr> added;
     metadata::TopicMap::compare(previous->image_->topics(), image_->topics(), true,
@@ -110,6 +113,7 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
 
 void MetadataSnapshot::add(TopicViewPtr topic) {
     for (const NodeId node : topic->neighbours) ++neighbours_[node];
+    if (topic->ranges != nullptr) ++range_topic_count_;
     by_name_.set(topic->topic->name, topic.get());
     const TopicId id = topic->topic->id;
     by_id_.set(id, std::move(topic));
@@ -122,6 +126,7 @@ void MetadataSnapshot::remove(TopicId id) {
         const auto count = neighbours_.find(node);
         if (--count->second == 0) neighbours_.erase(count);
     }
+    if (found->second->ranges != nullptr) --range_topic_count_;
     by_name_.erase(std::string_view(found->second->topic->name));
     by_id_.erase(id);
 }

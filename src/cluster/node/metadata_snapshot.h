@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/shared_map.h"
 #include "metadata/state.h"
@@ -44,6 +45,8 @@ struct TopicView {
     std::shared_ptr<const cdc::TableFormat> cdc = {};
     /// The key columns, if the table may still adopt a `key.format`.
     std::vector<schema::Column> undecided_key = {};
+    /// Null unless the topic has partitioning=range. In a mirror, it may lack some partitions.
+    HashRangesPtr ranges = {};
     std::uint32_t core_count = 1;
     /// True for a topic that only the brokers write.
     bool is_internal = false;
@@ -101,6 +104,8 @@ class MetadataSnapshot {
     [[nodiscard]] const TopicView* find(std::string_view name) const;
     [[nodiscard]] const TopicView* find(TopicId id) const;
     [[nodiscard]] const SharedMap<TopicId, TopicViewPtr>& topics() const { return by_id_; }
+    /// True if any topic has partitioning=range.
+    [[nodiscard]] bool has_hash_ranges() const { return range_topic_count_ > 0; }
     /// Returns the nodes that share a partition of any topic with this node.
     [[nodiscard]] std::set<NodeId> neighbours() const;
     /// Calls `visit(before, after)` in id order for each topic that differs from `previous`,
@@ -134,6 +139,7 @@ class MetadataSnapshot {
     SharedMap<std::string_view, const TopicView*> by_name_;
     /// For each node that shares partitions with this one, the number of topics that they share.
     std::map<NodeId, std::size_t> neighbours_;
+    std::size_t range_topic_count_ = 0;
 };
 using MetadataPtr = std::shared_ptr<const MetadataSnapshot>;
 

@@ -45,6 +45,7 @@ enum CallKind : std::uint16_t {
     kTierListCall = 320,    ///< tiercoordinator
     kTierStatusCall = 321,  ///< tiermanager
     kReadQuorumCall = 350,  ///< snapshots/read_quorum
+    kMeasureCall = 370,     ///< splits/measure
 };
 /// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
@@ -85,6 +86,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kTierListCall:
         case kTierStatusCall:
         case kReadQuorumCall:
+        case kMeasureCall:
             return true;
     }
     return false;

@@ -66,6 +66,8 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     if (settings.contains("external.definition")) return "it is an external table or location";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
     if (source.is_pipeline()) return "it stores a function or trigger";
+    if (!value_in(settings, "partition.ranges").empty())
+        return "it has partitioning=range\n  use `dlog topic split` and `dlog topic merge`";
     if (source.is_encrypted()) return "its encryption keys are bound to this topic";
     if (source.is_verified()) return "its proofs depend on its offsets, which would change";
     const auto constraints =

@@ -5,6 +5,7 @@
 
 #include "access/caller_text.h"
 #include "base/assert.h"
+#include "base/hash_ranges.h"
 #include "base/rank.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -60,6 +61,8 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "mirror.origin",
                                            "mirror.source",
                                            "model",
+                                           "partition.ranges",
+                                           "partitioning",
                                            "pipeline.definition",
                                            "pipeline.owner",
                                            "retention.bytes",
@@ -167,6 +170,9 @@ class CopyMaker {
         if (present.contains(external) != wanted_.settings.contains(external)) other = external;
         if (present.contains("sql.object") != wanted_.settings.contains("sql.object"))
             other = "sql.object";
+        if (value_in(present, kHashRangesSetting).empty() !=
+            value_in(wanted_.settings, kHashRangesSetting).empty())
+            other = kPartitioningSetting;
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +

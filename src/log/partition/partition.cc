@@ -252,6 +252,13 @@ bool Partition::knows_producer(ProducerId producer) const {
     return log_.producers().states().contains(producer);
 }
 
+bool Partition::is_duplicate(ByteView batch) const {
+    const auto header = record::read_batch_header(batch);
+    if (!header) return false;
+    const auto earlier = log_.producers().check(*header);
+    return earlier && *earlier;
+}
+
 std::vector<ProducerStatus> Partition::producers() const {
     std::vector<ProducerStatus> producers;
     for (const auto& [id, state] : log_.producers().states()) {
@@ -277,7 +284,13 @@ std::vector<ProducerStatus> Partition::producers() const {
 /// all. On a sequence error, librdkafka would bump its epoch and could duplicate batches that the
 /// old leader had replicated.
 bool Partition::may_follow_gap(ByteView batch) const {
-    return is_new_leader() && is_amid_unknown(log_, batch);
+    const bool has_rejected =
+        gaps_close_at_ != Instant{} && services_.ports.clock.now() < gaps_close_at_;
+    return (has_rejected || is_new_leader()) && is_amid_unknown(log_, batch);
+}
+
+void Partition::expect_sequence_gaps() {
+    gaps_close_at_ = services_.ports.clock.now() + kGapsClose;
 }
 
 Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::BatchKeys* keys,

@@ -109,6 +109,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Returns true if the partition has state for the producer. If not, its next batch may have
     /// any sequence number (KAFKA-5793).
     [[nodiscard]] bool knows_producer(ProducerId producer) const;
+    /// True if `append` would acknowledge the batch as a retry, without writing it.
+    [[nodiscard]] bool is_duplicate(ByteView batch) const;
+    /// Call it after a retriable rejection, so that pipelined batches cannot overtake the retry.
+    void expect_sequence_gaps();
 
     // Conditional records (docs/conditional-records.md): the leader checks a batch's conditions
     // immediately before it appends the batch.
@@ -284,6 +288,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     storage::Log& log_;
     std::unique_ptr<Parts> parts_;
     Instant accepts_since_;  ///< When this replica last began to accept appends.
+    Instant gaps_close_at_;
     bool is_drained_ = false;
 };
 using PartitionPtr = std::shared_ptr<Partition>;

@@ -26,6 +26,7 @@
 #include "registry/lookup.h"
 #include "registry/schema_log.h"
 #include "snapshots/snapshots.h"
+#include "splits/sealer.h"
 #include "subjects/topic_subjects.h"
 #include "supervisor/service_part.h"
 #include "tiercoordinator/segment_lists.h"
@@ -68,6 +69,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
     core.parts.add<kafka::ShareService>(core);
     core.parts.add<definitions::LeaderChecks>(core);
     core.parts.add<definitions::Recovery>(core);
+    core.parts.add<splits::Sealer>(core);
     core.parts.add<snapshots::Snapshots>(core);
     core.parts.add<issuers::Generators>(core);
     core.parts.add<issuers::Leases>(core);

@@ -32,7 +32,8 @@ client::FetcherConfig fetcher_config(const ConsumerOptions& options) {
             .bytes_min = options.fetch_bytes_min,
             .bytes_max = options.fetch_bytes_max,
             .partition_bytes_max = options.partition_bytes_max,
-            .isolation = isolation_of(options)};
+            .isolation = isolation_of(options),
+            .keeps_key_order = true};
 }
 
 port::Task<client::Result<std::vector<client::ListedOffset>>> find_offsets(
@@ -43,7 +44,7 @@ port::Task<client::Result<std::vector<client::ListedOffset>>> find_offsets(
         partitions.push_back(*partition);
     } else {
         DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-        partitions = info->partition_numbers();
+        partitions = info->opened_partitions();
     }
     if (from.kind() == From::Kind::kOffset) {
         std::vector<client::ListedOffset> given;
@@ -138,6 +139,8 @@ Result<void> ConsumerCore::assign(std::string_view topic, std::optional<std::int
     const auto name = std::make_shared<const std::string>(topic);
     const std::lock_guard lock(mutex_);
     for (const client::ListedOffset& one : found) place_at({name, one.partition}, one.offset);
+    const auto count = static_cast<std::int32_t>(found.size());
+    if (!partition) command({Command::Kind::kWatch, {name, count}, {}, 0});
     return {};
 }
 
@@ -159,6 +162,7 @@ void ConsumerCore::unassign(const TopicPartition& partition) {
     const auto place = places_.find(partition);
     if (place == places_.end()) return;
     command({Command::Kind::kUnassign, place->first, {}, 0});
+    command({Command::Kind::kWatch, {place->first.topic, -1}, {}, 0});
     places_.erase(place);
 }
 
@@ -392,9 +396,21 @@ bool ConsumerCore::obey() {
             case Command::Kind::kPause:
                 fetcher_.set_paused(topic, partition, true);
                 break;
+            case Command::Kind::kWatch:
+                fetcher_.watch_partitions(topic, partition);
+                break;
         }
     }
     return true;
+}
+
+/// Assigns the children of a split or merge, in the topics that are read whole.
+void ConsumerCore::add_new_partitions() {
+    for (auto& [topic, partition] : fetcher_.take_new_partitions()) {
+        const Key key{std::make_shared<const std::string>(std::move(topic)), partition};
+        const std::lock_guard lock(mutex_);
+        if (!places_.contains(key)) place_at(key, Offset(0));
+    }
 }
 
 void ConsumerCore::hand_over(std::vector<client::Fetched> all) {
@@ -459,6 +475,7 @@ port::Task<void> ConsumerCore::fetch(Ref<ConsumerCore> self) {
     ports.spawn.spawn(listen(self));
     for (;;) {
         self->has_news_ = false;
+        self->add_new_partitions();
         if (!self->obey()) break;
         bool may_fetch = self->fetcher_.has_work();
         {

@@ -99,9 +99,10 @@ class ConsumerCore final : public Part {
         std::size_t next_batch = 0;
         std::size_t size_bytes = 0;
     };
-    /// A command for the fetcher to assign, unassign or pause a partition.
+    /// A command for the fetcher to assign, unassign or pause a partition, or to watch for new
+    /// ones.
     struct Command {
-        enum class Kind : std::uint8_t { kAssign, kUnassign, kPause } kind;
+        enum class Kind : std::uint8_t { kAssign, kUnassign, kPause, kWatch } kind;
         Key key;
         Offset offset;
         std::uint64_t version = 0;
@@ -151,6 +152,7 @@ class ConsumerCore final : public Part {
     static port::Task<void> fetch(Ref<ConsumerCore> self);
     static port::Task<void> start_over(Ref<ConsumerCore> self, Key key, std::uint64_t version);
     [[nodiscard]] bool obey();
+    void add_new_partitions();
     void hand_over(std::vector<client::Fetched> fetched);
     void hand_over(const client::Error& error);
 

@@ -244,15 +244,22 @@ Result<void> ConsumerCore::rewind() {
             }
         }
     }
-    if (options_.on_missing_offset == MissingOffset::kFail && !uncommitted.empty()) {
-        return unexpected(
-            error_of(ErrorKind::kBadRequest,
-                     client::partition_text(uncommitted.front().first, uncommitted.front().second) +
-                         ": the group has committed no offset, and on_missing_offset is kFail"));
-    }
-    const bool is_end = options_.on_missing_offset == MissingOffset::kEnd;
     for (const auto& [topic, partition] : uncommitted) {
-        DLOG_TRY(seek({topic, partition}, is_end ? From::end() : From::beginning()));
+        DLOG_TRY_ASSIGN(const auto info,
+                        core_->call<client::TopicInfoPtr>(
+                            [name = topic](client::Cluster& cluster, Instant deadline) {
+                                return cluster.shape_of(name, deadline);
+                            }));
+        const MissingOffset rule =
+            info->ranges ? MissingOffset::kBeginning : options_.on_missing_offset;
+        if (rule == MissingOffset::kFail) {
+            return unexpected(error_of(
+                ErrorKind::kBadRequest,
+                client::partition_text(topic, partition) +
+                    ": the group has committed no offset, and on_missing_offset is kFail"));
+        }
+        DLOG_TRY(seek({topic, partition},
+                      rule == MissingOffset::kEnd ? From::end() : From::beginning()));
     }
     return {};
 }

@@ -90,15 +90,21 @@ port::Task<client::Result<void>> GroupSession::find_committed(Event* event) {
 
 /// Looks up the start offsets of partitions without a committed offset.
 port::Task<client::Result<void>> GroupSession::find_missing(Event* event) {
-    if (on_missing_offset_ == MissingOffset::kFail) co_return client::Result<void>();
-    const Timestamp time =
-        on_missing_offset_ == MissingOffset::kEnd ? client::kLatestOffset : client::kEarliestOffset;
     for (const auto& [topic, partitions] : event->partitions) {
         std::vector<std::int32_t> missing;
         for (const std::int32_t number : partitions) {
             if (!event->starts.contains({topic, number})) missing.push_back(number);
         }
         if (missing.empty()) continue;
+        // The children of a split or merge have no offsets, and none of their records may be
+        // skipped.
+        const auto info = co_await cluster_.shape_of(topic, cluster_.default_deadline());
+        if (!info && info.error().code != protocol::ErrorCode::kUnknownTopicOrPartition)
+            co_return unexpected(info.error());
+        const bool has_ranges = info && (*info)->ranges != nullptr;
+        if (!has_ranges && on_missing_offset_ == MissingOffset::kFail) continue;
+        const bool is_at_end = !has_ranges && on_missing_offset_ == MissingOffset::kEnd;
+        const Timestamp time = is_at_end ? client::kLatestOffset : client::kEarliestOffset;
         DLOG_CO_TRY_ASSIGN(const auto listed,
                            co_await client::list_offsets(cluster_, topic, missing, time,
                                                          cluster_.default_deadline(), isolation_));

@@ -344,8 +344,10 @@ void ProducerCore::refresh_partition_counts(const std::vector<client::PendingBat
         last = &topic;
         const client::TopicInfoPtr info = core_->cluster().known_topic(topic);
         if (info == nullptr) continue;
+        HashRangesPtr ranges = sender_.ranges_of(*info);
+        const auto count = static_cast<std::int32_t>(info->partitions.size());
         const std::lock_guard lock(mutex_);
-        accumulator_.set_partition_count(topic, static_cast<std::int32_t>(info->partitions.size()));
+        if (accumulator_.set_partition_count(topic, count, std::move(ranges))) has_news_ = true;
     }
 }
 
@@ -385,10 +387,11 @@ port::Task<void> ProducerCore::learn(Ref<ProducerCore> self, std::string topic) 
     }
     const auto info =
         co_await cluster.topic(topic, self->options_.may_create_topics, cluster.default_deadline());
+    HashRangesPtr ranges = info ? self->sender_.ranges_of(**info) : nullptr;
     const std::lock_guard lock(self->mutex_);
     if (info) {
         self->accumulator_.set_partition_count(
-            topic, static_cast<std::int32_t>((*info)->partitions.size()));
+            topic, static_cast<std::int32_t>((*info)->partitions.size()), std::move(ranges));
     }
     MetadataWait& asked = self->asked_[topic];
     ++asked.times;
@@ -423,7 +426,9 @@ void ProducerCore::delivered(const client::Delivery& delivery) {
     const std::lock_guard lock(mutex_);
     if (is_unheard && !first_failure_) first_failure_ = *error;
     if (error && is_transactional() && !rejection_) rejection_ = *error;
+    if (delivery.origin == nullptr) accumulator_.release(delivery.tags.size());
     const bool is_due =
+        delivery.origin != nullptr &&
         accumulator_.release(*delivery.origin, delivery.tags.size(), delivery.memory_bytes);
     if (waiting_threads_ > 0) changed_.notify_all();
     if (is_due || !parked_.empty()) bell_.ring();

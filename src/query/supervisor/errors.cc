@@ -75,6 +75,11 @@ contract::Error engine_error(const client::Error& error) {
     if (const std::size_t at = error.detail.find(rules::kViolationText);
         error.code == ErrorCode::kInvalidRecord && at != std::string::npos)
         return {.sqlstate = sqlstate::kCheckViolation, .message = error.detail.substr(at)};
+    if (error.code == ErrorCode::kInvalidPartitions && error.detail.contains("has sealed")) {
+        return {.sqlstate = sqlstate::kSerializationFailure,
+                .message = "a partition of the table was split or merged during the commit",
+                .hint = "Nothing was written. Run the transaction again."};
+    }
     if (is_fenced(error)) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "the transaction was aborted by its coordinator",

@@ -62,8 +62,8 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
 }
 
 bool RecordChecks::are_costly() const {
-    return topic_.is_internal || topic_.value_rules || topic_.rules || decoder_ || key_checks_ ||
-           have_keys() || capability_ != nullptr ||
+    return topic_.is_internal || topic_.ranges || topic_.value_rules || topic_.rules || decoder_ ||
+           key_checks_ || have_keys() || capability_ != nullptr ||
            topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
            topic_.config.compaction_strategy.rule != nullptr;
 }
@@ -75,6 +75,13 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
         if (auto reason = check_internal_record(topic_, partition_, record)) {
             errors_.add(index, *std::move(reason));
         }
+    }
+    if (topic_.ranges != nullptr && record.key && !is_in_hash_range(*record.key)) {
+        return errors_.add(
+            index,
+            "the key belongs in partition " + std::to_string(topic_.ranges->route(*record.key)) +
+                ", not " + std::to_string(partition_) +
+                ": the topic has partitioning=range, so write it with one of DLog's clients");
     }
     auto [decoded, undecodable] =
         decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
@@ -114,6 +121,13 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     if (!secret_) return;
     keys_->add(index, record, *secret_);
     if (record.headers.count() > 0) check_expectation(index, record);
+}
+
+/// A partition's range never changes, so metadata of any age gives the same result. Only a mirror
+/// has partitions without a range, and it rejects producers anyway.
+bool RecordChecks::is_in_hash_range(ByteView key) const {
+    return !topic_.ranges->has(partition_) ||
+           topic_.ranges->at(partition_).contains(range_hash(key));
 }
 
 std::optional<std::string> RecordChecks::find_misplaced(ByteView key) const {

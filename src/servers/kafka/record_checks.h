@@ -66,6 +66,7 @@ class RecordChecks final : public record::RecordObserver {
 
   private:
     [[nodiscard]] std::optional<std::string> find_misplaced(ByteView key) const;
+    [[nodiscard]] bool is_in_hash_range(ByteView key) const;
     void check_expectation(std::int32_t index, const record::Record& record);
 
     const node::TopicView& topic_;

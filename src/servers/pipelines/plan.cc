@@ -46,6 +46,10 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
         return unexpected("the input " + input.topic->name + " is a view without records");
     if (!own_setting(input, "external.definition").empty())
         return unexpected("the input " + input.topic->name + " is external, and has no records");
+    if (input.ranges != nullptr) {
+        return unexpected("the input " + input.topic->name +
+                          " has partitioning=range, whose keys would not be read in order");
+    }
     return {};
 }
 
@@ -57,6 +61,11 @@ std::expected<void, std::string> check_output(const node::TopicView& output) {
     if (is_managed || output.is_internal || output.config.is_copy) {
         return unexpected("the output " + output.topic->name +
                           " is a view, a mirror or another topic that producers cannot write to");
+    }
+    if (output.ranges != nullptr) {
+        return unexpected("the output " + output.topic->name +
+                          " has partitioning=range, where records without a key would lose their "
+                          "order");
     }
     return {};
 }

@@ -20,9 +20,10 @@ from confluent_kafka.cimpl import NewPartitions, NewTopic
 from ._config import Config
 from ._encoding import to_milliseconds
 from ._kafka import translating
+from ._ranges import Ranges
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._sql import Session, identifier, literal
-from .errors import AlreadyExistsError, NotFoundError, UnavailableError, UsageError
+from .errors import AlreadyExistsError, NotFoundError, PermissionDeniedError, RequestError, UnavailableError, UsageError
 
 Start = Literal["beginning", "end"] | datetime
 Setting = str | int | float | bool
@@ -56,15 +57,18 @@ class Admin(Resource):
         """The underlying client, for requests that this class does not wrap."""
         self._check()
         if self._handle is None:
-            with translating("create the admin client"):
-                self._handle = AdminClient(self._config.kafka({"allow.auto.create.topics": False}))
+            self._handle = self._connect()
         return self._handle
+
+    def _connect(self) -> AdminClient:
+        with translating("create the admin client"):
+            return AdminClient(self._config.kafka({"allow.auto.create.topics": False}))
 
     def _release(self) -> None:
         self._handle = None
 
-    def _retry(self, attempt: Callable[[], T]) -> T:
-        deadline = time.monotonic() + self._config.timeout
+    def _retry(self, attempt: Callable[[], T], timeout: float) -> T:
+        deadline = time.monotonic() + timeout
         while True:
             try:
                 return attempt()
@@ -74,20 +78,28 @@ class Admin(Resource):
             time.sleep(WAKE_INTERVAL_S)
 
     def _request(
-        self, action: str, method: Callable[..., Any], argument: object, *, writes: bool = False, **options: Any
+        self,
+        action: str,
+        method: Callable[..., Any],
+        argument: object,
+        *,
+        writes: bool = False,
+        timeout: float | None = None,
+        **options: Any,
     ) -> list[Any]:
         """Returns a result for each element of `argument`. Only reads are retried."""
+        limit = timeout or self._config.timeout
 
         def attempt() -> list[Any]:
             with translating(action, writes=writes):
-                futures = method(argument, request_timeout=self._config.timeout, **options)
+                futures = method(argument, request_timeout=limit, **options)
                 while concurrent.futures.wait(futures.values(), 1).not_done:
                     # librdkafka keeps waiting for a dead controller until something refreshes its metadata.
                     with contextlib.suppress(KafkaException):
                         self.kafka.list_topics(timeout=1)
                 return [future.result() for future in futures.values()]
 
-        return self._retry(attempt)
+        return self._retry(attempt, limit)
 
     def topics(self) -> list[str]:
         """Returns the sorted names of the topics that the user may describe, except internal ones."""
@@ -147,6 +159,20 @@ class Admin(Resource):
         resource = ConfigResource(ResourceType.TOPIC, topic)
         (entries,) = self._request(f"describe the settings of {topic!r}", self.kafka.describe_configs, [resource])
         return {name: entry.value for name, entry in entries.items() if entry.value is not None}
+
+    def _ranges(self, topic: str, timeout: float | None = None) -> Ranges | None:
+        """Returns None unless the topic has partitioning=range. It needs only the privilege to describe the topic."""
+        # A producer may still flush while its client is being closed.
+        handle = self._connect() if self._closed else self.kafka
+        resource = ConfigResource(ResourceType.TOPIC, f"dlog:ranges:{topic}")
+        # Apache Kafka and older nodes reject the name.
+        with contextlib.suppress(RequestError, NotFoundError, PermissionDeniedError):
+            (entries,) = self._request(
+                f"look up the partitions of {topic!r}", handle.describe_configs, [resource], timeout=timeout
+            )
+            if text := entries["partition.ranges"].value:
+                return Ranges(text)
+        return None
 
     def alter_settings(self, topic: str, settings: Mapping[str, Setting | None]) -> None:
         """Changes only the given settings. None restores the default."""

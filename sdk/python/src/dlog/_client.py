@@ -1,6 +1,7 @@
 """The entry point: one client for the Kafka, PostgreSQL and HTTP listeners of a cluster."""
 
 import contextlib
+import functools
 import heapq
 import itertools
 import os
@@ -26,6 +27,7 @@ from ._frames import Columns, Frame
 from ._http import get_proof
 from ._notes import fields
 from ._producer import Headers, Position, Producer, TransactionalProducer, Writer, encode_headers
+from ._ranges import Follower
 from ._receipt import Content, Keys, Receipt, checkpoint_of, digest, open_checkpoint, parse_trust, verify
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._result import Result
@@ -104,7 +106,7 @@ class Client(Resource):
         self._sessions = Pool(self, lambda: Session(self, config))
         # A query cannot write, so it is always safe to abandon or retry.
         self._readers = Pool(self, lambda: Session(self, config, read_only=True))
-        self._writers = Pool(self, lambda: Writer(self, config, {}))
+        self._writers = Pool(self, lambda: Writer(self, config, {}, self.admin._ranges))
         self._table_writers = Pool(self, lambda: Writer(self, config, {"allow.auto.create.topics": False}))
         self._transactions = self._transaction_pool({})
         self._single_transactions = self._transaction_pool({"delivery.report.only.error": False})
@@ -169,7 +171,7 @@ class Client(Resource):
 
     def producer(self, settings: Mapping[str, Any] | None = None) -> Producer:
         """Returns a batching producer. `settings` are librdkafka's, such as `compression.type`."""
-        producer = Producer(self, self._config, settings or {})
+        producer = Producer(self, self._config, settings or {}, self.admin._ranges)
         # The reference lets close() flush a producer that the caller has dropped.
         self._producers -= {each for each in self._producers.copy() if each._closed}
         self._producers.add(producer)
@@ -179,7 +181,7 @@ class Client(Resource):
         self, transactional_id: str, settings: Mapping[str, Any] | None = None
     ) -> TransactionalProducer:
         """Returns a producer that takes over the ID, and aborts any transaction that its predecessor left open."""
-        return TransactionalProducer(self, self._config, transactional_id, settings or {})
+        return TransactionalProducer(self, self._config, transactional_id, settings or {}, self.admin._ranges)
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[TransactionalProducer]:
@@ -198,11 +200,14 @@ class Client(Resource):
         """Follows topics from "beginning", "end", a time, or a mapping of partitions to offsets.
 
         Members of a `group` share the partitions, and use `start` only where the group has no valid offset. Without
-        a group, the consumer reads the partitions that exist now.
+        a group, the consumer reads the partitions that exist now. With partitioning=range, it also follows splits and
+        merges, and a group cannot start at "end".
         """
         names = [topics] if isinstance(topics, str) else topics
         if group and start not in ("beginning", "end"):
             raise errors.UsageError('a group starts at "beginning" or "end"; move it with `dlog group reset`')
+        if group and start == "end" and any(map(self.admin._ranges, names)):
+            raise errors.UsageError('with partitioning=range, a group starts at "beginning"; see `dlog group reset`')
         reset = {"auto.offset.reset": start} if group else {}
         with contextlib.ExitStack() as on_failure:
             consumer = on_failure.enter_context(Consumer(self, self._config, group, {**reset, **(settings or {})}))
@@ -210,7 +215,15 @@ class Client(Resource):
                 consumer._subscribe(names)
             else:
                 for name in names:
-                    consumer._assign(name, self._start_offsets(name, start))
+                    # The layout is read first, so that it names each parent that may grow past its start.
+                    ranges, starts = self.admin._ranges(name), self._start_offsets(name, start)
+                    if ranges is None:
+                        consumer._assign(name, starts)
+                        continue
+                    refresh = functools.partial(self.admin._ranges, name, 1)
+                    consumer._followers[name] = Follower(
+                        ranges, starts, refresh, is_whole=not isinstance(start, Mapping)
+                    )
             on_failure.pop_all()
         return consumer
 
@@ -222,8 +235,13 @@ class Client(Resource):
         return start
 
     def consume(self, topic: str, *, start: Start | Mapping[int, int] = "beginning") -> Iterator[Record]:
-        """Yields the records that are committed when iteration begins, and then ends. Each partition is in order."""
-        yield from self._consume(topic, self._start_offsets(topic, start), self.admin.offsets(topic), "read_committed")
+        """Yields the records that are committed when iteration begins, and then ends. Each partition is in order.
+
+        With partitioning=range, parents precede their children.
+        """
+        ranges, starts, ends = self.admin._ranges(topic), self._start_offsets(topic, start), self.admin.offsets(topic)
+        for generation in ranges.generations(starts) if ranges else [starts]:
+            yield from self._consume(topic, generation, ends, "read_committed")
 
     def _consume(
         self, topic: str, starts: Mapping[int, int], ends: Mapping[int, int], isolation: str

@@ -12,6 +12,7 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
 from ._config import Config
 from ._kafka import translate, translating
+from ._ranges import Follower
 from ._resource import Resource, Stream
 from .errors import Error, UnavailableError, UsageError
 
@@ -43,6 +44,7 @@ class Consumer(Stream[Record]):
         self._overdue: concurrent.futures.Future[Any] | None = None
         self._failures: collections.deque[Error] = collections.deque()
         self._at_end: set[int | None] = set()
+        self._followers: dict[str, Follower] = {}
         defaults = {
             # librdkafka requires a group ID even for a consumer that never joins the group.
             "group.id": group or "dlog-python",
@@ -79,6 +81,12 @@ class Consumer(Stream[Record]):
             if concurrent.futures.wait([self._overdue], timeout).not_done:
                 return []
             self._overdue = None
+        for topic, follower in self._followers.items():
+            if ready := follower.take_ready():
+                # librdkafka reports a partition that its cached metadata lacks as an error.
+                with contextlib.suppress(KafkaException):
+                    self._handle.list_topics(topic, 1)
+                self._assign(topic, ready)
         try:
             # With a timeout, consume() would wait for a full batch.
             records: list[Record] = self._handle.consume(limit, 0) if limit > 1 else []
@@ -86,11 +94,17 @@ class Consumer(Stream[Record]):
                 records = [record]
         except KafkaException as error:
             raise translate(error.args[0], "read records") from error
-        return self._remove_events(records) if any(map(Record.error, records)) else records
+        if any(map(Record.error, records)):
+            records = self._remove_events(records)
+        if self._followers:
+            for (topic, partition), offsets in _offsets(records).items():
+                if topic in self._followers:
+                    self._followers[topic].advance(partition, offsets[-1] + 1)
+        return records
 
     def __next__(self) -> Record:
         # A shortcut for records that have already arrived. Buffering would be faster still, but would defeat seeks.
-        if not self._closed and not self._failures:
+        if not self._closed and not self._failures and not self._followers:
             with self._lock:
                 record: Record | None = None if self._closed or self._overdue else self._handle.poll(0)
                 if record is not None and (record.error() is None or self._remove_events([record])):

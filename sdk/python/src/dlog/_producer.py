@@ -16,6 +16,7 @@ from ._config import Config
 from ._consumer import Consumer, Record, next_offsets
 from ._encoding import Key, Value, encode_value, key_bytes, to_milliseconds
 from ._kafka import translate, translating
+from ._ranges import LookUp, Router
 from ._resource import WAKE_INTERVAL_S, Poolable, Resource
 
 Headers = Mapping[str, str | bytes | None] | Sequence[tuple[str, str | bytes | None]]
@@ -54,6 +55,11 @@ class _Reports:
         self.failure_count += 1
         self.has_failed |= error.code() != KafkaError._PURGE_QUEUE
         failure = translate(error, f"write to {record.topic()!r}", writes=True)
+        if error.code() == KafkaError.INVALID_PARTITIONS:
+            message = (
+                f"partition {record.partition()} of {record.topic()!r} was split or merged; write the records again"
+            )
+            failure = errors.ConflictError(message, error.name())
         # Records that librdkafka purges are a consequence of another failure, which is the one to report.
         if self.failure is None or str(self.failure.code).startswith("_PURGE"):
             self.failure = failure
@@ -71,8 +77,12 @@ class Producer(Poolable):
 
     _handle: Any = None
 
-    def __init__(self, parent: Resource, config: Config, settings: Mapping[str, Any]) -> None:
+    def __init__(
+        self, parent: Resource, config: Config, settings: Mapping[str, Any], look_up: LookUp | None = None
+    ) -> None:
+        """Without `look_up`, it treats every topic as one without partitioning=range."""
         super().__init__(parent)
+        self._look_up = look_up or (lambda topic, timeout: None)
         self._timeout = config.timeout
         defaults = {
             "enable.idempotence": True,
@@ -91,6 +101,8 @@ class Producer(Poolable):
         callbacks = {"on_delivery": self._reports.on_delivery, "error_cb": self._reports.connection_errors.append}
         with translating("create a producer"):
             self._handle = confluent_kafka.Producer({**self._settings, **callbacks})
+        self._router = Router(self._handle, self._look_up, self._reports.on_delivery, self._timeout)
+        self._plain = self._router.plain
 
     @property
     def kafka(self) -> confluent_kafka.Producer:
@@ -112,8 +124,9 @@ class Producer(Poolable):
         """Queues a record, and blocks only while the queue is full. `flush` and `close` report delivery errors."""
         if headers is None and partition is None and timestamp is None and not self._closed:
             try:
-                self._handle.produce(topic, value, key)
-                return
+                if topic in self._plain:
+                    self._handle.produce(topic, value, key)
+                    return
             except (TypeError, ValueError, BufferError, KafkaException):
                 pass  # Nothing was queued. The general path encodes, waits or reports.
         while not self.try_send(topic, value, key, headers, partition, timestamp):
@@ -131,11 +144,11 @@ class Producer(Poolable):
         """Like `send`, but returns False if the queue is full."""
         handle: Any = self.kafka
         try:
-            handle.produce(
+            return self._router.produce(
                 topic,
                 encode_value(value),
                 None if key is None else key_bytes(key),
-                -1 if partition is None else partition,
+                partition,
                 timestamp=0 if timestamp is None else to_milliseconds(timestamp),
                 headers=encode_headers(headers) if headers else None,
             )
@@ -153,7 +166,6 @@ class Producer(Poolable):
                 raise self._reports.failure from None
             with translating(f"write to {topic!r}"):
                 raise
-        return True
 
     def flush(self) -> None:
         """Waits until all queued records are acknowledged. Raises the first delivery error since the last flush."""
@@ -165,13 +177,21 @@ class Producer(Poolable):
             while pending := handle.flush(WAKE_INTERVAL_S):
                 if time.monotonic() > deadline:
                     raise errors.OutcomeUnknownError(f"{pending} records were not acknowledged and may be written")
+            self._router.settle()
         if failure := self._reports.take_failure():
+            self._router.forget()
             raise failure
 
     def _release(self) -> None:
         handle, self._handle = self._handle, None
         if handle is not None:
-            self._flush(handle)
+            with contextlib.closing(self._router):
+                self._flush(handle)
+
+    def _discard(self) -> None:
+        if self._handle is not None:
+            self._handle = None
+            self._router.close()
 
     def __del__(self) -> None:
         if self._handle is not None and not self._closed and type(self) is Producer and len(self._handle):
@@ -181,8 +201,10 @@ class Producer(Poolable):
 class Writer(Producer):
     """Has one record in flight, because the node rejects the whole batch of a conditional or invalid record."""
 
-    def __init__(self, parent: Resource, config: Config, settings: Mapping[str, Any]) -> None:
-        super().__init__(parent, config, {**settings, "linger.ms": 0, "delivery.report.only.error": False})
+    def __init__(
+        self, parent: Resource, config: Config, settings: Mapping[str, Any], look_up: LookUp | None = None
+    ) -> None:
+        super().__init__(parent, config, {**settings, "linger.ms": 0, "delivery.report.only.error": False}, look_up)
 
     def wait_until_connected(self, address: str) -> str:
         """Returns the cluster ID. Fails as soon as the cause is known, whereas librdkafka would retry forever."""
@@ -233,7 +255,7 @@ class Writer(Producer):
         return Position(topic, record.partition(), record.offset())
 
     def _release(self) -> None:
-        self._handle = None
+        self._discard()
 
 
 class _FencedCommitError(errors.FencedError, errors.OutcomeUnknownError):
@@ -243,12 +265,20 @@ class _FencedCommitError(errors.FencedError, errors.OutcomeUnknownError):
 class TransactionalProducer(Producer):
     """Writes records and consumer offsets atomically. It fences earlier producers with the same ID."""
 
-    def __init__(self, parent: Resource, config: Config, transactional_id: str, settings: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        parent: Resource,
+        config: Config,
+        transactional_id: str,
+        settings: Mapping[str, Any],
+        look_up: LookUp | None = None,
+    ) -> None:
         own = {"transactional.id": transactional_id, "transaction.timeout.ms": int(max(60, config.timeout) * 1000)}
-        super().__init__(parent, config, {**own, **settings})
+        super().__init__(parent, config, {**own, **settings}, look_up)
 
     def _open(self) -> None:
         super()._open()
+        self._router.resends = False  # A rejected record aborts the transaction.
         with translating(f"initialize the transactional ID {self._settings['transactional.id']!r}"):
             self.kafka.init_transactions(self._timeout)
 
@@ -309,4 +339,4 @@ class TransactionalProducer(Producer):
             self.close()  # The node aborts the transaction when it times out.
 
     def _release(self) -> None:
-        self._handle = None
+        self._discard()

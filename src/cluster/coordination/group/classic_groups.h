@@ -71,8 +71,7 @@ class ClassicGroups {
                                       std::string_view member_id);
 
     // classic_membership.cc
-    [[nodiscard]] protocol::ErrorCode admit_heartbeat(Step& step,
-                                                      const protocol::HeartbeatRequest& request);
+    [[nodiscard]] protocol::ErrorCode admit_heartbeat(Step& step, const Heartbeat& beat);
 
     // classic_rebalance.cc
     void rebalance(Step& step, ClassicGroup& group);

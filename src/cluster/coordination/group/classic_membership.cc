@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "coordination/group/classic_groups.h"
+#include "coordination/group/range_assignment.h"
 
 namespace dlog::coordination {
 
@@ -18,11 +19,12 @@ using protocol::ErrorCode;
 
 void ClassicGroups::beat(Step& step, const Heartbeat& beat) {
     protocol::HeartbeatResponse response;
-    response.error_code = admit_heartbeat(step, beat.request);
+    response.error_code = admit_heartbeat(step, beat);
     step.reply(beat.ticket, std::move(response));
 }
 
-ErrorCode ClassicGroups::admit_heartbeat(Step& step, const protocol::HeartbeatRequest& request) {
+ErrorCode ClassicGroups::admit_heartbeat(Step& step, const Heartbeat& beat) {
+    const protocol::HeartbeatRequest& request = beat.request;
     if (request.group_id.empty()) return ErrorCode::kInvalidGroupId;
     ClassicGroup* const group = find(request.group_id);
     if (group == nullptr) return ErrorCode::kUnknownMemberId;
@@ -30,6 +32,11 @@ ErrorCode ClassicGroups::admit_heartbeat(Step& step, const protocol::HeartbeatRe
     if (error != ErrorCode::kNone) return error;
     if (request.generation_id != group->generation) return ErrorCode::kIllegalGeneration;
     begin_session(step, *group, *group->find(request.member_id));
+    // The check reads all members, so only one member's heartbeats run it.
+    if (group->state == GroupState::kStable && group->leads(request.member_id) &&
+        has_stale_hash_ranges(step, *group, beat.caller)) {
+        rebalance(step, *group);
+    }
     return group->state == GroupState::kPreparingRebalance ? ErrorCode::kRebalanceInProgress
                                                            : ErrorCode::kNone;
 }

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "coordination/group/classic_groups.h"
+#include "coordination/group/range_assignment.h"
 
 namespace dlog::coordination {
 
@@ -198,6 +199,7 @@ void ClassicGroups::sync(Step& step, const Sync& sync) {
     if (!group->leads(member.id)) return;
 
     assign(*group, request);
+    assign_hash_ranges(step, *group, sync.caller);
     group->enter(GroupState::kStable, step.now.wall);
     ++completed_rebalances_;
     step.effects.records.push_back(group->record());

@@ -99,6 +99,8 @@ class ConsumerGroup {
     std::uint64_t metadata_hash = 0;
     /// The last Topics::version() that was checked for changes.
     std::optional<std::uint64_t> topics_version;
+    /// A subscribed topic has partitioning=range, so the assignment also depends on the offsets.
+    bool has_hash_ranges = false;
     /// For each subscription regex, the sorted names of the matching topics, as of topic metadata
     /// version `patterns_version` or later.
     std::map<std::string, std::vector<std::string>, std::less<>> patterns;

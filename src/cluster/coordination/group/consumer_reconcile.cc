@@ -29,6 +29,7 @@
 
 #include "base/assert.h"
 #include "coordination/group/consumer_groups.h"
+#include "coordination/group/range_assignment.h"
 #include "pattern/topic_pattern.h"
 
 namespace dlog::coordination {
@@ -57,20 +58,45 @@ std::set<std::string_view> subscribed_topics(const ConsumerGroup& group) {
 }
 
 /// Hashes the topic metadata that an assignment depends on. The hash is stored in records, so it
-/// must not change between DLog versions.
-std::uint64_t hash_of(const std::set<std::string_view>& names, const Topics& topics) {
+/// must not change between DLog versions. It also updates `group.has_hash_ranges`.
+std::uint64_t hash_of(const Step& step, ConsumerGroup& group) {
+    group.has_hash_ranges = false;
     std::uint64_t hash = 0;
     const auto mix = [&hash](std::uint64_t value) { hash = mix_bits(hash ^ mix_bits(value + 1)); };
-    for (const std::string_view name : names) {
+    for (const std::string_view name : subscribed_topics(group)) {
         Topics::Topic topic;
-        if (!topics.find(name, topic)) continue;
+        if (!step.now.topics.find(name, topic)) continue;
         mix(name.size());
         for (const char letter : name) mix(static_cast<unsigned char>(letter));
         mix(topic.id.high);
         mix(topic.id.low);
         mix(static_cast<std::uint64_t>(topic.partition_count));
+        if (topic.ranges == nullptr) continue;
+        group.has_hash_ranges = true;
+        for (const std::int32_t partition : readable_partitions(step, group.id, topic))
+            mix(static_cast<std::uint64_t>(partition));
     }
     return hash;
+}
+
+/// Adds the readable partitions of a topic with ranges to `targets`, which has one entry for each
+/// member.
+void add_range_targets(const Step& step, const ConsumerGroup& group, const Topics::Topic& topic,
+                       std::vector<PartitionSet>& targets) {
+    std::vector<PartitionSet*> subscribers;
+    std::vector<std::vector<std::int32_t>> owned;
+    std::size_t next = 0;
+    for (const auto& [member_id, member] : group.members()) {
+        PartitionSet& target = targets[next++];
+        if (!std::ranges::binary_search(group.topics_of(member), topic.name)) continue;
+        subscribers.push_back(&target);
+        const auto found = member.target.find(topic.id);
+        owned.push_back(found == member.target.end() ? std::vector<std::int32_t>() : found->second);
+    }
+    auto shares = spread_partitions(readable_partitions(step, group.id, topic), owned, false);
+    for (std::size_t i = 0; i < shares.size(); ++i) {
+        if (!shares[i].empty()) (*subscribers[i])[topic.id] = std::move(shares[i]);
+    }
 }
 
 bool owns_any(const OwnedPartitions* owned, const HeldPartitions& partitions) {
@@ -116,10 +142,11 @@ void ConsumerGroups::update_epoch(Step& step, ConsumerGroup& group, bool must_ch
     must_change = must_change || group.epoch <= 0;
     const bool may_match_others =
         step.beating != nullptr && !group.patterns.empty() && group.are_patterns_due(step.now);
-    if (!must_change && !may_match_others && group.topics_version == version) return;
+    const bool is_current = group.topics_version == version && !group.has_hash_ranges;
+    if (!must_change && !may_match_others && is_current) return;
     group.topics_version = version;
     if (match_patterns(step, group)) must_change = true;
-    const std::uint64_t hash = hash_of(subscribed_topics(group), step.now.topics);
+    const std::uint64_t hash = hash_of(step, group);
     if (!must_change && hash == group.metadata_hash) return;
     group.metadata_hash = hash;
     group.epoch = group.epoch >= INT32_MAX ? 1 : group.epoch + 1;
@@ -173,10 +200,15 @@ bool ConsumerGroups::match_patterns(Step& step, ConsumerGroup& group) {
 
 void ConsumerGroups::assign(Step& step, ConsumerGroup& group) {
     std::vector<AssignorTopic> topics;
+    std::vector<Topics::Topic> range_topics;
     std::map<std::string_view, std::uint32_t> indexes;
     for (const std::string_view name : subscribed_topics(group)) {
         Topics::Topic topic;
         if (!step.now.topics.find(name, topic)) continue;
+        if (topic.ranges != nullptr) {
+            range_topics.push_back(topic);
+            continue;
+        }
         indexes.emplace(name, static_cast<std::uint32_t>(topics.size()));
         topics.push_back({topic.id, topic.partition_count});
     }
@@ -200,6 +232,7 @@ void ConsumerGroups::assign(Step& step, ConsumerGroup& group) {
     DLOG_ASSERT(assignor != nullptr, group.id);
     auto targets = assignor(topics, members);
     DLOG_ASSERT(targets.size() == members.size(), targets.size());
+    for (const Topics::Topic& topic : range_topics) add_range_targets(step, group, topic, targets);
     std::size_t next = 0;
     for (auto& [member_id, member] : group.members()) {
         PartitionSet& target = targets[next++];

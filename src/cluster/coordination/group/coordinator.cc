@@ -89,7 +89,7 @@ void Coordinator::State::fold(Decoded<GroupMetadataKey, GroupMetadataValue>& rec
 Effects Coordinator::begin(const Now& now) {
     DLOG_ASSERT(state_->next_expiry == kNever);
     Effects effects;
-    Step step{now, state_->settings, state_->random, effects};
+    Step step{now, state_->settings, state_->random, effects, state_->offsets};
     state_->resolve_type_conflicts();
     // A group that only has committed offsets has no metadata record.
     const auto create_unless_known = [&](const std::string& group_id) {
@@ -110,7 +110,7 @@ Effects Coordinator::begin(const Now& now) {
 
 Effects Coordinator::step(const Now& now, const Input& input) {
     Effects effects;
-    Step step{now, state_->settings, state_->random, effects};
+    Step step{now, state_->settings, state_->random, effects, state_->offsets};
     std::visit([&](const auto& each) { state_->handle(step, each); }, input);
     effects.wake_at = std::min(state_->timetable.earliest(), state_->next_expiry);
     return effects;

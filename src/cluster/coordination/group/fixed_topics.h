@@ -19,6 +19,9 @@ class FixedTopics final : public Topics {
         return take(std::ranges::find(topics, id, &Topic::id), found);
     }
     [[nodiscard]] std::vector<Topic> all() const override { return topics; }
+    [[nodiscard]] bool has_hash_ranges() const override {
+        return std::ranges::any_of(topics, [](const Topic& one) { return one.ranges != nullptr; });
+    }
     [[nodiscard]] std::uint64_t version() const override { return changes; }
     [[nodiscard]] OwnSettings own_settings(std::string_view group_id) const override {
         return group_id == "g" ? own : OwnSettings{};

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/hash_ranges.h"
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
@@ -76,10 +77,12 @@ struct Join {
 struct Sync {
     Ticket ticket = 0;
     const protocol::SyncGroupRequest& request;
+    Caller caller = {};  ///< Only its privileges are set.
 };
 struct Heartbeat {
     Ticket ticket = 0;
     const protocol::HeartbeatRequest& request;
+    Caller caller = {};  ///< Only its privileges are set.
 };
 struct Leave {
     Ticket ticket = 0;
@@ -235,6 +238,8 @@ class Topics {
         /// The version since which it has had its name, as far as its history shows; -1 if that
         /// was before feature level 15.
         std::int64_t named_version = -1;
+        /// Null unless the topic has partitioning=range.
+        const HashRanges* ranges = nullptr;
     };
     virtual ~Topics() = default;
     /// Returns false if no topic has this name or id.
@@ -247,6 +252,8 @@ class Topics {
         for (const Topic& topic : all()) names.push_back(topic.name);
         return names;
     }
+    /// False if no topic has ranges.
+    [[nodiscard]] virtual bool has_hash_ranges() const = 0;
     /// Changes whenever the topics change.
     [[nodiscard]] virtual std::uint64_t version() const = 0;
     [[nodiscard]] virtual OwnSettings own_settings(std::string_view group_id) const = 0;

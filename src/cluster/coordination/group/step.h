@@ -16,11 +16,14 @@
 
 namespace dlog::coordination {
 
+class Offsets;
+
 struct Step {
     const Now& now;
     const GroupSettings& settings;
     Random& random;
     Effects& effects;
+    const Offsets& offsets;
     /// The sender, if the current input is a ConsumerGroupHeartbeat other than one that leaves the
     /// group. Otherwise null.
     const Caller* beating = nullptr;

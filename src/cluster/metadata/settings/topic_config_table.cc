@@ -250,6 +250,16 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "table, with the columns defined by CREATE FACTS or CREATE GRAPH.",
                     kNoMinimum, kNoMaximum, "log|table|document|facts|graph"},
      .synonyms = {}},
+    {.definition = {"partition.ranges", kString, "",
+                    "With partitioning=range: the hash range of each partition, and the barriers "
+                    "of sealed ones. Set by the controller."},
+     .synonyms = {}},
+    {.definition = {"partitioning", kString, "hash",
+                    "hash: producers choose the partitions, as in Kafka. range: each partition has "
+                    "a range of key hashes, and can be split and merged; keyed records need DLog's "
+                    "clients. Fixed at topic creation.",
+                    kNoMinimum, kNoMaximum, "hash|range"},
+     .synonyms = {}},
     {.definition = {"pipeline.definition", kString, "",
                     "The function or trigger that this topic stores. Set by dlog function deploy "
                     "and dlog trigger create."},

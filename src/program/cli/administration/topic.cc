@@ -21,6 +21,7 @@
 #include "client/admin/descriptions.h"
 #include "client/admin/dropped_topics.h"
 #include "client/admin/topic_check.h"
+#include "metadata/config_definition.h"
 
 namespace dlog::cli {
 
@@ -226,6 +227,58 @@ port::Task<int> alter_topics(Session& session, AlterPlan plan) {
     co_return report(outcomes, plan.is_dry_run ? "would alter" : "altered", plan.is_json);
 }
 
+/// Starts a split or merge, and returns the children once they accept records.
+port::Task<client::Result<std::vector<std::int32_t>>> replace_partitions(
+    Session& session, std::string name, std::vector<std::int32_t> parents) {
+    constexpr Duration kSealPoll = milliseconds(20);
+    const auto fail = [&name](client::ErrorKind kind, const std::string& problem) {
+        return unexpected(
+            client::Error{.kind = kind, .detail = "topic " + printable(name) + problem});
+    };
+    const Instant deadline = session.deadline();
+    DLOG_CO_TRY_ASSIGN(const auto before, co_await session.cluster.shape_of(name, deadline));
+    // A broker that does not know `parents` would add ordinary partitions.
+    if (before->ranges == nullptr)
+        co_return fail(client::ErrorKind::kRefused, " was not created with -c partitioning=range");
+    std::vector<std::int32_t> children{before->ranges->size()};
+    if (parents.size() == 1) children.push_back(children.front() + 1);
+    DLOG_CO_TRY(co_await client::create_partitions(session.cluster, name, children.back() + 1,
+                                                   deadline, std::move(parents)));
+    do {
+        session.cluster.forget_topic(name);
+        DLOG_CO_TRY_ASSIGN(const auto topic, co_await session.cluster.shape_of(name, deadline));
+        if (std::ssize(topic->opened_partitions()) > children.back()) co_return children;
+    } while (co_await session.cluster.wait(kSealPoll, deadline));
+    co_return fail(client::ErrorKind::kTimedOut,
+                   " is still being changed, which the cluster completes by itself; it waits for "
+                   "open transactions (`dlog txn list`) and for leaders (`dlog topic describe`)");
+}
+
+port::Task<int> split_or_merge(Session& session, const Invocation* invocation) {
+    const std::string& name = invocation->arguments.front();
+    std::vector<std::int32_t> parents;
+    for (std::size_t i = 1; i < invocation->arguments.size(); ++i) {
+        const auto number = metadata::parse_integer(invocation->arguments[i]).value_or(-1);
+        if (number < 0 || number > INT32_MAX) {
+            co_return tell(
+                kUsage, '"' + printable(invocation->arguments[i]) + "\" is not a partition number");
+        }
+        parents.push_back(static_cast<std::int32_t>(number));
+    }
+    const auto children = co_await replace_partitions(session, name, parents);
+    if (!children) co_return tell(children.error());
+    const std::string text =
+        invocation->is_on("json")
+            ? json_object({{"topic", json_string(name)},
+                           {"sealed", '[' + joined(parents, ",") + ']'},
+                           {"opened", '[' + joined(*children, ",") + ']'}})
+            : (parents.size() == 1 ? "split partition " : "merged partitions ") +
+                  joined(parents, " and ") + " of " + printable(name) + " into " +
+                  joined(*children, " and ");
+    static_cast<void>(write_out(text + '\n'));
+    co_return kOk;
+}
+
 std::string column(std::string text, std::size_t width) {
     if (text.size() < width) text.append(width - text.size(), ' ');
     return text;
@@ -250,10 +303,22 @@ std::string partition_table(const client::TopicInfo& topic,
     return out;
 }
 
+std::string hash_range_table(const HashRanges& ranges) {
+    std::vector<std::vector<std::string>> rows{{"partition", "hashes", "parents", "state"}};
+    for (std::int32_t i = 0; i < ranges.size(); ++i) {
+        const std::string parents = joined(ranges.parents_of(i), ",");
+        rows.push_back({std::to_string(i), ranges.at(i).bounds_text(),
+                        parents.empty() ? "-" : parents, std::string(ranges.state_name(i))});
+    }
+    return table_text(std::move(rows));
+}
+
 std::string setting_lines(const std::vector<client::Setting>& settings) {
     std::string out;
     for (const client::Setting& setting : settings) {
-        if (setting.origin == client::ConfigOrigin::kDefault) continue;
+        // The layout has a table of its own.
+        if (setting.origin == client::ConfigOrigin::kDefault || setting.name == kHashRangesSetting)
+            continue;
         const bool is_topics = setting.origin == client::ConfigOrigin::kTopic;
         out += "  " + setting.name + " = " + printable(setting.value.value_or("")) +
                (is_topics ? "\n" : "  (set for the whole node)\n");
@@ -288,6 +353,7 @@ std::string description_text(const client::TopicDescription& described) {
     return printable(topic.name) + "  id=" + client::topic_id_text(topic.id) +
            "  partitions=" + std::to_string(topic.partitions.size()) + '\n' +
            partition_table(topic, described.first, described.last) +
+           (topic.ranges ? hash_range_table(*topic.ranges) : "") +
            (described.columns ? column_files_line(*described.columns) : "") +
            tier_lines(described) +
            (described.settings ? setting_lines(*described.settings)
@@ -340,6 +406,15 @@ int topic_describe(const Invocation& invocation) {
 int topic_delete(const Invocation& invocation) {
     return run_session(invocation,
                        [&](Session& session) { return delete_topics(session, &invocation); });
+}
+
+int topic_split(const Invocation& invocation) {
+    return run_session(invocation,
+                       [&](Session& session) { return split_or_merge(session, &invocation); });
+}
+
+int topic_merge(const Invocation& invocation) {
+    return topic_split(invocation);
 }
 
 int topic_alter(const Invocation& invocation) {

@@ -371,6 +371,38 @@ Command topic_alter_command() {
     };
 }
 
+Command topic_split_command() {
+    return {
+        .name = "topic split",
+        .summary = "Split a partition's range of keys in half",
+        .description =
+            "Seals the partition, and opens two new ones for its keys. Producers and consumers "
+            "keep "
+            "running, and\neach key keeps its order. The topic must have partitioning=range.",
+        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"},
+                      {.name = "PARTITION", .documentation = "the open partition to split"}},
+        .options = {json_option(), bootstrap_option(), timeout_option()},
+        .examples = {{"dlog topic split clicks 0", "Spread a hot partition's keys over two"}},
+    };
+}
+
+Command topic_merge_command() {
+    return {
+        .name = "topic merge",
+        .summary = "Merge two partitions with adjacent ranges of keys",
+        .description =
+            "Seals both partitions, and opens a new one for their keys. `dlog topic describe` "
+            "shows "
+            "the ranges.\nThe topic must have partitioning=range.",
+        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"},
+                      {.name = "FIRST", .documentation = "an open partition"},
+                      {.name = "SECOND",
+                       .documentation = "an open partition whose range adjoins it"}},
+        .options = {json_option(), bootstrap_option(), timeout_option()},
+        .examples = {{"dlog topic merge clicks 2 3", "Combine two quiet partitions"}},
+    };
+}
+
 Option config_topic() {
     return {.name = "topic",
             .letter = 't',
@@ -617,6 +649,7 @@ Command quota_delete_command() {
 std::vector<Command> administration_commands() {
     return {topic_create_command(),      topic_list_command(),
             topic_describe_command(),    topic_alter_command(),
+            topic_split_command(),       topic_merge_command(),
             topic_infer_command(),       topic_import_command(),
             topic_export_command(),      topic_delete_command(),
             topic_erase_command(),       topic_rewind_command(),

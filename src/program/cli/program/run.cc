@@ -184,6 +184,8 @@ constexpr CommandHandler kHandlers[] = {
     {"topic list", topic_list},
     {"topic describe", topic_describe},
     {"topic alter", topic_alter},
+    {"topic split", topic_split},
+    {"topic merge", topic_merge},
     {"topic infer", topic_infer},
     {"topic import", topic_import},
     {"topic export", topic_export},

@@ -51,6 +51,8 @@ port::Task<client::Result<void>> add_topics(Session& session, const ConsumePlan*
         DLOG_CO_TRY_ASSIGN(const auto ranges,
                            co_await find_ranges(session, plan, topic, plan->partitions));
         for (const auto& [partition, range] : ranges) reader->add(partition, range);
+        if (plan->follows && plan->partitions.empty())
+            reader->watch_partitions(topic, static_cast<std::int32_t>(ranges.size()));
     }
     co_return client::Result<void>();
 }

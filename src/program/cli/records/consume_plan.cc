@@ -94,7 +94,7 @@ port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges
     const Instant deadline = session.deadline();
     if (partitions.empty()) {
         DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-        partitions = info->partition_numbers();
+        partitions = info->opened_partitions();
     }
     const auto offsets_at = [&](Timestamp time) {
         return client::list_offsets(cluster, topic, partitions, time, deadline, plan->isolation);

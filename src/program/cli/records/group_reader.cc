@@ -39,6 +39,8 @@ class GroupReader final : public client::GroupListener {
   private:
     [[nodiscard]] port::Clock& clock() const { return session_.ports.clock; }
     [[nodiscard]] bool is_over() const;
+    void subscribe();
+    port::Task<void> request_children();
     port::Task<client::Result<void>> commit(std::vector<client::CommittedOffset> offsets);
     port::Task<client::Result<void>> add(const client::TopicPartitions* partitions);
     port::Task<int> finish();
@@ -51,6 +53,8 @@ class GroupReader final : public client::GroupListener {
     std::map<TopicPartition, Offset> committed_;
     /// True if the member has its assignment and no rebalance is in progress.
     bool is_settled_ = false;
+    /// The member reads a sealed partition to its end, after which the group gets the children.
+    bool has_parent_ = false;
     bool is_stopping_ = false;
     std::optional<client::Error> failure_;
     port::Notifier changed_;
@@ -62,16 +66,13 @@ port::Task<int> GroupReader::run() {
         const auto known = co_await session_.cluster.topic(topic, false, session_.deadline());
         if (!known) co_return tell(known.error());
     }
-    if (plan_.pattern.empty()) {
-        member_.subscribe(plan_.topics);
-    } else {
-        member_.subscribe_pattern(plan_.pattern);
-    }
+    subscribe();
     last_step_ = last_commit_ = clock().now();
     member_.start();
     while (!is_over()) {
         last_step_ = clock().now();
         if (!reader_.has_work()) {
+            if (has_parent_ && is_settled_) co_await request_children();
             static_cast<void>(co_await changed_.wait_until(clock(), last_step_ + kCommitInterval));
             continue;
         }
@@ -85,8 +86,23 @@ port::Task<int> GroupReader::run() {
     co_return co_await finish();
 }
 
+void GroupReader::subscribe() {
+    if (plan_.pattern.empty()) {
+        member_.subscribe(plan_.topics);
+    } else {
+        member_.subscribe_pattern(plan_.pattern);
+    }
+}
+
+/// Commits the parents, and rejoins without waiting for the next heartbeat. `run` retries a failed
+/// commit.
+port::Task<void> GroupReader::request_children() {
+    const auto committed = co_await commit(reader_.printed());
+    if (committed && is_settled_) subscribe();
+}
+
 bool GroupReader::is_over() const {
-    const bool is_at_end = !plan_.follows && is_settled_ && !reader_.has_work();
+    const bool is_at_end = !plan_.follows && is_settled_ && !reader_.has_work() && !has_parent_;
     return is_stopping_ || failure_ || reader_.is_full() || is_at_end;
 }
 
@@ -146,6 +162,7 @@ void GroupReader::failed(client::Error error) {
 /// Each partition resumes at the group's committed offset. If there is none, or it is out of range,
 /// --from applies.
 port::Task<client::Result<void>> GroupReader::add(const client::TopicPartitions* partitions) {
+    has_parent_ = false;
     if (partitions->empty()) co_return client::Result<void>();
     DLOG_CO_TRY_ASSIGN(
         const auto committed,
@@ -156,6 +173,16 @@ port::Task<client::Result<void>> GroupReader::add(const client::TopicPartitions*
         committed_[{one.topic, one.partition}] = one.offset;
     }
     for (const auto& [topic, numbers] : *partitions) {
+        DLOG_CO_TRY_ASSIGN(const auto info,
+                           co_await session_.cluster.shape_of(topic, session_.deadline()));
+        const HashRanges* const layout = info->ranges.get();
+        if (layout != nullptr && plan_.start != client::StartPoint()) {
+            co_return unexpected(client::Error{
+                .kind = client::ErrorKind::kRefused,
+                .detail = "topic " + topic +
+                          " has partitioning=range, so --from does not apply to a group; move the "
+                          "group with `dlog group reset`"});
+        }
         DLOG_CO_TRY_ASSIGN(const auto ranges,
                            co_await find_ranges(session_, &plan_, topic, numbers));
         for (auto [partition, range] : ranges) {
@@ -163,6 +190,9 @@ port::Task<client::Result<void>> GroupReader::add(const client::TopicPartitions*
             const bool is_there = known != committed_.end() && known->second >= range.first &&
                                   known->second <= range.end;
             if (is_there) range.begin = known->second;
+            if (layout != nullptr && layout->has(partition.second) &&
+                range.end >= layout->at(partition.second).barrier)
+                has_parent_ = true;
             reader_.add(partition, range);
         }
     }

@@ -66,6 +66,7 @@ std::vector<client::CommittedOffset> PartitionReader::printed() const {
 }
 
 port::Task<client::Result<void>> PartitionReader::step() {
+    for (const TopicPartition& partition : fetcher_.take_new_partitions()) add(partition, {});
     const Instant deadline = session_.deadline();
     DLOG_CO_TRY_ASSIGN(auto polled, co_await fetcher_.poll(deadline));
     while (const client::Fetched* const stalled = stalled_in(polled)) {

@@ -24,10 +24,14 @@ class PartitionReader {
     PartitionReader(Session& session, const ConsumePlan& plan)
         : session_(session),
           plan_(plan),
-          fetcher_(session.cluster, {.isolation = plan.isolation}),
+          fetcher_(session.cluster, {.isolation = plan.isolation, .keeps_key_order = true}),
           printer_(session, plan) {}
 
     void add(const TopicPartition& partition, const PartitionRange& range);
+    /// Adds the children of later splits and merges, from partition `first` on.
+    void watch_partitions(const std::string& topic, std::int32_t first) {
+        fetcher_.watch_partitions(topic, first);
+    }
     /// Waits until none of these partitions is being printed, removes them, and returns their
     /// offsets to commit.
     [[nodiscard]] port::Task<std::vector<client::CommittedOffset>> remove(

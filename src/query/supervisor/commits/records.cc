@@ -155,7 +155,11 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
         const node::TopicView& topic = *topics.at(static_cast<std::size_t>(record.topic));
         const std::int32_t count = topic.partition_count();
         std::int32_t partition = record.partition < 0 ? chance % count : record.partition;
-        if (record.partition < 0 && record.key) {
+        if (record.partition < 0 && topic.ranges != nullptr) {
+            const auto writable = topic.ranges->writable();
+            partition = record.key ? topic.ranges->route(*record.key)
+                                   : writable[static_cast<std::size_t>(chance) % writable.size()];
+        } else if (record.partition < 0 && record.key) {
             partition = client::hashed_partition(client::Partitioning::kMurmur2, *record.key, count)
                             .value_or(partition);
         }

@@ -51,16 +51,20 @@ port::Task<Response> handle_join_group(Request request) {
 port::Task<Response> handle_sync_group(Request request) {
     const auto body = decode_request<protocol::SyncGroupRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    const RequestPrivileges privileges(request);
     coordinators::GroupResult reply = co_await route_member_request(
-        request, body->group_id, coordination::Sync{.request = *body});
+        request, body->group_id,
+        coordination::Sync{.request = *body, .caller = {.privileges = &privileges}});
     co_return coordinator_response<protocol::SyncGroupResponse>(request, reply);
 }
 
 port::Task<Response> handle_heartbeat(Request request) {
     const auto body = decode_request<protocol::HeartbeatRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    const RequestPrivileges privileges(request);
     coordinators::GroupResult reply = co_await route_member_request(
-        request, body->group_id, coordination::Heartbeat{.request = *body});
+        request, body->group_id,
+        coordination::Heartbeat{.request = *body, .caller = {.privileges = &privileges}});
     co_return coordinator_response<protocol::HeartbeatResponse>(request, reply);
 }
 

@@ -32,6 +32,8 @@ MetadataResponse::MetadataResponseTopic topic_metadata(const Request& request,
     answer.name = state.name;
     answer.topic_id = state.id;
     answer.is_internal = metadata::is_internal_topic(state.name);
+    if (topic.ranges != nullptr)
+        answer.hash_ranges = state.configs.find(kHashRangesSetting)->second;
     answer.topic_authorized_operations =
         with_operations ? allowed_operations(request, access::ResourceType::kTopic, state.name)
                         : kNoOperations;

@@ -9,7 +9,9 @@
 #include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "node/core.h"
+#include "port/run_all.h"
 #include "protocol/messages/offset_fetch.h"
+#include "splits/measure.h"
 
 namespace dlog::kafka {
 
@@ -79,6 +81,34 @@ void keep_distinct_partitions(GroupRequest& asked) {
     }
 }
 
+port::Task<void> set_to_log_start(node::Core* core, coordinators::LogPlace place,
+                                  std::int64_t* offset, ErrorCode* error) {
+    const auto start = co_await splits::measure_start(core, place);
+    if (start) *offset = start->value;
+    if (!start) *error = ErrorCode::kCoordinatorLoadInProgress;
+}
+
+/// Starts a partition of a topic with partitioning=range at its beginning if the group has no
+/// offset for it. With auto.offset.reset=latest, a consumer would skip the first records of a
+/// child, and would never commit a parent that it has skipped, for which its children wait.
+port::Task<ErrorCode> add_range_starts(node::Core* core, GroupResponse* answer) {
+    ErrorCode error = ErrorCode::kNone;
+    std::vector<port::Task<void>> lookups;
+    for (auto& topic : answer->topics) {
+        const node::TopicView* const known = core->view->find(topic.name);
+        if (known == nullptr || known->ranges == nullptr) continue;
+        for (auto& one : topic.partitions) {
+            if (one.committed_offset >= 0 || one.error_code != ErrorCode::kNone) continue;
+            if (!known->has(one.partition_index)) continue;
+            lookups.push_back(set_to_log_start(core,
+                                               {known->topic->id, PartitionId(one.partition_index)},
+                                               &one.committed_offset, &error));
+        }
+    }
+    co_await port::run_all(&core->ports.spawn, std::move(lookups));
+    co_return error;
+}
+
 /// `request` must stay valid until this returns.
 port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked, bool is_by_id,
                                       bool requires_stable) {
@@ -98,6 +128,10 @@ port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked
     if (is_for_all) {
         std::erase_if(answer.topics,
                       [&](const auto& topic) { return !is_topic_listed(*request, topic.name); });
+    }
+    if (!is_for_all && core.view->has_hash_ranges()) {
+        const ErrorCode error = co_await add_range_starts(&core, &answer);
+        if (error != ErrorCode::kNone) co_return rejected_group(asked, error);
     }
     if (is_by_id) fill_ids(*core.view, answer);
     for (auto& topic : unknown) answer.topics.push_back(std::move(topic));

@@ -42,6 +42,7 @@
 #include "replicas/partition_owner.h"
 #include "schema/external.h"
 #include "schema/object.h"
+#include "splits/write_check.h"
 #include "tiermanager/status.h"
 
 namespace dlog::kafka {
@@ -177,6 +178,28 @@ bool meets_transaction_limit(ProducePart& part, const partition::Partition& part
     return false;
 }
 
+/// Returns false if a split or merge keeps the batch out of its partition.
+bool meets_hash_ranges(node::Core& owner, ProducePart& part, partition::Partition& partition) {
+    if (part.topic->ranges == nullptr) return true;
+    const auto verdict = splits::check_write(owner, partition, part.batch.view());
+    if (verdict == splits::WriteVerdict::kRetry) {
+        partition.expect_sequence_gaps();
+        // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+        reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
+                       "The partition is being split or merged, or its new leader has not reached "
+                       "the controller yet.");
+    } else if (verdict == splits::WriteVerdict::kSealed) {
+        // No other Produce error has this code, and some clients do not expose the message.
+        reject_produce(*part.answer, ErrorCode::kInvalidPartitions,
+                       part.is_transactional
+                           ? "A split or merge has sealed the partition. Abort the transaction, "
+                             "and run it again."
+                           : "A split or merge has sealed the partition. Write with one of DLog's "
+                             "clients, and let it choose the partition.");
+    }
+    return verdict == splits::WriteVerdict::kAppend;
+}
+
 /// Checks the conditions and appends without suspending, so no other append comes in between.
 void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr partition,
                 Timestamp now) {
@@ -185,8 +208,9 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     ++owner.metrics.produced_batches;
     owner.metrics.produced_records += static_cast<std::uint64_t>(part.record_count);
     owner.metrics.produced_bytes += part.batch.size();
-    if (!meets_definition(owner, part, *partition) || !meets_transaction_limit(part, *partition) ||
-        !meets_expectations(owner, part, partition) || !seal(owner, part, *partition)) {
+    if (!meets_definition(owner, part, *partition) || !meets_hash_ranges(owner, part, *partition) ||
+        !meets_transaction_limit(part, *partition) || !meets_expectations(owner, part, partition) ||
+        !seal(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
     }

@@ -256,6 +256,7 @@ port::Task<Response> handle_create_partitions(Request request) {
     for (auto& asked : body->topics) {
         co_await share_loop(&request);
         metadata::MorePartitions more{.name = std::move(asked.name), .count = asked.count};
+        more.parents = std::move(asked.parents);
         if (asked.assignments) {
             auto& assignments = more.assignments.emplace();
             for (const auto& one : *asked.assignments) {

@@ -132,6 +132,8 @@ Task<std::expected<LetterDestination, std::string>> find_destination(node::Core*
     if (!response) co_return std::unexpected(failure_text(response.error()));
     const auto& topic = response->topics.at(0);
     if (topic.partitions.empty()) co_return std::unexpected(failure_text(topic.error_code));
+    if (!topic.hash_ranges.empty())
+        co_return std::unexpected("a dead letter topic cannot have partitioning=range");
     const auto source = static_cast<std::size_t>(letters->log->key().partition.value);
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
         const auto& one = topic.partitions[(source + i) % topic.partitions.size()];

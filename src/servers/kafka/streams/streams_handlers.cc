@@ -59,6 +59,16 @@ Task<Response> handle_streams_group_heartbeat(Request request) {
     if (body->topology) topics = topology::topics_of(*body->topology);
     auto rejection = check_managed_heartbeat<Message>(request, body->group_id, topics);
     if (rejection) co_return respond(request, *rejection);
+    for (const std::string_view name : topics) {
+        const node::TopicView* const topic = request.core->view->find(name);
+        if (topic == nullptr || topic->ranges == nullptr) continue;
+        Message response;
+        response.error_code = ErrorCode::kStreamsInvalidTopology;
+        response.error_message = "Topic '" + std::string(name) +
+                                 "' has partitioning=range, but the state of a task belongs to one "
+                                 "partition, and cannot follow a split or merge.";
+        co_return respond(request, response);
+    }
     const std::string host = host_of(request.peer);
     coordinators::GroupResult reply = co_await route_member_request(
         request, body->group_id,

@@ -11,6 +11,7 @@
 #include "access/rule.h"
 #include "base/joined.h"
 #include "base/rank.h"
+#include "control/controller_calls.h"
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
 #include "kafka/capabilities.h"
@@ -47,6 +48,8 @@ constexpr std::int8_t kSubscriptionResource = 16;
 constexpr std::int8_t kGroupResource = 32;
 constexpr auto kRoleResource = static_cast<std::int8_t>(metadata::ConfigResource::kRole);
 constexpr auto kCallerResource = static_cast<std::int8_t>(metadata::ConfigResource::kCaller);
+/// With a topic's name, this is the topic resource that has only the topic's layout.
+constexpr std::string_view kHashRangesResource = "dlog:ranges:";
 /// A value of DescribeConfigs' config_type field.
 constexpr std::int8_t kUnknownType = 0;
 
@@ -314,6 +317,27 @@ void describe_listeners(const Request& request, ConfigsResult& answer) {
     }
 }
 
+/// A producer needs the layout of a topic with partitioning=range, but may lack the DescribeConfigs
+/// privilege, and most clients cannot request single settings. The value is empty for other topics.
+/// `is_current` is set once this node has caught up with the controller, for all resources of the
+/// request.
+port::Task<void> describe_hash_ranges(const Request* request, std::string name, bool* is_current,
+                                      ConfigsResult* answer) {
+    node::Core& core = *request->core;
+    if (!is_topic_listed(*request, name))
+        co_return reject_resource(*answer, ErrorCode::kTopicAuthorizationFailed,
+                                  "Authorization failed.");
+    // Another node may just have created the topic.
+    if (core.view->find(name) == nullptr && !std::exchange(*is_current, true))
+        (void)co_await control::refresh_metadata(core);
+    const node::TopicView* const topic = core.view->find(name);
+    Line& line = answer->configs.emplace_back();
+    line.name = kHashRangesSetting;
+    line.value = topic != nullptr && topic->ranges != nullptr ? topic->ranges->text() : "";
+    line.read_only = true;
+    line.config_source = static_cast<std::int8_t>(ConfigSource::kTopic);
+}
+
 /// Describes only the dynamic cluster-wide broker settings.
 void describe_every_node(const node::Core& core, const DescribeConfigsRequest& body,
                          const DescribeConfigsRequest::DescribeConfigsResource& asked,
@@ -369,6 +393,7 @@ port::Task<Response> handle_describe_configs(Request request) {
         return std::pair(one.resource_type, one.resource_name);
     });
     DescribeConfigsResponse response;
+    bool is_current = false;
     for (auto& asked : body->resources) {
         co_await share_loop(&request);
         ConfigsResult& answer = response.results.emplace_back();
@@ -380,6 +405,12 @@ port::Task<Response> handle_describe_configs(Request request) {
             continue;
         }
         if (asked.resource_type == kTopicResource) {
+            if (asked.resource_name.starts_with(kHashRangesResource)) {
+                co_await describe_hash_ranges(
+                    &request, asked.resource_name.substr(kHashRangesResource.size()), &is_current,
+                    &answer);
+                continue;
+            }
             asked.resource_name =
                 std::string(addressed_name(request, *core.view, asked.resource_name));
         }

@@ -88,6 +88,21 @@ public final class Admin {
                 .filter(entry -> entry.value() != null).collect(toMap(ConfigEntry::name, ConfigEntry::value));
     }
 
+    /** Returns null unless the topic has partitioning=range. It needs only the privilege to describe the topic. */
+    Ranges ranges(String topic, Duration timeout) {
+        var resource = new ConfigResource(ConfigResource.Type.TOPIC, "dlog:ranges:" + topic);
+        var options = new DescribeConfigsOptions().timeoutMs(Config.millis(timeout));
+        try {
+            // Unlike request(), this works for a producer that flushes while its client is being closed.
+            String text = Errors.call("look up the partitions of '" + topic + "'", READS,
+                    () -> kafka.describeConfigs(List.of(resource), options).values().get(resource).get())
+                    .get("partition.ranges").value();
+            return text.isEmpty() ? null : new Ranges(text);
+        } catch (DLogException.Rejected | DLogException.NotFound | DLogException.PermissionDenied error) {
+            return null; // Apache Kafka and older nodes reject the name.
+        }
+    }
+
     /** Changes the settings in {@code set}, and restores the defaults of those in {@code reset}. */
     public void alterSettings(String topic, Map<String, String> set, String... reset) {
         Collection<AlterConfigOp> changes = new ArrayList<>();

@@ -229,7 +229,7 @@ public final class DLogClient implements AutoCloseable {
         try {
             // A timeout here is known to have written nothing.
             Errors.call(action, READS, () -> writer.producer.kafka.partitionsFor(topic));
-            var written = Errors.call(action, WRITES, () -> writer.producer.kafka.send(record).get());
+            var written = Errors.call(action, WRITES, () -> writer.producer.router.send(record, null).get());
             reusable = true;
             return new Position(topic, written.partition(), written.offset());
         } catch (Conflict error) {
@@ -274,11 +274,18 @@ public final class DLogClient implements AutoCloseable {
         return new RecordConsumer.Builder(this, List.of(topics));
     }
 
-    /** Returns the records that are committed now, and then ends. Each partition is in order. */
+    /**
+     * Returns the records that are committed now, and then ends. Each partition is in order. With partitioning=range,
+     * parents precede their children.
+     */
     public Cursor<ConsumerRecord<byte[], byte[]>> consume(String topic, Start start) {
-        var starts = new Start.Offsets(admin.offsets(topic, start));
+        // The layout is read first, so that it names each parent that may grow past its end.
+        Ranges ranges = admin.ranges(topic, config.timeout);
+        var starts = admin.offsets(topic, start);
         var ends = admin.offsets(topic, Start.END);
-        return consumer(topic).start(starts).setting("fetch.max.wait.ms", 10).open().recordsBefore(ends);
+        var generations = ranges == null ? List.of(starts) : ranges.generations(starts);
+        return consumer(topic).setting("fetch.max.wait.ms", 10).openUnassigned()
+                .recordsBefore(topic, generations.iterator(), ends);
     }
 
     /**

@@ -49,6 +49,7 @@ final class Errors {
         while (cause.getCause() != null && (cause instanceof ExecutionException
                 || cause.getClass() == KafkaException.class || cause.getCause() instanceof ApiException)) {
             cause = cause.getCause();
+            if (cause instanceof DLogException own) return own;
         }
         String code = cause instanceof SQLException sql
                 ? Objects.toString(sql.getSQLState(), "") : cause.getClass().getSimpleName();

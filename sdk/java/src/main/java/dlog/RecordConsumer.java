@@ -28,10 +28,16 @@ public final class RecordConsumer implements AutoCloseable {
             this.topics = topics;
         }
 
-        /** Shares the partitions with a group. Without one, the consumer reads the partitions that exist now. */
+        /**
+         * Shares the partitions with a group. Without one, the consumer reads the partitions that exist now, and with
+         * partitioning=range also their children.
+         */
         public Builder group(String group) { this.group = group; return this; }
 
-        /** The default is the beginning. A group uses it only where it has no valid offset, and only an edge. */
+        /**
+         * The default is the beginning. A group uses it only where it has no valid offset, and only an edge. With
+         * partitioning=range, a group starts at the beginning.
+         */
         public Builder start(Start start) { this.start = start; return this; }
 
         /** Sets a Kafka consumer setting, such as {@code max.poll.records}. */
@@ -44,24 +50,37 @@ public final class RecordConsumer implements AutoCloseable {
             Errors.check(group == null || start instanceof Start.Edge,
                     "a group starts at BEGINNING or END; move it with `dlog group reset`");
             var offsets = new HashMap<TopicPartition, Long>();
-            for (String topic : group == null ? topics : List.<String>of()) {
-                client.admin().offsets(topic, start)
-                        .forEach((id, at) -> offsets.put(new TopicPartition(topic, id), at));
+            var followers = new HashMap<String, Ranges.Follower>();
+            for (String topic : group == null || start == Start.END ? topics : List.<String>of()) {
+                // The layout is read first, so that it names each parent that may grow past its start.
+                Ranges ranges = client.admin().ranges(topic, client.config.timeout);
+                Errors.check(group == null || ranges == null, "'" + topic
+                        + "' has partitioning=range, so a group starts at BEGINNING; see `dlog group reset`");
+                if (group != null) continue;
+                var starts = client.admin().offsets(topic, start);
+                if (ranges == null) starts.forEach((id, at) -> offsets.put(new TopicPartition(topic, id), at));
+                else followers.put(topic, new Ranges.Follower(ranges, starts, !(start instanceof Start.Offsets)));
             }
-            return new RecordConsumer(this, offsets);
+            return new RecordConsumer(this, offsets, followers);
         }
+
+        RecordConsumer openUnassigned() { return new RecordConsumer(this, Map.of(), Map.of()); }
     }
 
     private static final Duration WAKE_INTERVAL = Duration.ofMillis(100);
+    private static final Duration REFRESH_INTERVAL = Duration.ofSeconds(1);
     private final DLogClient client;
     private final String group;
+    private final Map<String, Ranges.Follower> followers;
+    private long refreshedAt = System.nanoTime();
     private final KafkaConsumer<byte[], byte[]> kafka;
     private final Object lock = new Object();
     /** The records that a cursor has fetched but not yet returned. */
     private final Queue<ConsumerRecord<byte[], byte[]>> unread = new ArrayDeque<>();
     private volatile boolean closed;
 
-    private RecordConsumer(Builder given, Map<TopicPartition, Long> offsets) {
+    private RecordConsumer(Builder given, Map<TopicPartition, Long> offsets, Map<String, Ranges.Follower> followers) {
+        this.followers = followers;
         client = given.client;
         group = given.group;
         var defaults = new HashMap<String, Object>(Map.of("enable.auto.commit", false,
@@ -105,20 +124,60 @@ public final class RecordConsumer implements AutoCloseable {
      */
     public ConsumerRecords<byte[], byte[]> poll(Duration timeout) {
         if (!unread.isEmpty()) rewind(List.of());
-        return call("read records", READS, () -> kafka.poll(timeout));
+        if (followers.isEmpty()) return call("read records", READS, () -> kafka.poll(timeout));
+        for (long begin = System.nanoTime(); ; ) {
+            Duration left = timeout.minusNanos(System.nanoTime() - begin);
+            boolean last = left.compareTo(WAKE_INTERVAL) <= 0;
+            Duration wait = !last ? WAKE_INTERVAL : left.isNegative() ? Duration.ZERO : left;
+            var records = call("read records", READS, () -> follow(wait));
+            if (last || !records.isEmpty()) return records;
+        }
+    }
+
+    /** Starts the partitions of topics with partitioning=range whose parents have been returned, and polls. */
+    private ConsumerRecords<byte[], byte[]> follow(Duration timeout) {
+        boolean stale = System.nanoTime() - refreshedAt > REFRESH_INTERVAL.toNanos();
+        followers.forEach((topic, follower) -> {
+            try {
+                Ranges ranges = stale ? client.admin().ranges(topic, REFRESH_INTERVAL) : null;
+                if (ranges != null) follower.ranges = ranges;
+            } catch (DLogException.Unavailable error) {
+                // A consumer waits through outages.
+            }
+            add(topic, follower.takeReady());
+        });
+        if (stale) refreshedAt = System.nanoTime();
+        var records = kafka.poll(timeout);
+        for (var record : records) {
+            var follower = followers.get(record.topic());
+            if (follower != null) follower.positions.put(record.partition(), record.offset() + 1);
+        }
+        return records;
+    }
+
+    private void add(String topic, Map<Integer, Long> starts) {
+        if (starts.isEmpty()) return;
+        var assignment = new HashSet<>(kafka.assignment());
+        starts.keySet().forEach(number -> assignment.add(new TopicPartition(topic, number)));
+        kafka.assign(assignment);
+        starts.forEach((number, offset) -> kafka.seek(new TopicPartition(topic, number), offset));
     }
 
     /** Returns all further records, and waits for them without a limit. Closing the cursor closes the consumer. */
-    public Cursor<ConsumerRecord<byte[], byte[]>> records() { return recordsBefore(null); }
+    public Cursor<ConsumerRecord<byte[], byte[]>> records() { return recordsBefore(null, null, null); }
 
-    /** Null means no end. */
-    Cursor<ConsumerRecord<byte[], byte[]>> recordsBefore(Map<Integer, Long> ends) {
+    /** Reads each generation of partitions up to their ends. With nulls, it follows the assignment without an end. */
+    Cursor<ConsumerRecord<byte[], byte[]>> recordsBefore(String topic, Iterator<Map<Integer, Long>> generations,
+            Map<Integer, Long> ends) {
         return new Cursor<>(() -> {
             Errors.check(!closed, "the consumer is closed");
             long deadline = unread.isEmpty() ? client.deadline() : 0;
             for (long progress = -1; unread.isEmpty(); ) {
                 if (ends != null) {
-                    long remaining = call("read records", READS, () -> pauseAt(ends));
+                    long remaining = call("read records", READS, () -> {
+                        while (pauseAt(ends) == 0 && generations.hasNext()) add(topic, generations.next());
+                        return pauseAt(ends);
+                    });
                     if (remaining == 0) return null;
                     if (remaining != progress) deadline = client.deadline();
                     progress = remaining;

@@ -17,6 +17,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 public sealed class RecordProducer implements AutoCloseable permits TransactionalProducer {
     final DLogClient client;
     final KafkaProducer<byte[], byte[]> kafka;
+    final Router router;
     final AtomicReference<DLogException> failure = new AtomicReference<>();
     volatile boolean closed;
     private final Callback report = (metadata, error) -> {
@@ -32,6 +33,7 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
                 "max.block.ms", timeoutMs), settings);
         kafka = Errors.call("create a producer", READS,
                 () -> new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer()));
+        router = new Router(client, kafka, !settings.containsKey("transactional.id"));
         client.adopt(this);
     }
 
@@ -46,7 +48,7 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
         Errors.check(!closed, "the producer is closed");
         Future<RecordMetadata> result;
         try {
-            result = kafka.send(record, report);
+            result = router.send(record, report);
         } catch (RuntimeException error) {
             throw Errors.translate(error, "write to '" + record.topic() + "'", READS);
         }
@@ -71,9 +73,11 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
     }
 
     private void awaitDeliveries() {
-        Errors.run("write records", WRITES, kafka::flush);
+        Errors.run("write records", WRITES, router::flush);
         DLogException first = failure.getAndSet(null);
-        if (first != null) throw first;
+        if (first == null) return;
+        router.forget();
+        throw first;
     }
 
     /** Flushes and closes the producer. */

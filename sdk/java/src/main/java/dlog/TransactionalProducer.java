@@ -87,6 +87,7 @@ public final class TransactionalProducer extends RecordProducer {
             kafka.flush(); // No delivery report may reach the next transaction.
             kafka.abortTransaction();
             if (abortReason instanceof Fenced) abandon();
+            router.forget();
             failure.set(null);
             abortReason = null;
         } catch (RuntimeException error) {

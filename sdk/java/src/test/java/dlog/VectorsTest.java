@@ -35,6 +35,15 @@ class VectorsTest extends Support {
     }
 
     @Test
+    void keysGoToTheirHashRanges() throws IOException {
+        for (JsonNode each : vectors("ranges.json")) {
+            var ranges = new Ranges(each.get("layout").asText());
+            each.get("partitions").forEachEntry((key, partition) ->
+                    assertEquals(partition.asInt(), ranges.route(HexFormat.of().parseHex(key))));
+        }
+    }
+
+    @Test
     void primaryKeysHaveOneEncoding() throws IOException {
         for (JsonNode each : vectors("keys.json")) {
             var key = new ArrayList<Object>();
