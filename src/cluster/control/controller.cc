@@ -21,6 +21,7 @@
 #include "metadata/recovery/unclean_recovery.h"
 #include "metadata/scram_users.h"
 #include "metadata/settings/backup_history.h"
+#include "metadata/settings/range_partitioning.h"
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/topic_name.h"
@@ -676,6 +677,7 @@ template port::Task<Rejection> Controller::change(metadata::StoreBackupHistory);
 template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
 template port::Task<Rejection> Controller::change(metadata::Purge);
 template port::Task<Rejection> Controller::change(metadata::LowerStarts);
+template port::Task<Rejection> Controller::change(metadata::SetBarriers);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::RescuePartitions);
 template port::Task<std::vector<Rejection>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);
