@@ -13,6 +13,7 @@
 #include "metadata/settings/external_settings.h"
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
+#include "metadata/settings/range_thresholds.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
 #include "rules/record_rule.h"
@@ -309,6 +310,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     if (auto check = check_external_settings(topic); !check) return check;
     if (auto check = check_lease_table(topic, config); !check) return check;
     if (auto check = check_range_partitioning(topic, config.cleanup_compact); !check) return check;
+    if (auto check = check_range_thresholds(topic); !check) return check;
     if (auto check = check_tiering(topic, broker); !check) return check;
     if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {

@@ -260,6 +260,22 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "clients. Fixed at topic creation.",
                     kNoMinimum, kNoMaximum, "hash|range"},
      .synonyms = {}},
+    {.definition = {"partitions.max", kInt, "64",
+                    "The autopilot splits no partition once this many are open.", 1, 256},
+     .synonyms = {}},
+    {.definition = {"partitions.merge.bytes.per.second", kLong, "0",
+                    "With partitioning=range: the autopilot merges two neighbors that together "
+                    "receive less than this. 0 never merges.",
+                    0},
+     .synonyms = {}},
+    {.definition = {"partitions.min", kInt, "1",
+                    "The autopilot merges no partitions while only this many are open.", 1, 256},
+     .synonyms = {}},
+    {.definition = {"partitions.split.bytes.per.second", kLong, "0",
+                    "With partitioning=range: the autopilot splits a partition that receives more "
+                    "than this. 0 never splits.",
+                    0},
+     .synonyms = {}},
     {.definition = {"pipeline.definition", kString, "",
                     "The function or trigger that this topic stores. Set by dlog function deploy "
                     "and dlog trigger create."},
