@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/joined.h"
 #include "base/hex.h"
 #include "base/key_partition.h"
 #include "base/split.h"
@@ -61,6 +62,10 @@ std::unexpected<std::string> range_error(std::int32_t partition, std::string_vie
 }
 
 }  // namespace
+
+std::string partitions_text(std::span<const std::int32_t> partitions, std::string_view between) {
+    return joined(partitions, between, [](std::int32_t number) { return std::to_string(number); });
+}
 
 std::uint32_t range_hash(ByteView key) {
     return murmur2(key) % kHashSpace;

@@ -28,6 +28,9 @@ inline constexpr std::int32_t kHashRangesMax = 800;
 inline constexpr Offset kNoBarrier{INT64_MAX};
 
 [[nodiscard]] std::uint32_t range_hash(ByteView key);
+/// Joins partition numbers.
+[[nodiscard]] std::string partitions_text(std::span<const std::int32_t> partitions,
+                                          std::string_view between);
 
 struct HashRange {
     enum class State : std::uint8_t { kOpen, kSealing, kSealed };

@@ -1,7 +1,6 @@
 /// Joins lists into strings.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,12 +22,6 @@ template <class Items, class TextOf>
 template <class Texts>
 [[nodiscard]] std::string joined(const Texts& texts, std::string_view between = ", ") {
     return joined(texts, between, [](std::string_view text) { return text; });
-}
-
-/// Joins numbers, such as those of partitions: "1, 3".
-[[nodiscard]] inline std::string joined(const std::vector<std::int32_t>& numbers,
-                                        std::string_view between = ", ") {
-    return joined(numbers, between, [](std::int32_t number) { return std::to_string(number); });
 }
 
 /// Joins node ids: "1, 3".

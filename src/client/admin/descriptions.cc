@@ -43,7 +43,7 @@ std::string hash_ranges_json(const HashRanges& ranges) {
             {{"partition", std::to_string(i)},
              {"hashes", json_string(ranges.at(i).bounds_text())},
              {"state", json_string(ranges.state_name(i))},
-             {"parents", "[" + joined(ranges.parents_of(i), ",") + "]"},
+             {"parents", "[" + partitions_text(ranges.parents_of(i), ",") + "]"},
              {"barrier", barrier == kNoBarrier ? "null" : std::to_string(barrier.value)}}));
     }
     return json_array(all);

@@ -273,11 +273,11 @@ port::Task<int> split_or_merge(Session& session, const Invocation* invocation) {
     const std::string text =
         invocation->is_on("json")
             ? json_object({{"topic", json_string(name)},
-                           {"sealed", '[' + joined(parents, ",") + ']'},
-                           {"opened", '[' + joined(*children, ",") + ']'}})
+                           {"sealed", '[' + partitions_text(parents, ",") + ']'},
+                           {"opened", '[' + partitions_text(*children, ",") + ']'}})
             : (parents.size() == 1 ? "split partition " : "merged partitions ") +
-                  joined(parents, " and ") + " of " + printable(name) + " into " +
-                  joined(*children, " and ");
+                  partitions_text(parents, " and ") + " of " + printable(name) + " into " +
+                  partitions_text(*children, " and ");
     static_cast<void>(write_out(text + '\n'));
     co_return kOk;
 }
@@ -309,7 +309,7 @@ std::string partition_table(const client::TopicInfo& topic,
 std::string hash_range_table(const HashRanges& ranges) {
     std::vector<std::vector<std::string>> rows{{"partition", "hashes", "parents", "state"}};
     for (std::int32_t i = 0; i < ranges.size(); ++i) {
-        const std::string parents = joined(ranges.parents_of(i), ",");
+        const std::string parents = partitions_text(ranges.parents_of(i), ",");
         rows.push_back({std::to_string(i), ranges.at(i).bounds_text(),
                         parents.empty() ? "-" : parents, std::string(ranges.state_name(i))});
     }
