@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
+#include "client/admin/group_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
 
