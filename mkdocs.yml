@@ -38,6 +38,7 @@ nav:
           - cluster.md
           - quorums.md
           - autopilot.md
+          - dynamic-partitions.md
           - kubernetes.md
           - security.md
           - capabilities.md
@@ -125,6 +126,7 @@ nav:
           - formats/commit-index.md
           - formats/group-journal.md
           - formats/metadata-log.md
+          - formats/hash-ranges.md
           - formats/consumer-offsets.md
           - formats/transaction-state.md
           - formats/between-nodes.md
@@ -230,6 +232,7 @@ nav:
           - decisions/0075-coordination-primitives.md
           - decisions/0076-read-quorums.md
           - decisions/0077-autopilot.md
+          - decisions/0078-splits-and-merges.md
           - decisions/0079-scheduled-backups.md
           - decisions/0080-automatic-failover.md
   - FAQ: faq.md

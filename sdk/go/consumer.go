@@ -112,6 +112,9 @@ func (c *Client) consumerOptions(ctx context.Context, config ConsumerConfig) ([]
 		}
 	}
 	options = append(options, kgo.ConsumePartitions(assignment), kgo.ConsumeResetOffset(kgo.NoResetOffset()))
+	if len(following) > 0 { // A child is fetched only after the request in flight has returned.
+		options = append(options, kgo.FetchMaxWait(rangesRefreshInterval/4))
+	}
 	return append(options, config.Options...), following, nil
 }
 

@@ -165,11 +165,23 @@ func (t topicRouter) PartitionByBackup(record *Record, count int, backup kgo.Top
 	return int(record.Partition)
 }
 
+// lacks reports whether franz-go has cached the topic without the partition.
+func (r *router) lacks(topic string, partition int32) bool {
+	first, _, _ := r.kafka.PartitionLeader(topic, 0)
+	leader, _, err := r.kafka.PartitionLeader(topic, partition)
+	return first >= 0 && leader < 0 && err == nil
+}
+
 // load looks up a topic's layout. If that fails, a new topic counts as plain, and the node rejects misplaced records.
 func (r *router) load(ctx context.Context, topic string, replaces bool) *route {
 	ctx, cancel := context.WithTimeout(ctx, r.client.config.Timeout/4)
 	defer cancel()
 	ranges, _ := r.client.Admin().ranges(ctx, topic)
+	for ranges != nil && r.lacks(topic, ranges.opened-1) {
+		if r.kafka.ForceMetadataRefresh(); !pause(ctx) {
+			break
+		}
+	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	routes := maps.Clone(*r.routes.Load())
@@ -182,7 +194,6 @@ func (r *router) load(ctx context.Context, topic string, replaces bool) *route {
 	}
 	if routes[topic] = nil; ranges != nil {
 		routes[topic] = &route{ranges: ranges}
-		r.kafka.ForceMetadataRefresh()
 	}
 	r.routes.Store(&routes)
 	return routes[topic]
@@ -199,6 +210,10 @@ func (r *router) produce(ctx context.Context, record *Record, promise func(*Reco
 	}
 	if route == nil {
 		r.kafka.Produce(ctx, record, promise)
+		return
+	}
+	if r.kafka.OptValue(kgo.RequiredAcks) == kgo.NoAck() {
+		promise(record, newError(ErrUsage, "%q has partitioning=range, so its producers need acknowledgements", record.Topic))
 		return
 	}
 	record.Context = ctx

@@ -93,6 +93,12 @@ def test_a_call_in_an_unused_column_of_a_subquery_takes_effect_once(client, name
     assert client.counter(f"{name}_s").next() == 2
 
 
+def test_a_limit_in_a_subquery_also_limits_its_calls(client, name):
+    client.execute(f"CREATE SEQUENCE {name}")
+    client.execute(f"SELECT count(*) FROM (SELECT nextval('{name}') FROM range(100) LIMIT 3) AS x")
+    assert client.counter(name).next() == 4
+
+
 def test_a_lock_is_renewed_until_it_is_lost(client, name):
     leases = client.leases(name)
     expiring = leases.acquire("job", ttl=0.1)

@@ -261,6 +261,23 @@ def test_a_client_certificate_authenticates_on_all_three_protocols(tmp_path):
             bob.produce("notary", "x")
 
 
+def test_a_producer_follows_a_split_with_only_the_privilege_to_write(secure, run):
+    with dlog.connect(**secure) as ann:
+        ann.admin.create_user("carl", PASSWORD)
+        ann.admin.create_topic("ranged", partitions=1, settings={"partitioning": "range"})
+        ann.execute("GRANT INSERT ON ranged TO carl")
+        split = [BINARY, "topic", "split", "ranged", "0", "-b", secure["address"]]
+        split += ["-X", f"ssl.ca.location={secure['ca']}", "-X"]
+        with dlog.connect(**secure | {"user": "carl"}) as carl:
+            assert carl.produce("ranged", "before", "key").partition == 0
+            run(*split, "sasl.username=carl", exit_code=1, DLOG_PASSWORD=PASSWORD)
+            run(*split, "sasl.username=ann", DLOG_PASSWORD=PASSWORD)
+            assert carl.produce("ranged", "after", "key").partition > 0
+            assert carl.admin._ranges("ranged") is not None
+            ann.execute("REVOKE ALL ON ranged FROM carl")
+            assert carl.admin._ranges("ranged") is None
+
+
 def test_a_user_can_do_only_what_was_granted(secure, run):
     with dlog.connect(**secure) as ann:
         ann.admin.create_user("bob", PASSWORD)

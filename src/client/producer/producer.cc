@@ -291,6 +291,11 @@ Result<bool> Producer::Impl::try_send(const ProducerRecord& record) {
     if (record.partition >= count) return unexpected(no_such_partition(record, count));
     TopicState& topic = topic_state(record.topic);
     follow_ranges(topic, *info);
+    if (topic.ranges && config_.acks == Acks::kNone) {
+        return unexpected(Error{.kind = ErrorKind::kBadRequest,
+                                .detail = "a topic with partitioning=range needs acks of 1 or "
+                                          "all, or a split would lose records"});
+    }
     const std::int32_t partition = choose_partition(topic, record, bytes, count);
     add(queue_of(topic, record.topic, partition), record, bytes);
     return true;

@@ -16,7 +16,7 @@ constexpr std::int64_t kSampledRecordsMin = 20;
 constexpr std::int64_t kSampledRecordsMax = 2000;
 constexpr std::size_t kSampledBytesMax = 4 << 20;
 
-planner::HotKey find_hot_key(ByteView batches) {
+std::optional<planner::HotKey> find_hot_key(ByteView batches) {
     record::ReaderScratch scratch{.decompressed_bytes_max = kSampledBytesMax};
     std::map<std::string, planner::HotKey, std::less<>> keys;
     std::size_t bytes = 0;
@@ -38,20 +38,22 @@ planner::HotKey find_hot_key(ByteView batches) {
             key = {key.share + static_cast<double>(size), one.offset};
         }
     }
-    if (count < kSampledRecordsMin || keys.empty()) return {};
+    if (count < kSampledRecordsMin && bytes < kSampledBytesMax / 2) return std::nullopt;
+    if (keys.empty()) return planner::HotKey();
     const planner::HotKey hottest = std::ranges::max_element(keys, {}, [](const auto& key) {
                                         return key.second.share;
                                     })->second;
-    return {hottest.share / static_cast<double>(bytes), hottest.offset};
+    return planner::HotKey{hottest.share / static_cast<double>(bytes), hottest.offset};
 }
 
 }  // namespace
 
-port::Task<planner::HotKey> sample_keys(node::Core* owner, partition::PartitionPtr log) {
+port::Task<std::optional<planner::HotKey>> sample_keys(node::Core* owner,
+                                                       partition::PartitionPtr log) {
     const Offset from =
         std::max(log->local_log_start_offset(), log->high_watermark() - kSampledRecordsMax);
     const auto batches = co_await log->read_records({.from = from, .max_bytes = kSampledBytesMax});
-    planner::HotKey key;
+    std::optional<planner::HotKey> key;
     if (batches) co_await owner->ports.spawn.offload([&] { key = find_hot_key(batches->view()); });
     co_return key;
 }

@@ -1,6 +1,8 @@
 /// Finds the key that dominates a partition, because no split can divide one key.
 #pragma once
 
+#include <optional>
+
 #include "partition/partition.h"
 #include "planner/observation.h"
 #include "port/task.h"
@@ -11,9 +13,9 @@ struct Core;
 
 namespace dlog::autopilot {
 
-/// Samples a bounded number of the latest records. The share is 0 if there are too few of them, or
+/// Samples a bounded number of the latest records. Returns nullopt if there are too few of them, or
 /// they cannot be read. Call it on the partition's core.
-[[nodiscard]] port::Task<planner::HotKey> sample_keys(node::Core* owner,
-                                                      partition::PartitionPtr log);
+[[nodiscard]] port::Task<std::optional<planner::HotKey>> sample_keys(node::Core* owner,
+                                                                     partition::PartitionPtr log);
 
 }  // namespace dlog::autopilot

@@ -9,6 +9,7 @@
 
 #include "autopilot/key_sample.h"
 #include "autopilot/meters.h"
+#include "base/random.h"
 #include "control/membership.h"
 #include "metadata/settings/range_thresholds.h"
 #include "node/core.h"
@@ -23,10 +24,10 @@ namespace {
 
 constexpr std::size_t kKeySamplesPerCoreMax = 4;
 
-/// Samples the keys of the partitions with the most traffic above their topics' split thresholds.
+/// Samples the keys of some partitions whose traffic is above their topics' split thresholds.
 Task<void> sample_hot_partitions(node::Core* core, std::span<LoadReport::PartitionLoad> loads,
                                  Duration elapsed) {
-    std::vector<std::pair<std::int64_t, LoadReport::PartitionLoad*>> hot;
+    std::vector<LoadReport::PartitionLoad*> hot;
     for (LoadReport::PartitionLoad& load : loads) {
         const node::TopicView* const topic =
             load.produced_bytes > 0 ? core->view->find(load.topic_id) : nullptr;
@@ -34,16 +35,20 @@ Task<void> sample_hot_partitions(node::Core* core, std::span<LoadReport::Partiti
         const auto rate =
             static_cast<double>(metadata::range_thresholds_of(topic->topic->configs).split_rate);
         if (rate > 0 && static_cast<double>(load.produced_bytes) > rate * elapsed.seconds())
-            hot.emplace_back(-load.produced_bytes, &load);
+            hot.push_back(&load);
     }
-    std::ranges::sort(hot);
+    // Partitions that cannot be split must not take every sample.
+    Random random(mix_bits(static_cast<std::uint64_t>(core->ports.clock.now().ns)));
+    shuffle(hot, random);
     hot.resize(std::min(hot.size(), kKeySamplesPerCoreMax));
-    for (const auto& [order, load] : hot) {
+    for (LoadReport::PartitionLoad* const load : hot) {
         auto log = core->shard.find(load->topic_id, PartitionId(load->partition));
         if (log == nullptr) continue;
-        const planner::HotKey key = co_await sample_keys(core, std::move(log));
-        load->hot_key_share = static_cast<std::int32_t>(key.share * 1000);
-        load->hot_key_offset = key.offset.value;
+        const auto key = co_await sample_keys(core, std::move(log));
+        if (!key) continue;
+        // A share of 0 means that there is no sample.
+        load->hot_key_share = std::max(static_cast<std::int32_t>(key->share * 1000), 1);
+        load->hot_key_offset = key->offset.value;
     }
 }
 

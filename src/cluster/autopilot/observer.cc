@@ -38,6 +38,12 @@ bool is_enabled(const metadata::ConfigMap& settings, std::string_view name) {
     return metadata::parse_boolean(setting_of(settings, name)).value_or(false);
 }
 
+bool is_serving(node::Core& home, NodeId id) {
+    return id == home.config.node_id ||
+           home.shared.cluster->at(home.id()).links().peers().of(id).phase ==
+               consensus::raft::NodePhase::kServing;
+}
+
 planner::Node observe_node(node::Core& home, const metadata::State& state, NodeId id) {
     const metadata::NodeState& known = state.nodes().at(id);
     const metadata::ConfigMap& own = state.broker_configs(id);
@@ -50,7 +56,7 @@ planner::Node observe_node(node::Core& home, const metadata::State& state, NodeI
                        .has_report = false};
     replicas::Cluster* const cluster = home.shared.cluster;
     if (cluster == nullptr) return node;
-    node.is_up = cluster->leaders().is_heard(id);
+    node.is_up = cluster->leaders().is_heard(id) && is_serving(home, id);
     if (const auto log = cluster->at(home.id()).replicas().find(replicas::kMetadataGroup)) {
         node.is_controller = log->group().history().configuration().find(id) != nullptr;
         node.has_metadata = log->is_held_by(id, log->partition()->high_watermark());
@@ -80,6 +86,7 @@ planner::Partition observe_partition(node::Core& home, const node::TopicView& to
     planner::Partition partition{.replicas = state.wanted(),
                                  .revision = state.revision,
                                  .is_recovering = state.awaits_replicas()};
+    if (partition.is_recovering) partition.replicas = state.assigned();
     if (state.is_moving()) partition.former_replicas = state.replicas;
     if (home.shared.cluster == nullptr) return partition;
     const replicas::Leaders& leaders = home.shared.cluster->leaders();
@@ -120,7 +127,8 @@ void add_load(const LoadReport::PartitionLoad& load, double elapsed, planner::To
     partition.produce_rate += static_cast<double>(load.produced_bytes) / elapsed;
     partition.fetch_rate += static_cast<double>(load.fetched_bytes) / elapsed;
     if (load.hot_key_share > 0)
-        partition.hot_key = {load.hot_key_share / 1000.0, Offset(load.hot_key_offset)};
+        partition.hot_key =
+            planner::HotKey{load.hot_key_share / 1000.0, Offset(load.hot_key_offset)};
 }
 
 }  // namespace

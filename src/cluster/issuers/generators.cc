@@ -52,6 +52,7 @@ port::Task<Outcome<std::int64_t>> Generators::generate_here(RangeRequest request
         co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
     if (auto unique = check_generator_id(); !unique) co_return reject(std::move(unique).error());
     if (generators_.empty()) co_await start_generators();
+    if (generators_.empty()) co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
 
     // Reserving slots in the future would make other users wait too.
     auto due = co_await await_clock(is_hybrid_time(request.after_ns) ? request.after_ns : 0);
@@ -81,7 +82,11 @@ port::Task<Outcome<std::int64_t>> Generators::generate_here(RangeRequest request
 /// The clock has restarted at its stored ceiling. The poll matters after a disk was replaced: the
 /// other nodes remember the time that the cluster had reached.
 port::Task<void> Generators::start_generators() {
-    (void)co_await core_.part<snapshots::Snapshots>().poll().take(true);
+    const auto unpolled =
+        (co_await core_.part<snapshots::Snapshots>().poll().take(true)).unpolled_nodes;
+    // A node with a new disk is listed as unpolled itself, and needs all the others.
+    if (unpolled.size() > 1 && std::ranges::count(unpolled, core_.config.node_id.value) > 0)
+        co_return;
     for (const Series series : {Series::kSnowflake, Series::kTimestamp}) {
         const auto [entry, is_new] =
             generators_.try_emplace(series, series, generator_of(core_.config.node_id));

@@ -8,6 +8,17 @@
 
 namespace dlog::metadata {
 
+namespace {
+
+bool adds_any(std::span<const NodeId> before, std::span<const NodeId> after,
+              std::span<const NodeId> nodes) {
+    return std::ranges::any_of(nodes, [&](NodeId node) {
+        return std::ranges::count(after, node) > std::ranges::count(before, node);
+    });
+}
+
+}  // namespace
+
 DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
                      std::size_t moves_max, std::span<const NodeId> down) {
     DLOG_ASSERT(state.nodes().contains(node), node);
@@ -25,9 +36,12 @@ DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
                 plan.stuck.emplace_back(name, number);
             } else if (plan.moves.size() == moves_max) {
                 ++plan.left;
+            } else if (auto next = placer.move(wanted); adds_any(wanted, next, down)) {
+                // The move could not finish, and the autopilot would cancel it.
+                ++plan.left;
             } else {
                 plan.moves.push_back(
-                    {.topic = name, .partition = number, .replicas = placer.move(wanted)});
+                    {.topic = name, .partition = number, .replicas = std::move(next)});
             }
         }
     }

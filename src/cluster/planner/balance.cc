@@ -214,7 +214,7 @@ std::string reason_to_pause(const Model& model) {
 void balance(Model& model) {
     if (model.targets.size() < 2) return;
     spread_over_racks(model);
-    if (fill_empty_node(model)) return;
+    if (fill_empty_node(model) && model.settings.mode == Mode::kAct) return;
     balance_disks(model);
     // Without this, the preferred leaders say nothing about the nodes' traffic.
     if (model.settings.has_preferred_leaders) balance_traffic(model);

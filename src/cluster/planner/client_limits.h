@@ -23,8 +23,8 @@ struct ClientLimit {
     Round idle_rounds = 0;
 };
 
-/// A client is judged by the time that its own requests take on one core, so no other client can
-/// get it limited by adding load.
+/// A client is judged by the time that its own requests take on one core. Others who saturate the
+/// core can therefore get it limited only if it already causes 30 % of the core's work.
 class ClientLimits {
   public:
     void plan(const Observation& seen, const Settings& settings, std::vector<Decision>& decisions);

@@ -10,8 +10,11 @@ namespace {
 /// Returns false if the node has changed in a way that distorts the cluster's load.
 bool observe_node(const Node& node, Instant now, Duration lost_after, NodeHistory& history) {
     const bool has_restarted = std::exchange(history.epoch, node.epoch) != node.epoch;
-    // A restart between two rounds counts like a failure that a round has seen.
-    if (!history.down_since && (!node.is_up || has_restarted)) history.failures.push_back(now);
+    // A restart between two rounds counts like a failure that a round has seen. A node can also
+    // register its new epoch a round after it has come up again.
+    if (!history.down_since && (!node.is_up || (has_restarted && !history.has_returned)))
+        history.failures.push_back(now);
+    history.has_returned = node.is_up && history.down_since && !has_restarted;
     std::erase_if(history.failures, [&](Instant time) { return now - time > lost_after; });
     if (node.is_up) {
         history.down_since.reset();
@@ -29,8 +32,9 @@ bool observe_node(const Node& node, Instant now, Duration lost_after, NodeHistor
            (node.has_report && !has_restarted);
 }
 
-void observe_partition(const Partition& partition, PartitionHistory& history) {
+void observe_partition(const Partition& partition, double split_rate, PartitionHistory& history) {
     if (!partition.can_commit) return;
+    history.hot_rounds = partition.produce_rate > split_rate ? history.hot_rounds + 1 : 0;
     // The first samples are a plain mean, so that the average does not start from zero.
     const double weight = 1 / static_cast<double>(std::min(++history.samples, kWindowRounds / 2));
     history.produce_rate += weight * (partition.produce_rate - history.produce_rate);
@@ -58,7 +62,9 @@ void History::observe(const Observation& seen, const Settings& settings) {
         TopicHistory& history = topics[topic.id] = std::move(former_topics[topic.id]);
         history.partitions.resize(topic.partitions.size());
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
-            if (has_rates) observe_partition(topic.partitions[i], history.partitions[i]);
+            if (has_rates)
+                observe_partition(topic.partitions[i], topic.ranges.split_rate,
+                                  history.partitions[i]);
             // A previous controller may have started this move.
             if (round == 1 && topic.partitions[i].is_moving()) history.partitions[i].moved_in = 1;
         }

@@ -28,6 +28,8 @@ struct PartitionHistory {
     double produce_rate = 0;
     double fetch_rate = 0;
     Round samples = 0;
+    /// For how many consecutive rounds it has been above its topic's split threshold.
+    Round hot_rounds = 0;
     /// The round in which the planner last moved it, or 0.
     Round moved_in = 0;
     Round cooldown = 0;
@@ -45,6 +47,8 @@ struct NodeHistory {
     Health health = Health::kUp;
     std::optional<Instant> down_since = {};
     std::vector<Instant> failures = {};
+    /// It came up in the last round, with its former epoch.
+    bool has_returned = false;
     /// For how many consecutive rounds its unsmoothed traffic has been above the mean.
     Round busy_rounds = 0;
     /// The last round in which a replica was leaving it.

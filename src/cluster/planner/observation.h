@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -62,7 +63,7 @@ struct Node {
 
 /// The most frequent key among a partition's latest records.
 struct HotKey {
-    double share = 0;    ///< Its fraction of their bytes; 0 if they were not sampled.
+    double share = 0;    ///< Its fraction of their bytes.
     Offset offset = {};  ///< A record that has this key.
 };
 
@@ -80,7 +81,8 @@ struct Partition {
     std::int64_t size_bytes = 0;  ///< The size of the largest replica.
     double produce_rate = 0;
     double fetch_rate = 0;
-    HotKey hot_key = {};
+    /// Absent unless the keys were sampled in this round.
+    std::optional<HotKey> hot_key = {};
 
     [[nodiscard]] bool is_moving() const { return !former_replicas.empty(); }
 };

@@ -214,7 +214,8 @@ TEST_CASE("a partition above the threshold splits, unless its traffic is one key
     topic.ranges = {.open = {2, 0, 1}, .split_rate = 1e6, .open_max = 4};
     topic.partitions[0].produce_rate = 2e6;
     topic.partitions[1].produce_rate = 9e6;
-    topic.partitions[1].hot_key = {0.95, Offset(77)};
+    topic.partitions[0].hot_key = HotKey{0.1};
+    topic.partitions[1].hot_key = HotKey{0.95, Offset(77)};
     CHECK(cluster.run(kWindowRounds).empty());
     const auto decisions = cluster.run(1);
     REQUIRE(decisions.size() == 2);
@@ -222,6 +223,21 @@ TEST_CASE("a partition above the threshold splits, unless its traffic is one key
     CHECK((decisions[1].action == Action::kSplit && decisions[1].partition == 0));
     topic.ranges.open_max = 3;
     CHECK(cluster.run(kWindowRounds).empty());
+}
+
+TEST_CASE("a split needs a sample of the keys, and more than one burst") {
+    ModelCluster cluster(1, 0, 1);
+    Topic& topic = cluster.add_topic("t", 1, 1);
+    topic.ranges = {.open = {0}, .split_rate = 1e6, .open_max = 4};
+    Partition& partition = topic.partitions[0];
+    partition.produce_rate = 2e6;
+    CHECK(cluster.run(2 * kWindowRounds).empty());
+    partition.hot_key = HotKey{0.1};
+    partition.produce_rate = 0;
+    CHECK(cluster.run(kWindowRounds).empty());
+    partition.produce_rate = 100e6;
+    CHECK(cluster.run(5).empty());
+    CHECK(cluster.run(1).at(0).action == Action::kSplit);
 }
 
 TEST_CASE("the coldest neighbours merge once their sum is below the threshold") {

@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kRangeChangesMax = 4;
 /// Tenants choose the thresholds, so their problems must not flood the decision log.
 constexpr std::size_t kHotKeysMax = 16;
+/// One burst can lift the average above the threshold, but does not justify a split.
+constexpr Round kHotRoundsMin = 6;
 /// A split would leave nearly all of the traffic in one child.
 constexpr double kHotKeyShare = 0.9;
 
@@ -59,16 +61,18 @@ class RangePass {
         for (const std::int32_t number : policy.open) {
             const auto rates = rates_of(topic, history, number);
             if (!rates || rates->low <= policy.split_rate) continue;
+            const auto index = static_cast<std::size_t>(number);
+            const std::optional<HotKey>& key = topic.partitions[index].hot_key;
+            if (!key || history.partitions[index].hot_rounds < kHotRoundsMin) continue;
             std::string reason = "it receives " + rate_text(rates->low) +
                                  ", above the topic's threshold of " + rate_text(policy.split_rate);
-            const HotKey& key = topic.partitions[static_cast<std::size_t>(number)].hot_key;
-            if (key.share >= kHotKeyShare) {
+            if (key->share >= kHotKeyShare) {
                 if (hot_keys_++ >= kHotKeysMax) continue;
                 model_.block(
                     partition_text(topic, number), "spread the records over more keys",
-                    reason + ", but " + percent_text(key.share) +
+                    reason + ", but " + percent_text(key->share) +
                         " is one key, which no split divides: that of the record at offset " +
-                        std::to_string(key.offset.value));
+                        std::to_string(key->offset.value));
             } else if (rates->low > highest) {
                 highest = rates->low;
                 best = {.action = Action::kSplit,

@@ -30,6 +30,7 @@ std::string loss_text(const Host& host, Instant now) {
 struct Unrepaired {
     std::size_t without_quorum = 0;
     std::size_t without_target = 0;
+    std::size_t recovering = 0;
 };
 
 void report(Model& model, const Host& host, const Unrepaired& left, Instant now) {
@@ -38,6 +39,11 @@ void report(Model& model, const Host& host, const Unrepaired& left, Instant now)
         model.block(subject, "start the node, or see `dlog cluster recover --dry-run`",
                     loss_text(host, now) + ", and without it there is no write quorum for " +
                         plural(left.without_quorum, "partition"));
+    }
+    if (left.recovering > 0) {
+        model.block(subject, "start the node, or run `dlog cluster remove`",
+                    loss_text(host, now) + ", and after an unclean recovery it is awaited by " +
+                        plural(left.recovering, "partition"));
     }
     if (left.without_target > 0) {
         model.block(subject, "start or replace the node, or add one",
@@ -52,8 +58,7 @@ void repair_replicas(Model& model, Instant now) {
     std::vector<std::pair<std::ptrdiff_t, Shard*>> damaged;
     for (Shard& shard : model.shards) {
         const std::ptrdiff_t lost = std::ranges::count_if(shard.hosts, is_lost);
-        if (lost > 0 && !shard.partition->is_recovering)
-            damaged.emplace_back(std::ssize(shard.hosts) - lost, &shard);
+        if (lost > 0) damaged.emplace_back(std::ssize(shard.hosts) - lost, &shard);
     }
     std::ranges::sort(damaged);
     const std::size_t moves_max = kRepairFactor * model.settings.moves_max;
@@ -70,6 +75,8 @@ void repair_replicas(Model& model, Instant now) {
                                (moved_in == 0 || model.history.round >= moved_in + kRetryRounds);
         if (!partition.can_commit) {
             ++left[&lost].without_quorum;
+        } else if (partition.is_recovering) {
+            ++left[&lost].recovering;
         } else if (partition.is_moving()) {
             if (may_start && added != shard->hosts.end())
                 model.cancel_move(*shard, loss_text(**added, now) + ", so the move cannot finish");

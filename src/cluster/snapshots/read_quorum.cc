@@ -112,7 +112,8 @@ std::optional<OpenRead> open_read(node::Core& owner, QuorumRead& read) {
     }
     // After an unclean recovery, the lost replicas still count, or the quorum would shrink.
     const metadata::PartitionState& state = topic->partition(read.partition.value);
-    const std::size_t count = std::max(state.wanted().size(), state.full_replicas.size());
+    const std::size_t voters = std::min(state.wanted().size(), state.replicas.size());
+    const std::size_t count = std::max(voters, state.full_replicas.size());
     const consensus::raft::Group& group = replica->group();
     OpenRead open{.read = &read,
                   .replica = std::move(replica),

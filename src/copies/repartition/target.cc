@@ -9,6 +9,7 @@
 #include "metadata/copy_origin.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
+#include "schema/lease_table.h"
 #include "transfer/describe_configs.h"
 
 namespace dlog::repartition {
@@ -65,6 +66,8 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     if (settings.contains("sql.object")) return "it is a SQL object without records";
     if (settings.contains("external.definition")) return "it is an external table or location";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
+    if (value_in(settings, schema::kLeaseTableSetting) == "true")
+        return "it is a lease table, whose fencing tokens would change";
     if (source.is_pipeline()) return "it stores a function or trigger";
     if (!value_in(settings, "partition.ranges").empty())
         return "it has partitioning=range\n  use `dlog topic split` and `dlog topic merge`";

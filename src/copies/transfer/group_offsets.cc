@@ -101,10 +101,12 @@ Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& clus
         std::erase_if(*offsets, [&](const auto& one) { return !wanted.contains(one.topic); });
         if (offsets->empty()) continue;
         found.push_back({.group = group.id, .offsets = *std::move(offsets)});
-        if (group.type != "share") continue;
+        // A copy of a share group is a group without a protocol until its first member joins.
+        const bool is_share = group.type == "share";
+        if (!is_share && !group.protocol_type.empty()) continue;
         auto settings = co_await read_group_settings(&cluster, group.id, deadline);
         if (!settings && !is_rejection(settings.error())) co_return unexpected(settings.error());
-        found.back().lacks_settings = !settings;
+        found.back().lacks_settings = is_share && !settings;
         found.back().settings = std::move(settings).value_or(Settings());
     }
     co_return found;

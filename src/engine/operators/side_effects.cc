@@ -56,12 +56,17 @@ class EffectPass {
             type == Operator::LOGICAL_INSERT || type == Operator::LOGICAL_UPDATE ||
             type == Operator::LOGICAL_MERGE_INTO ||
             (is_output && (type == Operator::LOGICAL_LIMIT || type == Operator::LOGICAL_ORDER_BY));
-        for (auto& child : plan->children) visit(child, reads_all);
+        // DuckDB moves a LIMIT below a projection only if nothing is between them.
+        const bool limits_projection = type == Operator::LOGICAL_LIMIT &&
+                                       plan->children[0]->type == Operator::LOGICAL_PROJECTION;
+        for (auto& child : plan->children) visit(child, reads_all || limits_projection);
         if (type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
             note(*plan, plan->Cast<duckdb::LogicalAggregate>().aggregate_index);
         if (type == Operator::LOGICAL_WINDOW)
             note(*plan, plan->Cast<duckdb::LogicalWindow>().window_index);
-        if (type == Operator::LOGICAL_PROJECTION && !is_output) keep(plan);
+        if (is_output) return;
+        if (type == Operator::LOGICAL_PROJECTION) keep(plan, *plan);
+        if (limits_projection) keep(plan, *plan->children[0]);
     }
 
   private:
@@ -81,13 +86,15 @@ class EffectPass {
         }
     }
 
-    void keep(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) const {
-        const duckdb::idx_t table = plan->Cast<duckdb::LogicalProjection>().table_index;
+    /// Puts a filter above `plan` that reads the columns of `projection` with side effects.
+    void keep(duckdb::unique_ptr<duckdb::LogicalOperator>& plan,
+              duckdb::LogicalOperator& projection) const {
+        const duckdb::idx_t table = projection.Cast<duckdb::LogicalProjection>().table_index;
         BoundArguments columns;
-        for (duckdb::idx_t i = 0; i < plan->expressions.size(); ++i) {
-            if (!has_effect(plan->expressions[i])) continue;
+        for (duckdb::idx_t i = 0; i < projection.expressions.size(); ++i) {
+            if (!has_effect(projection.expressions[i])) continue;
             columns.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
-                plan->expressions[i]->return_type, duckdb::ColumnBinding(table, i)));
+                projection.expressions[i]->return_type, duckdb::ColumnBinding(table, i)));
         }
         if (columns.empty()) return;
         auto filter = duckdb::make_uniq<duckdb::LogicalFilter>(read_and_accept(std::move(columns)));

@@ -31,6 +31,11 @@ bool depends_on_time(const duckdb::BoundFunctionExpression& call) {
     return call.function.GetStability() != duckdb::FunctionStability::CONSISTENT;
 }
 
+bool issues_values(std::string_view function) {
+    return function.starts_with("lease_") || function.starts_with("hybrid_timestamp") ||
+           function == "snowflake_id" || function == "snowflake_range";
+}
+
 void add_contents(const duckdb::Expression& expression, QueryContents& contents) {
     if (expression.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION) {
         const auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
@@ -39,6 +44,9 @@ void add_contents(const duckdb::Expression& expression, QueryContents& contents)
         if (call.function.name == "bm25")
             reject("a live query cannot call bm25()",
                    "Every change of a table changes the scores of all its rows. Use matches().");
+        if (issues_values(call.function.name))
+            reject("a live query cannot call " + call.function.name + "()",
+                   "Every refresh would call it again.");
         contents.is_timed |= depends_on_time(call);
         contents.has_time_window |= call.function.name == "dlog_window";
     }

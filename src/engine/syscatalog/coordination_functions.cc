@@ -129,7 +129,8 @@ void add_coordination_functions(ClientContext& context) {
                                     number,
                                     std::bind_front(call_lease, operation),
                                     true,
-                                    true});
+                                    true,
+                                    operation == kRelease});
     }
 }
 

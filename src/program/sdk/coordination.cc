@@ -93,7 +93,7 @@ Result<std::vector<std::int64_t>> sequence_numbers(sdk::Core* core, const std::s
 }  // namespace
 
 Result<ClusterCounter> Client::counter(std::string_view name) {
-    std::string quoted = in_quotes(name, '"');
+    std::string quoted = "public." + in_quotes(name, '"');
     // A user of an existing sequence may lack the privilege to create one.
     auto found = sequence_numbers(core_, "SELECT last_value FROM " + quoted);
     if (!found && has_sqlstate(found.error(), sqlstate::kUndefinedTable))

@@ -173,8 +173,9 @@ Settings keyed_settings() {
 
 void allow_row_ids(Settings& settings) {
     static const Settings plain = {
-        {"retention.ms", "-1"}, {"retention.bytes", "-1"},         {"verification", "false"},
-        {"encryption", "none"}, {"replication.mode", "partition"}, {"cleanup.policy", "delete"}};
+        {"retention.ms", "-1"},  {"retention.bytes", "-1"},         {"verification", "false"},
+        {"encryption", "none"},  {"replication.mode", "partition"}, {"cleanup.policy", "delete"},
+        {"partitioning", "hash"}};
     const auto is_plain = [&](const auto& usual) {
         const auto given = settings.find(usual.first);
         return given == settings.end() || given->second == usual.second;

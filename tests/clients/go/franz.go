@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"maps"
@@ -99,6 +100,23 @@ func (f franz) restart(topic string, count int, half func()) error {
 	}
 	fmt.Println("done")
 	return nil
+}
+
+func (f franz) keyed(topic string) error {
+	client, ctx, done := f.open()
+	defer done()
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		key, value, _ := strings.Cut(lines.Text(), " ")
+		client.Produce(ctx, &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(value)},
+			func(_ *kgo.Record, err error) {
+				if err != nil {
+					fmt.Println(value, err)
+				} else {
+					fmt.Println(value)
+				}
+			})
+	}
+	return client.Flush(ctx)
 }
 
 func (f franz) topics(topic string) error {

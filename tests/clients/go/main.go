@@ -3,6 +3,7 @@
 //	probe CLIENT produce BOOTSTRAP TOPIC CODEC COUNT   keys k0.., values v0.., to partition 0
 //	probe CLIENT consume BOOTSTRAP TOPIC COUNT         prints "offset<TAB>key<TAB>value"
 //	probe CLIENT restart BOOTSTRAP TOPIC COUNT         idempotent; prints "half", goes on after a line of input
+//	probe franz keyed BOOTSTRAP TOPIC                  writes each input line "KEY VALUE"; prints "VALUE [ERROR]"
 //	probe CLIENT topics BOOTSTRAP TOPIC                creates, lists, describes, grows, deletes
 //	probe franz administer BOOTSTRAP TOPIC             alters settings, deletes before offset 40, asks for folders
 //	probe CLIENT times BOOTSTRAP TOPIC MILLIS          prints the first offset at or after that time
@@ -102,6 +103,8 @@ func run(args []string) error {
 		return c.consume(topic, int(number(args[4])))
 	case "restart":
 		return c.restart(topic, int(number(args[4])), waitForInput)
+	case "keyed":
+		return franz{args[2]}.keyed(topic)
 	case "topics":
 		return c.topics(topic)
 	case "administer":

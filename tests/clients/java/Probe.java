@@ -2,6 +2,7 @@
 //   Probe produce BOOTSTRAP TOPIC CODEC COUNT          keys k0.., values v0.., to partition 0
 //   Probe consume BOOTSTRAP TOPIC COUNT                prints "offset<TAB>key<TAB>value"
 //   Probe restart BOOTSTRAP TOPIC COUNT                idempotent; prints "half", goes on after a line of input
+//   Probe keyed BOOTSTRAP TOPIC                        writes each input line "KEY VALUE"; prints "VALUE [ERROR]"
 //   Probe configure-group BOOTSTRAP GROUP              sets and takes back a setting of a group
 //   Probe topics BOOTSTRAP TOPIC                       creates, lists, describes, grows, configures, deletes
 //   Probe administer BOOTSTRAP TOPIC                 alters settings, deletes before offset 40, asks for folders
@@ -103,6 +104,14 @@ public class Probe {
             for (var f : sent) f.get();
         }
         System.out.println("done");
+    }
+
+    static void keyed(String bootstrap, String topic) {
+        try (var producer = producer(bootstrap)) {
+            new BufferedReader(new InputStreamReader(System.in)).lines().map(line -> line.split(" ")).forEach(words ->
+                    producer.send(new ProducerRecord<>(topic, words[0], words[1]), (metadata, error) ->
+                            System.out.println(words[1] + " " + (error == null ? "" : error.getClass().getName()))));
+        }
     }
 
     static void topics(String bootstrap, String topic) throws Exception {
@@ -277,6 +286,7 @@ public class Probe {
             case "produce" -> produce(a[1], a[2], a[3], Integer.parseInt(a[4]));
             case "consume" -> consume(a[1], a[2], Integer.parseInt(a[3]));
             case "restart" -> restart(a[1], a[2], Integer.parseInt(a[3]));
+            case "keyed" -> keyed(a[1], a[2]);
             case "topics" -> topics(a[1], a[2]);
             case "administer" -> administer(a[1], a[2]);
             case "times" -> times(a[1], a[2], Long.parseLong(a[3]));

@@ -26,6 +26,11 @@ def _call(client: "Client", query: str, *parameters: object) -> list[Any]:
         return [row[0] for row in session.look_up(query, *parameters)]
 
 
+def _in_public(name: str) -> str:
+    """With the search path, two users could resolve one name to different tables, and both hold a lock."""
+    return f"public.{identifier(name)}"
+
+
 def _check_count(count: int) -> None:
     if not 1 <= count <= _RANGE_MAX:
         raise errors.RequestError(f"a range must have 1 to {_RANGE_MAX} values, not {count}", "22003")
@@ -56,7 +61,7 @@ class Counter:
 
     def __init__(self, client: "Client", name: str) -> None:
         self._client = client
-        self._name = identifier(name)
+        self._name = _in_public(name)
 
     def next(self) -> int:
         """Returns one value. At the sequence's MAXVALUE it raises `RequestError` with the code 2200H."""
@@ -97,7 +102,7 @@ class Leases:
         deadline, pause = time.monotonic() + wait, _POLL_MIN_S
         while True:
             sent = time.monotonic()
-            (token,) = _call(self._client, query, identifier(self._table), name, holder, round(ttl * 1000), value)
+            (token,) = _call(self._client, query, _in_public(self._table), name, holder, round(ttl * 1000), value)
             if token is not None:
                 return Lease(name, holder, value, token), sent
             cancelled = cancellation.get()
@@ -127,11 +132,11 @@ class Leases:
         _call(self._client, *self._statement(function, lease))
 
     def _statement(self, function: str, lease: Lease) -> tuple[str, str, str, int]:
-        return f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)", identifier(self._table), lease.name, lease.token
+        return f"SELECT {function}($1::TEXT, $2::TEXT, $3::BIGINT)", _in_public(self._table), lease.name, lease.token
 
     def describe(self, name: str) -> Lease | None:
         """Returns the present holder of a lease or lock, or the leader of an election."""
-        query = f"SELECT name, holder, value, token FROM {identifier(self._table)} WHERE name = $1"
+        query = f"SELECT name, holder, value, token FROM {_in_public(self._table)} WHERE name = $1"
         with contextlib.suppress(errors.NotFoundError):
             for row in self._client._look_up(query, name):
                 return Lease(*row)

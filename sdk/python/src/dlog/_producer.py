@@ -102,6 +102,7 @@ class Producer(Poolable):
         with translating("create a producer"):
             self._handle = confluent_kafka.Producer({**self._settings, **callbacks})
         self._router = Router(self._handle, self._look_up, self._reports.on_delivery, self._timeout)
+        self._router.has_acks = all(str(self._settings.get(name)) != "0" for name in ("acks", "request.required.acks"))
         self._plain = self._router.plain
 
     @property

@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from confluent_kafka import KafkaError, KafkaException, murmur2
 
 from ._resource import WAKE_INTERVAL_S
-from .errors import Error
+from .errors import Error, UsageError
 
 _HASH_SPACE = 1 << 30
 _REFRESH_INTERVAL_S = 1
@@ -95,7 +95,7 @@ class Router:
 
     def __init__(self, handle: Any, look_up: LookUp, report: Callable[[Any, Any], None], timeout: float) -> None:
         self.plain: set[str] = set()  # The topics without ranges.
-        self.resends = True
+        self.resends = self.has_acks = True
         self._handle, self._look_up, self._report, self._timeout = handle, look_up, report, timeout
         self._layouts: dict[str, Ranges] = {}
         self._rejected: list[tuple[_Routed, Any, Any]] = []
@@ -137,6 +137,8 @@ class Router:
             if partition is not None or topic in self.plain:
                 self._handle.produce(topic, value, key, -1 if partition is None else partition, **options)
                 return True
+            if not self.has_acks:
+                raise UsageError(f"{topic!r} has partitioning=range; with acks=0, a split would lose records")
             self._send(_Routed(next(self._sequence), time.monotonic() + self._timeout, topic, value, key, options))
             if self.resends and self._thread is None:
                 self._thread = threading.Thread(target=self._run, name="dlog-router", daemon=True)

@@ -93,7 +93,7 @@ void add_range_targets(const Step& step, const ConsumerGroup& group, const Topic
         const auto found = member.target.find(topic.id);
         owned.push_back(found == member.target.end() ? std::vector<std::int32_t>() : found->second);
     }
-    auto shares = spread_partitions(readable_partitions(step, group.id, topic), owned, false);
+    auto shares = spread_hash_ranges(readable_partitions(step, group.id, topic), owned, false);
     for (std::size_t i = 0; i < shares.size(); ++i) {
         if (!shares[i].empty()) (*subscribers[i])[topic.id] = std::move(shares[i]);
     }

@@ -77,9 +77,9 @@ PartitionNumbers readable_partitions(const Step& step, std::string_view group_id
     return readable;
 }
 
-std::vector<PartitionNumbers> spread_partitions(std::span<const std::int32_t> partitions,
-                                                std::span<const PartitionNumbers> owned,
-                                                bool waits_for_revocation) {
+std::vector<PartitionNumbers> spread_hash_ranges(std::span<const std::int32_t> partitions,
+                                                 std::span<const PartitionNumbers> owned,
+                                                 bool waits_for_revocation) {
     std::vector<PartitionNumbers> shares(owned.size());
     if (owned.empty()) return shares;
     std::map<std::int32_t, std::set<std::size_t>> owners;
@@ -117,7 +117,7 @@ void assign_hash_ranges(const Step& step, ClassicGroup& group, const Caller& lea
     std::map<std::string_view, std::map<std::string_view, PartitionNumbers>> by_member;
     for (const auto& [name, subscribers] : topics) {
         const PartitionNumbers readable = readable_partitions(step, group.id, subscribers.topic);
-        auto shares = spread_partitions(readable, subscribers.owned, true);
+        auto shares = spread_hash_ranges(readable, subscribers.owned, true);
         for (std::size_t i = 0; i < shares.size(); ++i) {
             if (!shares[i].empty()) by_member[subscribers.ids[i]][name] = std::move(shares[i]);
         }

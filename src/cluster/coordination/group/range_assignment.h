@@ -24,7 +24,7 @@ namespace dlog::coordination {
 /// Spreads the sorted `partitions` evenly over members, each of which keeps as many of its `owned`
 /// ones as it can. With `waits_for_revocation`, a partition that another member owns is left out,
 /// as in the cooperative protocol (KIP-429). Returns each member's sorted partitions.
-[[nodiscard]] std::vector<std::vector<std::int32_t>> spread_partitions(
+[[nodiscard]] std::vector<std::vector<std::int32_t>> spread_hash_ranges(
     std::span<const std::int32_t> partitions, std::span<const std::vector<std::int32_t>> owned,
     bool waits_for_revocation);
 

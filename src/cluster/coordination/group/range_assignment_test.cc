@@ -94,9 +94,9 @@ TEST_CASE("a group gets the children of a split or merge once it has committed t
 TEST_CASE("partitions with ranges are spread evenly, and move only after their revocation") {
     const std::vector<std::int32_t> partitions{3, 5, 8, 9, 12};
     const RangeShares owned{{0, 3, 5, 8, 9}, {}, {12}};
-    CHECK(spread_partitions(partitions, owned, false) == RangeShares{{3, 5}, {8, 9}, {12}});
-    CHECK(spread_partitions(partitions, owned, true) == RangeShares{{3, 5}, {}, {12}});
-    CHECK(spread_partitions(partitions, RangeShares{{3, 5}, {3}}, true) ==
+    CHECK(spread_hash_ranges(partitions, owned, false) == RangeShares{{3, 5}, {8, 9}, {12}});
+    CHECK(spread_hash_ranges(partitions, owned, true) == RangeShares{{3, 5}, {}, {12}});
+    CHECK(spread_hash_ranges(partitions, RangeShares{{3, 5}, {3}}, true) ==
           RangeShares{{5, 8, 12}, {9}});
 }
 

@@ -52,7 +52,7 @@ port::Task<int> print_counter(Session& session, std::string name, std::int64_t c
     const auto sql =
         co_await client::SqlSession::open(&session.cluster, session.deadline(), session.timeout);
     if (!sql) co_return tell(sql.error());
-    const std::string quoted = in_quotes(name, '"');
+    const std::string quoted = "public." + in_quotes(name, '"');
     const std::string select =
         "SELECT nextval(" + in_quotes(quoted, '\'') + ") FROM range(" + std::to_string(count) + ')';
     std::string text;

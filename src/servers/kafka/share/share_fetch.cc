@@ -285,6 +285,8 @@ class ShareRequest {
         const bool is_first = !std::exchange(part->is_visited, true);
         const auto log = owner->shard.find(place.topic, number);
         if (log == nullptr) co_return owner->missing_error(place.topic, ErrorCode::kUnknownTopicId);
+        const node::TopicView* const topic = owner->view->find(place.topic);
+        if (topic == nullptr || topic->is_hidden()) co_return ErrorCode::kUnknownTopicId;
         const bool is_latest =
             is_first ? (co_await find_confirmed(*owner, place.topic, number)).has_value()
                      : log->leadership().knows_committed && log->may_serve_reads();

@@ -81,10 +81,7 @@ void ShareLeader::refresh() {
 Task<std::optional<Offset>> ShareLeader::initial_offset(const access::Caller* opener) {
     const Offset start = node::visible_start(core_, *log_);
     const Offset end = log_->readable_to(settings_.isolation);
-    // A split or merge moves a group's traffic to a partition that the group has never read.
-    const node::TopicView* const topic = core_.view->find(log_->key().topic_id);
-    if (settings_.starts_earliest || (topic != nullptr && topic->ranges != nullptr))
-        co_return start;
+    if (settings_.starts_earliest) co_return start;
     if (!settings_.start_age) co_return end;
     const Timestamp since{
         std::max<std::int64_t>(core_.ports.clock.wall_now().ms - settings_.start_age->ms(), 0)};

@@ -14,7 +14,7 @@ public final class Counter {
 
     Counter(DLogClient client, String name) {
         this.client = client;
-        this.name = Session.identifier(name);
+        this.name = "public." + Session.identifier(name);
     }
 
     static int checkCount(int count) {

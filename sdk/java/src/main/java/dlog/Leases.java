@@ -21,7 +21,7 @@ public final class Leases {
 
     Leases(DLogClient client, String table) {
         this.client = client;
-        this.table = Session.identifier(table);
+        this.table = "public." + Session.identifier(table);
     }
 
     private static String uniqueHolder() { return "dlog-java-" + UUID.randomUUID(); }

@@ -33,7 +33,8 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
                 "max.block.ms", timeoutMs), settings);
         kafka = Errors.call("create a producer", READS,
                 () -> new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer()));
-        router = new Router(client, kafka, !settings.containsKey("transactional.id"));
+        router = new Router(client, kafka, !settings.containsKey("transactional.id"),
+                !"0".equals(String.valueOf(all.get("acks"))));
         client.adopt(this);
     }
 

@@ -29,16 +29,18 @@ final class Router {
     private final DLogClient client;
     private final KafkaProducer<byte[], byte[]> kafka;
     private final boolean resends;
+    private final boolean hasAcks;
     private final Set<String> plain = ConcurrentHashMap.newKeySet();
     private final Map<String, Ranges> layouts = new HashMap<>();
     private final BlockingQueue<Routed> rejected = new LinkedBlockingQueue<>();
     private final AtomicBoolean scheduled = new AtomicBoolean();
     private long sequence;
 
-    Router(DLogClient client, KafkaProducer<byte[], byte[]> kafka, boolean resends) {
+    Router(DLogClient client, KafkaProducer<byte[], byte[]> kafka, boolean resends, boolean hasAcks) {
         this.client = client;
         this.kafka = kafka;
         this.resends = resends;
+        this.hasAcks = hasAcks;
     }
 
     /** The callback may be null. */
@@ -48,6 +50,7 @@ final class Router {
         synchronized (this) {
             if (!rejected.isEmpty()) settle();
             if (layouts.containsKey(topic) || refresh(topic)) {
+                if (!hasAcks) throw new DLogException.Usage("'" + topic + "' has partitioning=range, which needs acks");
                 var routed = new Routed(sequence++, client.deadline(), record, callback, new CompletableFuture<>());
                 send(routed);
                 return routed.result;

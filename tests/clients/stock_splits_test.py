@@ -1,0 +1,62 @@
+"""Stock clients on a topic with partitioning=range."""
+
+import pytest
+from dlog_command import dlog
+from key_order import by_key, keyed_lines
+from keyed_producers import KEYED_CLIENTS, KeyedProducer
+from members import join, wait_for
+from selection import one_by_default
+
+BRISK = {"auto_commit_interval_ms": "100", "heartbeat_interval_ms": "200"}
+KIP_848 = {"auto_commit_interval_ms": "100", "group_protocol": "consumer"}
+# The members would skip the first records of each child if `latest` applied.
+MEMBERS = {
+    "librdkafka": ("confluent-kafka", BRISK | {"auto_offset_reset": "latest"}),
+    "librdkafka-cooperative": ("confluent-kafka", BRISK | {"partition_assignment_strategy": "cooperative-sticky"}),
+    "librdkafka-848": ("confluent-kafka", KIP_848),
+    "java": ("java", BRISK | {"auto_offset_reset": "latest"}),
+    "java-848": ("java", KIP_848),
+    "franz-go": ("franz-go", {}),
+    "kafka-python": ("kafka-python", BRISK),
+}
+
+
+@pytest.fixture
+def ranged(request, broker, topic):
+    if request.config.getoption("--against") == "kafka":
+        pytest.skip("Kafka has no partitioning=range")
+    dlog(broker, "topic", "create", topic, "--partitions", 1, "-c", "partitioning=range")
+    return topic
+
+
+@pytest.mark.parametrize("member", one_by_default("librdkafka", MEMBERS))
+def test_a_group_reads_each_key_in_order(broker, ranged, member):
+    def write(first: int, *words: object) -> None:
+        dlog(broker, "produce", ranged, "-K", ":", *words, text=keyed_lines(range(first, first + 100)))
+
+    client, settings = member
+    write(0, "--transactional-id", ranged)  # The parent ends with a marker.
+    dlog(broker, "topic", "split", ranged, 0)
+    dlog(broker, "topic", "split", ranged, 1)  # The group never commits this empty partition.
+    write(100)
+    with join(client, broker, ranged, ranged, **settings) as one:
+        wait_for(lambda: len(one.rows) >= 200, "the member reads the children", [one])
+        dlog(broker, "topic", "merge", ranged, 4, 2)
+        write(200)
+        wait_for(lambda: one.assigned == {3, 5} and len(one.rows) >= 300, "the member follows the merge", [one])
+        values = [value for *_, value in one.leave()]
+    # A rebalance may repeat records.
+    assert by_key(dict.fromkeys(values)) == by_key(range(300))
+
+
+@pytest.mark.parametrize("client", one_by_default("confluent-kafka", KEYED_CLIENTS))
+def test_a_producer_gets_an_error_for_each_record_that_it_misplaces(broker, ranged, client):
+    with KeyedProducer(client, broker.bootstrap, ranged) as producer:
+        producer.send_round()
+        assert not producer.flush()
+        dlog(broker, "topic", "split", ranged, 0)
+        producer.send_round()
+        failed = producer.flush()
+    assert failed and all("INVALID" in error.upper() for error in failed.values())
+    stored = dlog(broker, "consume", ranged).split()
+    assert by_key(stored) == by_key(value for value in range(producer.sent) if value not in failed)
