@@ -9,6 +9,7 @@ import dlog
 import dlog.aio
 import psycopg
 import pytest
+from dlog_command import dlog_at
 from node import BINARY, Node, NodeCluster, node_environment
 from waiting import PATIENCE_S, eventually
 
@@ -97,6 +98,14 @@ def test_a_limit_in_a_subquery_also_limits_its_calls(client, name):
     client.execute(f"CREATE SEQUENCE {name}")
     client.execute(f"SELECT count(*) FROM (SELECT nextval('{name}') FROM range(100) LIMIT 3) AS x")
     assert client.counter(name).next() == 4
+
+
+def test_a_view_and_a_repartition_cannot_issue_ids_or_tokens_again(node, client, name):
+    client.execute(f"CREATE TABLE {name}_t (n INT)")
+    with pytest.raises(dlog.Error, match="cannot call snowflake_id"):
+        client.execute(f"CREATE MATERIALIZED VIEW {name}_v AS SELECT n, snowflake_id() AS id FROM {name}_t")
+    client.leases(name).acquire("job")
+    assert "lease table" in dlog_at(node.address, "topic", "repartition", name, f"{name}_2", "--partitions", 2, code=1)
 
 
 def test_a_lock_is_renewed_until_it_is_lost(client, name):

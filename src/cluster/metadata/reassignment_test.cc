@@ -326,6 +326,13 @@ TEST_CASE("draining leaves alone what moves away already, and turns what moves t
     CHECK(cluster.state.load_of(NodeId(4)) == NodeLoad{});
 }
 
+TEST_CASE("draining waits while every node that could take a replica is down") {
+    MovingCluster cluster;
+    CHECK(cluster.ask(DrainNode{NodeId(3)}).code == ErrorCode::kNone);
+    const DrainPlan plan = plan_drain(cluster.state, NodeId(3), 0, SIZE_MAX, nodes_of({4, 5, 6}));
+    CHECK((plan.moves.empty() && plan.left == 1));
+}
+
 TEST_CASE("what has nowhere to go is named") {
     MovingCluster cluster;
     CHECK(cluster.create_on("small", nodes_of({1})).code == ErrorCode::kNone);

@@ -51,7 +51,7 @@ port::Task<client::Result<planner::StatusEntries>> read_autopilot(Session& sessi
         }
         if (outcome) co_return entries;
         if (!outcome.error().is_retriable() ||
-            session.ports.clock.now() + 2 * kControllerRetryPause >= deadline)
+            session.ports.clock.now() + kControllerRetryPause * 2 >= deadline)
             co_return unexpected(outcome.error());
     }
 }
