@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/joined.h"
 #include "base/hex.h"
+#include "base/joined.h"
 #include "base/key_partition.h"
 #include "base/split.h"
 
@@ -232,9 +232,9 @@ HashRanges::Checked HashRanges::sealed_at(
 HashRanges::Checked HashRanges::promoted(std::int32_t partition_count) const {
     std::vector<HashRange> next = ranges_;
     for (HashRange& range : next) range.barrier = kNoBarrier;
-    if (partition_count > size()) {
+    if (partition_count != size()) {
         const HashRange whole{0, kHashSpace - 1};
-        next.resize(static_cast<std::size_t>(partition_count), whole);
+        next.resize(static_cast<std::size_t>(partition_count - 1), whole);
         for (HashRange& range : next) range.state = HashRange::State::kSealed;
         next.push_back(whole);
     }

@@ -80,8 +80,10 @@ TEST_CASE("a promoted copy forgets its barriers, and orders the partitions that 
     CHECK(ranges.promoted(3).value().at(0).barrier == kNoBarrier);
     CHECK(writable_in(ranges.promoted(3).value()) == RangeNumbers{1, 2});
     const HashRanges grown = ranges.promoted(5).value();
-    CHECK(writable_in(grown) == RangeNumbers{5});
+    CHECK(writable_in(grown) == RangeNumbers{4});
     CHECK(grown.parents_of(3) == RangeNumbers{1, 2});
+    CHECK(ranges.promoted(kHashRangesMax).value().size() == kHashRangesMax);
+    CHECK(ranges.promoted(1).value() == HashRanges::even(1).value());
 }
 
 TEST_CASE("through random changes, a key only moves to higher partitions, up to the limit") {

@@ -2,11 +2,13 @@
 
 import contextlib
 import json
+import struct
 import subprocess
 import threading
 
 import confluent_kafka.admin
 import pytest
+import wire
 from dlog_command import dlog, dlog_at
 from messages import Client
 from node import BINARY, Node, NodeCluster
@@ -121,14 +123,12 @@ def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tm
 def test_a_client_that_saturates_a_core_is_limited_and_released(tmp_path):
     with Node(tmp_path / "node", {"autopilot-mode": "act", "autopilot-interval-ms": "300", "cores": "1"}) as node:
         dlog(node, "topic", "create", "t")
-        flood = [BINARY, "bench", "produce", "t", "-n", "1000000000", "--size", "100", "-X", "client.id=flood"]
-        flood += ["--batch-size", "100", "--linger-ms", "0", "--acks", "0", "--no-idempotent", "-b", node.bootstrap]
+        body = wire.Connection.produce_body("t", 0, wire.Batch([b"x"]).encode(), acks=0)
+        request = wire.sized(struct.pack(">hhi", wire.PRODUCE, 7, 1) + wire.text("flood") + body)
         pace = threading.Event()
         with Client(node.bootstrap) as quiet, repeating(lambda: (quiet.ask("ApiVersions", 3), pace.wait(0.02))):
-            with contextlib.ExitStack() as stack:
-                for _ in range(3):
-                    stack.callback(stack.enter_context(subprocess.Popen(flood, stdout=subprocess.DEVNULL)).kill)
+            with Client(node.bootstrap) as flood, repeating(lambda: flood.socket.sendall(request * 1000)):
                 limit = eventually(lambda: status(node)["limits"], "a limit")[0]
-                assert limit["client"] == "client-id flood"
+                assert limit["client"] == status(node)["nodes"][0]["top_client"] == "client-id flood"
                 eventually(lambda: node.metric("dlog_autopilot_throttled_requests_total") > 0, "throttling")
             eventually(lambda: decisions(node, "lift-limit"), "the limit is lifted")

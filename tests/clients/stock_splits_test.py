@@ -60,3 +60,20 @@ def test_a_producer_gets_an_error_for_each_record_that_it_misplaces(broker, rang
     assert failed and all("INVALID" in error.upper() for error in failed.values())
     stored = dlog(broker, "consume", ranged).split()
     assert by_key(stored) == by_key(value for value in range(producer.sent) if value not in failed)
+
+
+def test_lag_and_a_reset_cover_the_children_that_a_group_has_not_read(tmp_path):
+    with Node(tmp_path / "node") as node:
+        dlog(node, "topic", "create", "t", "--partitions", 1, "-c", "partitioning=range")
+        dlog(node, "produce", "t", text="old\n" * 5)
+        dlog(node, "group", "reset", "g", "--topic", "t", "--to", "end")
+        dlog(node, "topic", "split", "t", 0)
+        dlog(node, "produce", "t", text="new\n" * 20)
+
+        def lags():
+            (group,) = json.loads(dlog(node, "group", "describe", "g", "--json"))
+            return sum(one["lag"] for one in group["offsets"]), node.metric("dlog_group_lag_records")
+
+        eventually(lags, equals=(20, 20))
+        dlog(node, "group", "reset", "g", "--to", "end")
+        eventually(lags, equals=(0, 0))

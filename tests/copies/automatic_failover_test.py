@@ -65,7 +65,7 @@ def test_a_frozen_source_is_failed_over_and_is_fenced_when_it_resumes(tmp_path, 
         assert mirror("arm", east, west, *witness, *limits).stdout == "armed automatic failover\n"
         produce(east, "apples")
         eventually(lambda: values(west), equals=["apples"], ignoring=AssertionError)
-        eventually(lambda: "dlog_mirror_failover_ready 1" in metrics(port), "the mirror is ready", ignoring=OSError)
+        eventually(lambda: "\ndlog_mirror_failover_ready 1" in metrics(port), "the mirror is ready", ignoring=OSError)
 
         os.kill(east.pid, signal.SIGSTOP)
         try:

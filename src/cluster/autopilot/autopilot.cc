@@ -69,11 +69,16 @@ Outcome pending_outcome(const Decision& decision) {
 
 std::string node_json(const planner::NodeSummary& node) {
     constexpr std::string_view kHealths[] = {"up", "flapping", "down", "lost"};
+    const auto& clients = node.busiest_core.clients;
+    const planner::ClientLoad top = clients.empty() ? planner::ClientLoad() : clients.front();
     return json_object({{"node", std::to_string(node.id.value)},
                         {"state", json_string(kHealths[std::to_underlying(node.health)])},
                         {"traffic_bytes_per_second", decimal(node.traffic, 0)},
                         {"disk_used", decimal(node.disk, 4)},
-                        {"replicas", std::to_string(node.replicas)}});
+                        {"replicas", std::to_string(node.replicas)},
+                        {"core_busy", decimal(node.busiest_core.busy, 4)},
+                        {"top_client", json_string(top.name)},
+                        {"top_client_share", decimal(top.share, 4)}});
 }
 
 std::string limit_json(const planner::ClientLimit& limit) {

@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
-#include "metadata/preferred_leader_delay.h"
+#include "control/preferred_leader_delay.h"
 #include "port/sync.h"
 #include "port/task.h"
 
@@ -50,7 +50,7 @@ class PreferredLeaders {
         const consensus::raft::GroupId& group) const;
 
     node::Core& core_;
-    metadata::PreferredLeaderDelay returns_;
+    PreferredLeaderDelay returns_;
     /// Partitions led by this core that prefer another node, each with the earliest time of the
     /// next attempt.
     std::map<consensus::raft::GroupId, Instant> displaced_;

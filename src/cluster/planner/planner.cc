@@ -38,6 +38,9 @@ Plan Planner::plan(const Observation& seen, const Settings& settings) {
     for (const Host& host : model.hosts) {
         plan.nodes.push_back(
             {host.node->id, host.history->health, host.traffic, host.disk(), host.replica_count});
+        const std::vector<CoreLoad>& cores = host.node->cores;
+        if (!cores.empty())
+            plan.nodes.back().busiest_core = std::ranges::max(cores, {}, &CoreLoad::busy);
         is_filling |= host.node->is_filling && host.history->next_fill > 0;
     }
     repair_replicas(model, seen.now);

@@ -21,6 +21,7 @@ struct NodeSummary {
     double traffic = 0;  ///< Bytes per second, smoothed.
     double disk = 0;     ///< The used fraction.
     std::size_t replicas = 0;
+    CoreLoad busiest_core = {};
 };
 
 struct Plan {

@@ -28,7 +28,6 @@ SealerWork work_on(const node::TopicView* topic) {
     SealerWork work = SealerWork::kNone;
     if (topic == nullptr || topic->ranges == nullptr || topic->config.is_copy || topic->is_hidden())
         return work;
-    if (topic->partition_count() < topic->ranges->size()) return SealerWork::kUnblock;
     for (std::int32_t i = 0; i < topic->ranges->size(); ++i) {
         const HashRange& range = topic->ranges->at(i);
         if (range.is_open() || range.barrier == Offset(0)) continue;
@@ -98,13 +97,6 @@ Task<void> Sealer::update(TopicId id) {
     const node::TopicView& topic = *view->find(id);
     const HashRanges& ranges = *topic.ranges;
     control::Controller& controller = *core_.shared.controller;
-    if (topic.partition_count() < ranges.size()) {
-        // A mirror was promoted after it had copied a layout, but before it added the partitions.
-        metadata::CreatePartitions growth;
-        growth.topics.push_back({topic.topic->name, ranges.size(), std::nullopt});
-        (void)co_await controller.change(std::move(growth));
-        co_return;
-    }
     metadata::SetBarriers request{.topic = id, .expected_layout = ranges.text(), .barriers = {}};
     std::vector<Task<void>> calls;
     for (std::int32_t i = 0; i < ranges.size(); ++i) {

@@ -769,7 +769,6 @@ Task<Result<void>> Creator::check_topics() {
         }
         if (found != ids.end() && found->second != topic.definition.id) {
             deleted_.insert(name);
-            manifest_.incomplete.insert(name);
             leave_out(name, Error("it was deleted and created again", std::string(kRunAgain)));
         } else if (found == ids.end() && !deleted_.contains(name)) {
             // The topic list also omits topics that currently have an error, so confirm the

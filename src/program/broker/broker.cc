@@ -17,6 +17,7 @@
 #include "control/controller_calls.h"
 #include "control/controller_recovery.h"
 #include "control/membership.h"
+#include "control/preferred_leader_delay.h"
 #include "control/replica_rebalancer.h"
 #include "control/replica_repair.h"
 #include "guard/core_guard.h"
@@ -26,7 +27,6 @@
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "kafka/internal_produce.h"
-#include "metadata/preferred_leader_delay.h"
 #include "metadata/settings/tiering.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -179,7 +179,7 @@ replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     config.groups.activation = node.activation * kActivationTimeoutFactor;
     config.groups.restart_skip = static_cast<std::int32_t>(now.ms % kRestartSkipMax);
     config.groups.clock_term = node::first_epoch(now);
-    config.yields_for = metadata::kClientBackoff;
+    config.yields_for = control::kClientBackoff;
     return config;
 }
 

@@ -73,7 +73,7 @@ TEST_CASE("a node that was lost leads again once clients can follow, not before"
     nodes.world.run_for(seconds(5));
     CHECK(leaders_as_seen_by(nodes, 1).nodes.count(2) == 0);
     CHECK_MESSAGE(await_preferred(nodes, seconds(15)), nodes.world.last_lines(60));
-    CHECK(nodes.world.now() >= lost + metadata::kClientBackoff);
+    CHECK(nodes.world.now() >= lost + control::kClientBackoff);
 }
 
 TEST_CASE("a node that has just come back leaves the partitions of the next one lost to others") {

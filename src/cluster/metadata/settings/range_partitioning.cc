@@ -119,8 +119,7 @@ std::expected<std::vector<Record>, Rejection> grow_hash_ranges(const TopicState&
     };
     if (more.parents.empty()) {
         // A copy gets its partitions and its layout in separate steps, in either order.
-        if (ranges == nullptr || more.count <= (is_copy ? kHashRangesMax - 1 : ranges->size()))
-            return {};
+        if (ranges == nullptr || (is_copy && more.count <= kHashRangesMax)) return {};
         return fail("has partitioning=range: add partitions with `dlog topic split`.");
     }
     if (ranges == nullptr) return fail("was not created with partitioning=range.");

@@ -56,7 +56,7 @@ port::Task<client::Result<planner::StatusEntries>> read_autopilot(Session& sessi
     }
 }
 
-std::string member_text(const sasl::Json& object, std::string_view name) {
+std::string status_field_text(const sasl::Json& object, std::string_view name) {
     const auto number = object.number(name);
     return number ? decimal(*number, 0) : printable(object.text(name).value_or(""));
 }
@@ -64,16 +64,17 @@ std::string member_text(const sasl::Json& object, std::string_view name) {
 std::string autopilot_nodes_text(const sasl::Json& status) {
     std::vector<std::vector<std::string>> rows{{"node", "state", "traffic", "disk", "replicas"}};
     for (const sasl::Json& node : status.objects(planner::kNodesSection)) {
-        rows.push_back({member_text(node, "node"), member_text(node, "state"),
+        rows.push_back({status_field_text(node, "node"), status_field_text(node, "state"),
                         planner::rate_text(node.number("traffic_bytes_per_second").value_or(0)),
                         planner::percent_text(node.number("disk_used").value_or(0)),
-                        member_text(node, "replicas")});
+                        status_field_text(node, "replicas")});
     }
     std::string text = rows.size() > 1 ? table_text(std::move(rows)) : "";
     for (const sasl::Json& limit : status.objects(planner::kLimitsSection)) {
-        text += member_text(limit, "client") + " is limited to " +
+        text += status_field_text(limit, "client") + " is limited to " +
                 planner::percent_text(limit.number("share").value_or(0)) + " of core " +
-                member_text(limit, "core") + " on node " + member_text(limit, "node") + '\n';
+                status_field_text(limit, "core") + " on node " + status_field_text(limit, "node") +
+                '\n';
     }
     return text;
 }
@@ -81,20 +82,21 @@ std::string autopilot_nodes_text(const sasl::Json& status) {
 std::string decisions_text(const std::vector<sasl::Json>& decisions, bool has_times) {
     std::string text;
     for (const sasl::Json& one : decisions) {
-        text += "  " + (has_times ? member_text(one, "time") + "  " : "") +
-                member_text(one, "state") + "  " + member_text(one, "subject") + ": " +
-                member_text(one, "change") + "\n      " + member_text(one, "reason") + '\n';
+        text += "  " + (has_times ? status_field_text(one, "time") + "  " : "") +
+                status_field_text(one, "state") + "  " + status_field_text(one, "subject") + ": " +
+                status_field_text(one, "change") + "\n      " + status_field_text(one, "reason") +
+                '\n';
     }
     return text;
 }
 
 std::string autopilot_text(const sasl::Json& status) {
-    const std::string mode = member_text(status, "autopilot.mode");
+    const std::string mode = status_field_text(status, "autopilot.mode");
     std::string text = "autopilot  mode=" + mode +
-                       "  controller=" + member_text(status, "autopilot.controller") +
-                       "  moves in progress=" + member_text(status, "autopilot.moves") + '\n';
+                       "  controller=" + status_field_text(status, "autopilot.controller") +
+                       "  moves in progress=" + status_field_text(status, "autopilot.moves") + '\n';
     if (!status.is_null("autopilot.paused"))
-        text += "balancing is paused: " + member_text(status, "autopilot.paused") + '\n';
+        text += "balancing is paused: " + status_field_text(status, "autopilot.paused") + '\n';
     text += autopilot_nodes_text(status);
     const std::vector<sasl::Json> pending = status.objects(planner::kPendingSection);
     const double hidden = status.number("autopilot.pending").value_or(0) - std::ssize(pending);

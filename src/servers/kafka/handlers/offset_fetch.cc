@@ -1,4 +1,6 @@
 /// OffsetFetch: committed offsets. From version 8 on, a request can name several groups (KIP-709).
+#include <algorithm>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -84,13 +86,30 @@ void keep_distinct_partitions(GroupRequest& asked) {
 port::Task<void> set_to_log_start(node::Core* core, coordinators::LogPlace place,
                                   std::int64_t* offset, ErrorCode* error) {
     const auto start = co_await splits::measure_start(core, place);
-    if (start) *offset = start->value;
+    if (start) *offset = std::max(*offset, start->value);
     if (!start) *error = ErrorCode::kCoordinatorLoadInProgress;
 }
 
+/// Lists the partitions that the group has yet to read, so that its lag includes them.
+void add_unread_ranges(const node::MetadataSnapshot& view, GroupResponse& answer) {
+    for (auto& topic : answer.topics) {
+        const node::TopicView* const known = view.find(topic.name);
+        if (known == nullptr || known->ranges == nullptr) continue;
+        std::set<std::int32_t> listed;
+        for (const auto& one : topic.partitions) listed.insert(one.partition_index);
+        for (std::int32_t i = 0; i < known->ranges->size() && known->has(i); ++i) {
+            if (listed.contains(i) || known->ranges->at(i).barrier == Offset(0)) continue;
+            auto& added = topic.partitions.emplace_back();
+            added.partition_index = i;
+            added.committed_offset = -1;
+        }
+    }
+}
+
 /// Starts a partition of a topic with partitioning=range at its beginning if the group has no
-/// offset for it. With auto.offset.reset=latest, a consumer would skip the first records of a
-/// child, and would never commit a parent that it has skipped, for which its children wait.
+/// offset for it, or if it is sealed and retention has passed the offset. With
+/// auto.offset.reset=latest, a consumer would skip the first records of a child, and would never
+/// commit a parent that it has skipped, for which its children wait.
 port::Task<ErrorCode> add_range_starts(node::Core* core, GroupResponse* answer) {
     ErrorCode error = ErrorCode::kNone;
     std::vector<port::Task<void>> lookups;
@@ -98,10 +117,13 @@ port::Task<ErrorCode> add_range_starts(node::Core* core, GroupResponse* answer) 
         const node::TopicView* const known = core->view->find(topic.name);
         if (known == nullptr || known->ranges == nullptr) continue;
         for (auto& one : topic.partitions) {
-            if (one.committed_offset >= 0 || one.error_code != ErrorCode::kNone) continue;
-            if (!known->has(one.partition_index)) continue;
-            lookups.push_back(set_to_log_start(core,
-                                               {known->topic->id, PartitionId(one.partition_index)},
+            const std::int32_t number = one.partition_index;
+            if (one.error_code != ErrorCode::kNone || !known->has(number)) continue;
+            const bool is_unfinished_parent =
+                known->ranges->has(number) && !known->ranges->at(number).is_open() &&
+                Offset(one.committed_offset) < known->ranges->at(number).barrier;
+            if (one.committed_offset >= 0 && !is_unfinished_parent) continue;
+            lookups.push_back(set_to_log_start(core, {known->topic->id, PartitionId(number)},
                                                &one.committed_offset, &error));
         }
     }
@@ -129,9 +151,11 @@ port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked
         std::erase_if(answer.topics,
                       [&](const auto& topic) { return !is_topic_listed(*request, topic.name); });
     }
-    if (!is_for_all && core.view->has_hash_ranges()) {
+    if (core.view->has_hash_ranges()) {
+        if (is_for_all) add_unread_ranges(*core.view, answer);
         const ErrorCode error = co_await add_range_starts(&core, &answer);
-        if (error != ErrorCode::kNone) co_return rejected_group(asked, error);
+        // One offline partition must not hide all offsets from a backup or a lag monitor.
+        if (error != ErrorCode::kNone && !is_for_all) co_return rejected_group(asked, error);
     }
     if (is_by_id) fill_ids(*core.view, answer);
     for (auto& topic : unknown) answer.topics.push_back(std::move(topic));

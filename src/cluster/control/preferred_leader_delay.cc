@@ -1,8 +1,8 @@
-#include "metadata/preferred_leader_delay.h"
+#include "control/preferred_leader_delay.h"
 
 #include <algorithm>
 
-namespace dlog::metadata {
+namespace dlog::control {
 
 namespace {
 
@@ -46,4 +46,4 @@ Duration PreferredLeaderDelay::rest_after(std::size_t absences) const {
     return std::min(rest, wait_max_);
 }
 
-}  // namespace dlog::metadata
+}  // namespace dlog::control

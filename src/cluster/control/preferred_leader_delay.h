@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 
-namespace dlog::metadata {
+namespace dlog::control {
 
 /// After a node fails, clients may wait this long before they reconnect to it (librdkafka:
 /// reconnect.backoff.max.ms, 10 s from the last attempt). Until then they cannot reach the
@@ -43,4 +43,4 @@ class PreferredLeaderDelay {
     std::map<NodeId, Node> nodes_;
 };
 
-}  // namespace dlog::metadata
+}  // namespace dlog::control

@@ -1,8 +1,8 @@
-#include "metadata/preferred_leader_delay.h"
+#include "control/preferred_leader_delay.h"
 
 #include <doctest/doctest.h>
 
-namespace dlog::metadata {
+namespace dlog::control {
 namespace {
 
 constexpr NodeId kNode{2};
@@ -66,4 +66,4 @@ TEST_CASE("what is said twice changes no wait") {
 }
 
 }  // namespace
-}  // namespace dlog::metadata
+}  // namespace dlog::control
