@@ -31,7 +31,7 @@ def partitions(node, topic: str) -> list:
 
 
 @contextlib.contextmanager
-def repeating(step, threads: int = 1):
+def repeating(step):
     """Calls `step` until the block ends."""
     ended = threading.Event()
 
@@ -39,15 +39,13 @@ def repeating(step, threads: int = 1):
         while not ended.is_set():
             step()
 
-    workers = [threading.Thread(target=repeat) for _ in range(threads)]
-    for worker in workers:
-        worker.start()
+    worker = threading.Thread(target=repeat)
+    worker.start()
     try:
         yield
     finally:
         ended.set()
-        for worker in workers:
-            worker.join()
+        worker.join()
 
 
 def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
@@ -122,12 +120,17 @@ def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tm
 @pytest.mark.full
 def test_a_client_that_saturates_a_core_is_limited_and_released(tmp_path):
     with Node(tmp_path / "node", {"autopilot-mode": "act", "autopilot-interval-ms": "300", "cores": "1"}) as node:
-        dlog(node, "topic", "create", "t")
-        body = wire.Connection.produce_body("t", 0, wire.Batch([b"x"]).encode(), acks=0)
-        request = wire.sized(struct.pack(">hhi", wire.PRODUCE, 7, 1) + wire.text("flood") + body)
-        pace = threading.Event()
+        dlog(node, "topic", "create", "t", "--partitions", 64)
+        all_metadata = wire.sized(struct.pack(">hhi", 3, 1, 1) + wire.text("flood") + struct.pack(">i", -1))
+        flood, pace = Client(node.bootstrap), threading.Event()
+
+        def request_metadata():
+            flood.socket.sendall(all_metadata * 1000)
+            for _ in range(1000):
+                flood.stream.read(struct.unpack(">i", flood.stream.read(4))[0])
+
         with Client(node.bootstrap) as quiet, repeating(lambda: (quiet.ask("ApiVersions", 3), pace.wait(0.02))):
-            with Client(node.bootstrap) as flood, repeating(lambda: flood.socket.sendall(request * 1000)):
+            with flood, repeating(request_metadata):
                 limit = eventually(lambda: status(node)["limits"], "a limit")[0]
                 assert limit["client"] == status(node)["nodes"][0]["top_client"] == "client-id flood"
                 eventually(lambda: node.metric("dlog_autopilot_throttled_requests_total") > 0, "throttling")

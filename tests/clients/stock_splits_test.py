@@ -1,12 +1,17 @@
 """Stock clients on a topic with partitioning=range."""
 
+import json
+
 import pytest
 from dlog_command import dlog
 from key_order import by_key, keyed_lines
 from keyed_producers import KEYED_CLIENTS, KeyedProducer
 from members import join, wait_for
+from node import Node
 from selection import one_by_default
+from waiting import eventually
 
+LAG = 'dlog_group_lag_records{group="g",topic="t"}'
 BRISK = {"auto_commit_interval_ms": "100", "heartbeat_interval_ms": "200"}
 KIP_848 = {"auto_commit_interval_ms": "100", "group_protocol": "consumer"}
 # The members would skip the first records of each child if `latest` applied.
@@ -72,8 +77,8 @@ def test_lag_and_a_reset_cover_the_children_that_a_group_has_not_read(tmp_path):
 
         def lags():
             (group,) = json.loads(dlog(node, "group", "describe", "g", "--json"))
-            return sum(one["lag"] for one in group["offsets"]), node.metric("dlog_group_lag_records")
+            return sum(one["lag"] for one in group["partitions"]), node.metric(LAG)
 
-        eventually(lags, equals=(20, 20))
+        eventually(lags, equals=(20, 20), ignoring=TypeError)
         dlog(node, "group", "reset", "g", "--to", "end")
         eventually(lags, equals=(0, 0))

@@ -8,12 +8,11 @@ namespace dlog::planner {
 
 namespace {
 
-constexpr double kSaturated = 0.9;
+constexpr double kSaturated = 0.8;
 /// A crowding client causes this fraction of the core's work, and this fraction of its clients'.
+/// The first is low because only about half of a request's cost is spent in its handler.
 constexpr double kShareOfCore = 0.3;
 constexpr double kShareOfClients = 2.0 / 3;
-/// Below this fraction, the core is busy with work that no limit would reduce.
-constexpr double kClientsShareOfCore = 0.5;
 /// Fewer requests of other clients, such as those of a dashboard, are not worth a limit.
 constexpr double kOtherRequestsMin = 5;
 /// A limit allows this fraction of the time that the client used.
@@ -45,7 +44,6 @@ const ClientLoad* find_crowding(const CoreLoad& core) {
     const Shares shares = shares_of(core, top.name);
     const bool crowds = !top.name.empty() && top.share >= kShareOfCore * core.busy &&
                         top.share >= kShareOfClients * shares.all &&
-                        shares.all >= kClientsShareOfCore * core.busy &&
                         shares.other_requests >= kOtherRequestsMin;
     return crowds ? &top : nullptr;
 }

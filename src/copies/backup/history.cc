@@ -7,6 +7,7 @@
 
 #include "backup/incremental.h"
 #include "base/assert.h"
+#include "base/hash_ranges.h"
 #include "base/hybrid_conversions.h"
 #include "schema/constraints.h"
 #include "schema/metric_packs.h"
@@ -129,7 +130,10 @@ std::vector<std::string> select_versions(Manifest& manifest, std::optional<Times
         if (manifest.incomplete.contains(topic.definition.name)) incomplete.insert(version.name);
         // A topic that was first packed later needs its packs too.
         auto packed = topic.definition.settings.extract(std::string(schema::kPackSourceSetting));
+        // The layout must match the saved partitions.
+        auto layout = topic.definition.settings.extract(std::string(kHashRangesSetting));
         topic.definition = version;
+        if (layout) topic.definition.settings[layout.key()] = std::move(layout.mapped());
         topic.definition.settings.insert(std::move(packed));
         manifest.topics.push_back(std::move(topic));
     }

@@ -191,6 +191,8 @@ port::Task<Result<void>> Mirror::update_topics() {
     const Instant started_at = sites_.ports().clock.now();
     DLOG_CO_TRY_ASSIGN(Survey found,
                        co_await survey(sites_, config_.topics, config_.uses_snapshots));
+    // After a failover, a late response of the source must not change the target.
+    if (stopping_.is_raised()) co_return Result<void>();
     take_survey(std::move(found));
     // Until the definitions are read, a round cannot tell which of the new topics are tables.
     const auto is_new = [](const auto& named) {
@@ -210,6 +212,7 @@ port::Task<Result<void>> Mirror::update_topics() {
     }
     // If this bulk read fails, each topic's definition is read separately.
     const auto read = co_await read_definitions(names);
+    if (stopping_.is_raised()) co_return Result<void>();
     if (!read && (is_by_id_ || read.error().is_retriable()))
         co_return at_source<void>(unexpected(read.error()));
     std::map<std::string, std::optional<transfer::TopicDefinition>> definitions;
@@ -282,7 +285,7 @@ port::Task<void> Mirror::update_topic(Topic* topic,
         if (!read) done = unexpected(read.error());
         if (read && !read->empty()) known = std::move(read->front());
     }
-    if (known && known->id == topic->pair.source.info->id) {
+    if (known && known->id == topic->pair.source.info->id && !stopping_.is_raised()) {
         done = co_await update_copy(topic, *std::move(known));
     }
     topic->error.reset();
@@ -500,6 +503,7 @@ port::Task<Result<void>> Mirror::update_users() {
     DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
                        at_source(co_await transfer::read_cluster_state(
                            sites_.source, sites_.source.default_deadline())));
+    if (stopping_.is_raised()) co_return Result<void>();
     // Node settings are specific to each cluster's hardware, so they are not copied.
     state.node_settings.reset();
     for (const std::string& note : state.notes) say_once(note);

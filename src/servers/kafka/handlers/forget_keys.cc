@@ -19,6 +19,7 @@
 #include "metadata/catalog/history.h"
 #include "node/core.h"
 #include "node/cross_core.h"
+#include "node/site_lease.h"
 #include "port/clock.h"
 #include "protocol/forget_limits.h"
 #include "record/builder.h"
@@ -211,6 +212,15 @@ port::Task<Response> handle_forget_keys(Request request) {
         if (one.error_message) response.error_message = std::move(one.error_message);
     }
     sort_unique(response.pending_nodes);
+    // Another site may have taken over, and still has the keys.
+    const bool is_copy = named.topic != nullptr && named.topic->config.is_copy;
+    if (response.error_code == ErrorCode::kNone && !is_copy &&
+        !node::may_acknowledge_writes(core)) {
+        response.error_code = ErrorCode::kPolicyViolation;
+        response.error_message =
+            "The keys are forgotten in this cluster only, which has no site lease. "
+            "Repeat the request at the active cluster.";
+    }
     if (response.error_code == ErrorCode::kNone && !obstacle.empty()) {
         response.error_code = ErrorCode::kInvalidRequest;
         response.error_message = obstacle + " All other values of these keys are forgotten.";
