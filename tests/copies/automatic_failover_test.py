@@ -98,6 +98,7 @@ def test_a_source_without_the_other_sites_rejects_writes_until_it_is_disarmed(tm
     witness = ["--witness", north.bootstrap]
     sql = ["sql", "--bootstrap", east.bootstrap, "--format", "csv", "-c"]
     dlog(*sql, "CREATE TABLE stock (id INT PRIMARY KEY)")
+    dlog("topic", "create", "people", "-c", "encryption=per-key", "--bootstrap", east.bootstrap)
     with RunningMirror(tmp_path, east, west, *witness), running_guard(*sites):
         mirror("arm", east, west, *witness, "--lease-ms", 4000, "--timeout-ms", PATIENCE_S * 1000)
         dlog(*sql, "INSERT INTO stock VALUES (1)")
@@ -106,6 +107,7 @@ def test_a_source_without_the_other_sites_rejects_writes_until_it_is_disarmed(tm
         eventually(lambda: east.metric("dlog_site_lease_expired"), equals=1)
     assert dlog(*sql, "INSERT INTO stock VALUES (2)", "--timeout-ms", 3000, code=None).returncode != 0
     assert dlog(*sql, "SELECT id FROM stock").stdout.split() == ["id", "1"]
+    assert "no site lease" in dlog("forget", "people", "--key", "ann", "--bootstrap", east.bootstrap, code=1).stderr
     assert "--force" in mirror("disarm", east, west, code=None).stderr
     dlog("mirror", "disarm", "--from", east.bootstrap, "--force")
     dlog(*sql, "INSERT INTO stock VALUES (3)")

@@ -64,3 +64,13 @@ def test_a_mirror_follows_changes_and_makes_its_own_after_a_failover(east, tmp_p
         dlog(west, "topic", "merge", "t", 1, 2)
         write(west, "t", 200)
         check_order(west, "t", [*range(100), *range(200, 250)])
+
+
+def test_a_restore_to_a_time_before_ddl_keeps_the_ranges(east, tmp_path):
+    dlog(east, "sql", "-c", "CREATE TABLE r (a INT) WITH (partitioning = 'range')")
+    earlier = boundary()
+    dlog(east, "sql", "-c", "ALTER TABLE r ADD COLUMN b INT")
+    dlog(east, "topic", "split", "r", 0)
+    dlog(east, "backup", "create", tmp_path / "saved", "--no-secrets")
+    dlog(east, "backup", "restore", tmp_path / "saved", "r", "--as", "early", "--to", earlier)
+    eventually(lambda: barriers(east, "early"), equals=barriers(east, "r"))

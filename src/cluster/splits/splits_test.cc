@@ -158,7 +158,11 @@ struct Member final : client::GroupListener {
     Member(Deployment& deployment, client::GroupProtocol protocol, KeyHistory& shared)
         : cluster(deployment.nodes.client.ports(), client_config(3)),
           fetcher(cluster, {.wait_max = milliseconds(100), .partition_bytes_max = 400}),
-          member(cluster, {.group = "g", .protocol = protocol, .heartbeat_interval = seconds(1)},
+          member(cluster,
+                 {.group = "g",
+                  .protocol = protocol,
+                  .heartbeat_interval = seconds(1),
+                  .poll_interval_max = seconds(10)},
                  *this),
           history(shared) {
         member.subscribe({"t"});
