@@ -100,8 +100,8 @@ class HashRanges {
     [[nodiscard]] Checked sealed_at(
         std::span<const std::pair<std::int32_t, Offset>> barriers) const;
     /// Returns the layout for a mirror or restored topic that is promoted. Its logs may differ from
-    /// those of its source, so all barriers are unknown. If it has partitions that this layout
-    /// lacks, all partitions are sealed in order and followed by a new one.
+    /// those of its source, so all barriers are unknown. If its partition count differs from
+    /// this layout's, all partitions are sealed in order, except the last, which gets all hashes.
     [[nodiscard]] Checked promoted(std::int32_t partition_count) const;
 
     bool operator==(const HashRanges&) const = default;
