@@ -104,7 +104,8 @@ func (a Admin) ranges(ctx context.Context, topic string) (*hashRanges, error) {
 }
 
 type route struct {
-	ranges *hashRanges
+	ranges    *hashRanges
+	lacksAcks bool
 	// franz-go did not know a record's partition yet. All later records fail too, so that none overtakes it.
 	stalled atomic.Bool
 }
@@ -193,7 +194,7 @@ func (r *router) load(ctx context.Context, topic string, replaces bool) *route {
 		ranges = cmp.Or(ranges, known.ranges)
 	}
 	if routes[topic] = nil; ranges != nil {
-		routes[topic] = &route{ranges: ranges}
+		routes[topic] = &route{ranges: ranges, lacksAcks: r.kafka.OptValue(kgo.RequiredAcks) == kgo.NoAck()}
 	}
 	r.routes.Store(&routes)
 	return routes[topic]
@@ -212,7 +213,7 @@ func (r *router) produce(ctx context.Context, record *Record, promise func(*Reco
 		r.kafka.Produce(ctx, record, promise)
 		return
 	}
-	if r.kafka.OptValue(kgo.RequiredAcks) == kgo.NoAck() {
+	if route.lacksAcks {
 		promise(record, newError(ErrUsage, "%q has partitioning=range, so its producers need acknowledgements", record.Topic))
 		return
 	}

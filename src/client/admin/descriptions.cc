@@ -192,6 +192,12 @@ port::Task<Result<std::vector<Progress>>> progress_of(Cluster& cluster,
         const auto end = ends.find(place);
         progress.place = place;
         progress.end = end == ends.end() ? 0 : end->second;
+        // A group reads a sealed partition only up to its barrier, so the rest is not lag.
+        const TopicInfoPtr topic = cluster.known_topic(place.first);
+        if (topic && topic->ranges && topic->ranges->has(place.second)) {
+            const Offset barrier = topic->ranges->at(place.second).barrier;
+            progress.end = std::min(progress.end, std::max(progress.committed, barrier.value));
+        }
         all.push_back(progress);
     }
     co_return all;

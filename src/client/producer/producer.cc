@@ -198,6 +198,8 @@ class Producer::Impl final : public TransactionalSender {
         TopicId id;
         /// The last layout that was adopted or found to be no newer.
         HashRangesPtr compared;
+        /// The layout is a mirror's, and lists partitions that a promotion may drop.
+        bool is_layout_ahead = false;
     };
     struct NodeState {
         std::uint32_t in_flight = 0;
@@ -411,7 +413,8 @@ void Producer::Impl::follow_ranges(TopicState& topic, const TopicInfo& info) {
     if (info.ranges == topic.compared) return;
     const HashRanges* const next = info.ranges.get();
     const bool is_same_topic = next != nullptr && topic.ranges != nullptr && info.id == topic.id;
-    if (is_same_topic && next->sealed_count() <= topic.ranges->sealed_count()) {
+    if (is_same_topic && !topic.is_layout_ahead &&
+        next->sealed_count() <= topic.ranges->sealed_count()) {
         topic.compared = info.ranges;
         return;
     }
@@ -424,6 +427,7 @@ void Producer::Impl::follow_ranges(TopicState& topic, const TopicInfo& info) {
         sealed.push_back(queue.get());
     }
     topic.ranges = topic.compared = info.ranges;
+    topic.is_layout_ahead = next != nullptr && next->size() > std::ssize(info.partitions);
     topic.id = info.id;
     for (BatchQueue* const queue : sealed) {
         for (PendingBatchPtr& batch : std::exchange(queue->waiting, {}))

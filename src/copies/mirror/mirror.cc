@@ -237,6 +237,7 @@ port::Task<Result<void>> Mirror::update_topics() {
     if (survey_problems_.empty() && std::ranges::none_of(names, has_failed))
         surveyed_at_ = started_at;
     co_await update_source_ends();
+    if (stopping_.is_raised()) co_return Result<void>();
     co_return at_target(co_await remove_served_cuts());
 }
 
@@ -244,7 +245,7 @@ port::Task<Result<void>> Mirror::update_topics() {
 /// the served cuts, and let SQL read a part of its first copy.
 port::Task<Result<void>> Mirror::create_served_cuts(std::int16_t replication_factor) {
     DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await has_snapshots(sites_.source)));
-    if (!has_rounds) co_return Result<void>();
+    if (!has_rounds || stopping_.is_raised()) co_return Result<void>();
     ServedCuts served(link_.target, link_.writer, source_cluster_);
     DLOG_CO_TRY_ASSIGN(const bool exists, at_target(co_await served.is_listed()));
     if (exists) co_return Result<void>();
@@ -416,7 +417,7 @@ port::Task<Result<void>> Mirror::update_keyring(Topic* topic, std::string mirror
         transfer::ExportedKeyring keyring,
         at_source(co_await transfer::export_keyring(sites_.source, name, topic->keyring_version,
                                                     sites_.source.default_deadline())));
-    if (keyring.bytes.empty()) co_return Result<void>();
+    if (keyring.bytes.empty() || stopping_.is_raised()) co_return Result<void>();
     DLOG_CO_TRY(at_target(co_await transfer::import_keyring(
         sites_.target, address_of(*topic, topic->copy_id), mirror_source, keyring.bytes,
         sites_.target.default_deadline())));

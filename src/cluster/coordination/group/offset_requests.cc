@@ -200,6 +200,12 @@ void Coordinator::State::handle(Step& step, const FetchOffsets& fetch) {
                 if (!applies(offset, known.id, known)) continue;
                 out.partitions.push_back(answer(name, partition, &offset));
             }
+            // The first commit of a child must not look like a partition that is unread.
+            for (std::int32_t i = 0; known.ranges && i < known.partition_count; ++i) {
+                if (fetch.requires_stable && offsets.find(response.group_id, name, i) == nullptr &&
+                    pending.has(response.group_id, name, i))
+                    out.partitions.push_back(unstable(i));
+            }
             if (out.partitions.empty()) response.topics.pop_back();
         }
     }

@@ -66,16 +66,6 @@ std::string group_details_text(const client::GroupDescription& group,
            (all.empty() ? "  nothing is committed or assigned\n" : table_text(rows));
 }
 
-/// A group reads a sealed partition only up to its barrier, so the rest is not lag.
-void end_at_barriers(client::Cluster& cluster, std::vector<client::Progress>& all) {
-    for (client::Progress& one : all) {
-        const client::TopicInfoPtr topic = cluster.known_topic(one.place.first);
-        if (!topic || !topic->ranges || !topic->ranges->has(one.place.second)) continue;
-        const Offset barrier = topic->ranges->at(one.place.second).barrier;
-        one.end = std::min(one.end, std::max(one.committed, barrier.value));
-    }
-}
-
 port::Task<int> describe_groups(Session& session, std::vector<std::string> names, bool is_json) {
     int exit_code = kOk;
     std::vector<std::string> values;
@@ -86,8 +76,8 @@ port::Task<int> describe_groups(Session& session, std::vector<std::string> names
             exit_code = tell(name, group.error());
             continue;
         }
-        auto progress = co_await client::progress_of(session.cluster, &*group, session.deadline());
-        if (progress) end_at_barriers(session.cluster, *progress);
+        const auto progress =
+            co_await client::progress_of(session.cluster, &*group, session.deadline());
         if (!progress) {
             exit_code = tell(progress.error());
         } else if (is_json) {

@@ -83,11 +83,14 @@ void keep_distinct_partitions(GroupRequest& asked) {
     }
 }
 
-port::Task<void> set_to_log_start(node::Core* core, coordinators::LogPlace place,
-                                  std::int64_t* offset, ErrorCode* error) {
+template <class FetchedOffset>
+port::Task<void> raise_to_log_start(node::Core* core, coordinators::LogPlace place,
+                                    FetchedOffset* one, ErrorCode* error) {
     const auto start = co_await splits::measure_start(core, place);
-    if (start) *offset = std::max(*offset, start->value);
-    if (!start) *error = ErrorCode::kCoordinatorLoadInProgress;
+    if (!start && one->committed_offset < 0) *error = ErrorCode::kCoordinatorLoadInProgress;
+    if (!start || start->value <= one->committed_offset) co_return;
+    one->committed_offset = start->value;
+    one->committed_leader_epoch = -1;
 }
 
 /// Lists the partitions that the group has yet to read, so that its lag includes them.
@@ -123,8 +126,8 @@ port::Task<ErrorCode> add_range_starts(node::Core* core, GroupResponse* answer) 
                 known->ranges->has(number) && !known->ranges->at(number).is_open() &&
                 Offset(one.committed_offset) < known->ranges->at(number).barrier;
             if (one.committed_offset >= 0 && !is_unfinished_parent) continue;
-            lookups.push_back(set_to_log_start(core, {known->topic->id, PartitionId(number)},
-                                               &one.committed_offset, &error));
+            lookups.push_back(
+                raise_to_log_start(core, {known->topic->id, PartitionId(number)}, &one, &error));
         }
     }
     co_await port::run_all(&core->ports.spawn, std::move(lookups));
