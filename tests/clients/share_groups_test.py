@@ -59,8 +59,8 @@ class Reader:
 class Member:
     """A share consumer of partition 0 that sends single requests."""
 
-    def __init__(self, node: Node, topic: str = "jobs", group: str = "g"):
-        self.client, self.epoch = Client(node.bootstrap), 0
+    def __init__(self, node: Node, topic: str = "jobs", group: str = "g", partition: int = 0):
+        self.client, self.epoch, self.partition = Client(node.bootstrap), 0, partition
         self.names = {"GroupId": group, "MemberId": uuid.uuid4().hex}
         self.client.ask("FindCoordinator", 4, CoordinatorKeys=[group])
         joined = eventually(
@@ -70,7 +70,8 @@ class Member:
         self.topic_id = joined["Assignment"]["TopicPartitions"][0]["TopicId"]
 
     def send(self, api: str, batches: list[dict], **more) -> dict:
-        topics = [{"TopicId": self.topic_id, "Partitions": [{"PartitionIndex": 0, "AcknowledgementBatches": batches}]}]
+        partitions = [{"PartitionIndex": self.partition, "AcknowledgementBatches": batches}]
+        topics = [{"TopicId": self.topic_id, "Partitions": partitions}]
         response = self.client.ask(api, 2, ShareSessionEpoch=self.epoch, Topics=topics, **self.names, **more)
         self.epoch += 1
         return response["Responses"][0]["Partitions"][0] if response["Responses"] else response
@@ -151,6 +152,16 @@ def test_the_records_of_a_consumer_that_disconnects_are_released_at_once(node):
     first.client.__exit__()
     eventually(lambda: node.metric("dlog_share_sessions"), equals=0)
     assert second.poll(wait_ms=20_000)["AcquiredRecords"] == [{"FirstOffset": 0, "LastOffset": 0, "DeliveryCount": 2}]
+
+
+def test_a_group_that_starts_at_the_end_reads_a_later_child_from_its_start(node):
+    dlog(node, "topic", "create", "ranged", "--partitions", 1, "-c", "partitioning=range")
+    dlog(node, "produce", "ranged", text="old\n")
+    assert not Member(node, "ranged", "late").poll(wait_ms=0).get("AcquiredRecords")
+    eventually(lambda: '"committed":1' in dlog(node, "group", "describe", "late", "--json"), "the start offset")
+    dlog(node, "topic", "split", "ranged", 0)
+    dlog(node, "produce", "ranged", "--partition", 1, text="new\n")
+    assert Member(node, "ranged", "late", partition=1).fetch() == [(0, "new", 1)]
 
 
 def test_a_reset_and_a_restore_set_the_start_offset(node, tmp_path):

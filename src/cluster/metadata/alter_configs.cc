@@ -213,8 +213,8 @@ class ConfigAlteration {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         const ConfigMap broker = broker_.effective();
-        auto valid = check_topic_configs(*next, broker);
-        if (valid) valid = keep_hash_ranges(topic, *next);
+        auto valid = keep_hash_ranges(topic, *next);
+        if (valid) valid = check_topic_configs(*next, broker);
         if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);
         if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
         if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);

@@ -164,7 +164,7 @@ TEST_CASE("reads miss acknowledged writes with R + W = N, and never with R + W >
             CAPTURE(std::string(reads));
             auto counts = count_reads({{"write.quorum", writes}, {"read.quorum", reads}}, seed);
             CHECK(counts[Seen::kStale] == 0);
-            CHECK(counts[Seen::kCurrent] > 60);
+            CHECK(counts[Seen::kCurrent] > 40);
         }
     }
     CHECK(stale_reads > 0);

@@ -86,10 +86,11 @@ TEST_CASE("a mirror topic takes its source's layout, and its promotion voids the
           ErrorCode::kInvalidConfig);
     CHECK(cluster.alter({{.name = "partition.ranges", .value = kSplitLayout}}).code ==
           ErrorCode::kNone);
+    CHECK(cluster.grow_to(3).code == ErrorCode::kNone);
     CHECK(cluster.alter({{.name = "mirror.source", .operation = ConfigOperation::kDelete}}).code ==
           ErrorCode::kNone);
     CHECK(hash_ranges_of(cluster.topic().configs)->at(0).barrier == kNoBarrier);
-    CHECK(cluster.grow_to(3).code == ErrorCode::kNone);
+    CHECK(cluster.grow_to(4).code == ErrorCode::kInvalidPartitions);
 }
 
 }  // namespace

@@ -88,8 +88,8 @@ TEST_CASE("errors name what was meant") {
     CHECK(refused({"topic", "crate", "t"}) ==
           "unknown command \"topic crate\"; did you mean dlog topic create?");
     CHECK(refused({"topic"}) ==
-          "`dlog topic` needs one of: create list describe alter infer import export delete erase "
-          "rewind repartition");
+          "`dlog topic` needs one of: create list describe alter split merge infer import export "
+          "delete erase rewind repartition");
     CHECK(refused({"consume", "t", "--folow"}) == "unknown option --folow; did you mean --follow?");
     CHECK(refused({"topic", "list", "--bootstrap-server", "x"}) ==
           "unknown option --bootstrap-server; did you mean --bootstrap?");

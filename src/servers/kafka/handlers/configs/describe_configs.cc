@@ -24,6 +24,7 @@
 #include "kafka/handlers/respond.h"
 #include "metadata/alter_configs.h"
 #include "metadata/group_config.h"
+#include "metadata/mirror_source.h"
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/topic_config.h"
@@ -143,8 +144,12 @@ void describe_settings(const metadata::BrokerConfigs& configs, const DescribeCon
                        const DescribeConfigsRequest::DescribeConfigsResource& asked,
                        ConfigsResult& answer) {
     for (const node::BrokerSetting& setting : node::broker_settings()) {
-        if (!is_asked(asked, setting.definition.name)) continue;
-        answer.configs.push_back(broker_line(setting, configs, body));
+        const std::string_view name = setting.definition.name;
+        if (!is_asked(asked, name)) continue;
+        Line& line = answer.configs.emplace_back(broker_line(setting, configs, body));
+        // These can be set only for the default broker.
+        if (name.starts_with("autopilot.") || name == metadata::kSiteLeaseSetting)
+            line.read_only |= !asked.resource_name.empty();
     }
     // Unknown dynamic settings may contain secrets, so their values are hidden, as in Kafka.
     for (const auto& [name, value] : configs.effective()) {
