@@ -83,7 +83,9 @@ type Counter struct {
 }
 
 // Counter returns a handle without contacting a node. Its first use creates the sequence.
-func (c *Client) Counter(name string) Counter { return Counter{c, pgx.Identifier{"public", name}.Sanitize()} }
+func (c *Client) Counter(name string) Counter {
+	return Counter{c, pgx.Identifier{"public", name}.Sanitize()}
+}
 
 // Next returns one value. At the sequence's MAXVALUE it fails with [ErrRejected] and the Code 2200H.
 func (c Counter) Next(ctx context.Context) (int64, error) {
@@ -117,7 +119,9 @@ type Leases struct {
 }
 
 // Leases returns a handle without contacting a node. The usual table is "dlog_leases".
-func (c *Client) Leases(table string) Leases { return Leases{c, pgx.Identifier{"public", table}.Sanitize()} }
+func (c *Client) Leases(table string) Leases {
+	return Leases{c, pgx.Identifier{"public", table}.Sanitize()}
+}
 
 // Lease is a grant. Its fencing Token is greater than that of every earlier holder.
 type Lease struct {

@@ -23,6 +23,7 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "metadata/alter_configs.h"
+#include "metadata/catalog/hidden_names.h"
 #include "metadata/group_config.h"
 #include "metadata/mirror_source.h"
 #include "metadata/roles.h"
@@ -344,7 +345,8 @@ void describe_listeners(const Request& request, ConfigsResult& answer) {
 port::Task<void> describe_hash_ranges(const Request* request, std::string name, bool* is_current,
                                       ConfigsResult* answer) {
     node::Core& core = *request->core;
-    if (!is_topic_listed(*request, name))
+    if (metadata::is_hidden_name(name) ||
+        !may(*request, access::Operation::kDescribe, access::ResourceType::kTopic, name))
         co_return reject_resource(*answer, ErrorCode::kTopicAuthorizationFailed,
                                   "Authorization failed.");
     // Another node may just have created the topic.
