@@ -265,7 +265,7 @@ def test_a_producer_follows_a_split_with_only_the_privilege_to_write(secure, run
     with dlog.connect(**secure) as ann:
         ann.admin.create_user("carl", PASSWORD)
         ann.admin.create_topic("ranged", partitions=1, settings={"partitioning": "range"})
-        ann.execute("GRANT INSERT ON ranged TO carl")
+        ann.execute("GRANT INSERT ON ranged TO carl, ann")
         split = [BINARY, "topic", "split", "ranged", "0", "-b", secure["address"]]
         split += ["-X", f"ssl.ca.location={secure['ca']}", "-X"]
         with dlog.connect(**secure | {"user": "carl"}) as carl:
