@@ -147,7 +147,7 @@ def test_the_layout_changes_only_by_valid_splits_and_merges(node, topic, command
         "adjacent": ["merge", 3, 2],
         "dlog topic split": ["alter", "--partitions", 8],
         "read-only": ["alter", "-c", "partition.ranges=00000000-3fffffff"],
-        "partition.ranges": ["alter", "-c", "partitioning=hash"],
+        "at topic creation": ["alter", "-c", "partitioning=hash"],
         "compaction works within one": ["alter", "-c", "cleanup.policy=compact"],
     }.items():
         assert problem in command(*words, code=1)
