@@ -227,7 +227,7 @@ def test_one_command_runs_a_cluster_on_this_machine_and_stops_it_cleanly(tmp_pat
     finally:
         # As a terminal does at Ctrl-C.
         os.killpg(local.pid, signal.SIGINT)
-        assert local.wait(PATIENCE_S) == 0
+        assert local.wait(PATIENCE_S) == 0, log.read_text()
     lines = log.read_text()
     assert lines.count("INFO  stopped\n") == 3, lines
     # On a busy machine a node may give up a greeting that takes long, and greet anew, or miss another for a while.
