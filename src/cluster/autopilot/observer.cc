@@ -11,7 +11,6 @@
 #include "base/assert.h"
 #include "base/split.h"
 #include "base/trim.h"
-#include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/range_thresholds.h"
 #include "node/broker_config.h"
 #include "node/core.h"
@@ -109,7 +108,7 @@ planner::Partition observe_partition(node::Core& home, const node::TopicView& to
 planner::RangePolicy range_policy_of(const node::TopicView& topic) {
     const metadata::RangeThresholds wanted = metadata::range_thresholds_of(topic.topic->configs);
     if ((wanted.split_rate == 0 && wanted.merge_rate == 0) || topic.config.is_copy) return {};
-    const HashRangesPtr ranges = metadata::hash_ranges_of(topic.topic->configs);
+    const HashRangesPtr& ranges = topic.ranges;
     if (ranges == nullptr || ranges->is_changing() || ranges->size() != topic.partition_count() ||
         ranges->size() + 2 > kHashRangesMax || topic.is_hidden())
         return {};
