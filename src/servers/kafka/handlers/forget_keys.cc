@@ -212,7 +212,7 @@ port::Task<Response> handle_forget_keys(Request request) {
         if (one.error_message) response.error_message = std::move(one.error_message);
     }
     sort_unique(response.pending_nodes);
-    // Another site may have taken over, and still has the keys.
+    // After a site failover, the active cluster still has the keys.
     const bool is_copy = named.topic != nullptr && named.topic->config.is_copy;
     if (response.error_code == ErrorCode::kNone && !is_copy &&
         !node::may_acknowledge_writes(core)) {

@@ -349,7 +349,7 @@ port::Task<void> describe_hash_ranges(const Request* request, std::string name, 
         !may(*request, access::Operation::kDescribe, access::ResourceType::kTopic, name))
         co_return reject_resource(*answer, ErrorCode::kTopicAuthorizationFailed,
                                   "Authorization failed.");
-    // Another node may just have created the topic.
+    // This node's metadata may not include a newly created topic yet.
     if (core.view->find(name) == nullptr && !std::exchange(*is_current, true))
         (void)co_await control::refresh_metadata(core);
     const node::TopicView* const topic = core.view->find(name);
