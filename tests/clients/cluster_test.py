@@ -212,7 +212,8 @@ def local_command(port: int, folder: pathlib.Path) -> list[str]:
     return [str(BINARY), "cluster", "local", "--port", str(port), "--data-dir", str(folder)]
 
 
-PORTS_OF_LOCAL = (1, 2, 100, 101, 102, 552, 553, 554)
+# The Kafka, inter-node, PostgreSQL and HTTP ports of three nodes, relative to the first.
+PORTS_OF_LOCAL = tuple(first + node for first in (0, 100, 300, 552) for node in range(3))
 
 
 def test_one_command_runs_a_cluster_on_this_machine_and_stops_it_cleanly(tmp_path):
