@@ -342,8 +342,10 @@ DiskResult<int> open_directory(const std::string& path, std::uint64_t device) {
 DiskResult<port::SpaceInfo> space(const std::string& path) {
     struct statvfs info{};
     if (::statvfs(path.c_str(), &info) != 0) return last_error();
+    // Blocks that are reserved for other users are neither used nor free, as in df(1)'s percentage.
+    const std::uint64_t used = info.f_blocks - std::min(info.f_bfree, info.f_blocks);
     return port::SpaceInfo{.free_bytes = std::uint64_t{info.f_bavail} * info.f_frsize,
-                           .total_bytes = std::uint64_t{info.f_blocks} * info.f_frsize};
+                           .total_bytes = (used + info.f_bavail) * info.f_frsize};
 }
 
 }  // namespace blocking
