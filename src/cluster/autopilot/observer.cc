@@ -152,6 +152,7 @@ Config read_config(const node::Core& core) {
                      .tolerance = static_cast<double>(number("autopilot.balance.percent")) / 100,
                      .imbalance_min =
                          static_cast<double>(number("autopilot.balance.min.bytes.per.second")),
+                     .disk_full = static_cast<double>(number("autopilot.disk.full.percent")) / 100,
                      .limits_clients = is_enabled(all, "autopilot.client.limits.enable"),
                      .has_preferred_leaders = core.config.rebalances_leaders,
                      .pinned = std::move(pinned)},

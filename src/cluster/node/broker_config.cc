@@ -30,6 +30,8 @@ constexpr ConfigDefinition kNodeSettings[] = {
      1000},
     {"autopilot.client.limits.enable", ConfigType::kBoolean, "true",
      "Whether the autopilot limits a client that saturates a core which others use."},
+    {"autopilot.disk.full.percent", ConfigType::kInt, "85",
+     "The autopilot fills no disk beyond this percentage, not even for a repair.", 50, 100},
     {"autopilot.interval.ms", ConfigType::kInt, "10000",
      "The time between the autopilot's rounds. It measures load for 30 rounds, and leaves a "
      "partition that it has moved alone for 180.",

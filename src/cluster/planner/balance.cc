@@ -81,7 +81,7 @@ std::vector<Host*> targets_by(const Model& model, Load load) {
 
 Move best_disk_move(const Model& model, const Host& source) {
     const auto targets = targets_by(model, [](const Host* host) { return host->disk(); });
-    const bool is_full = source.disk() > kDiskFull;
+    const bool is_full = source.disk() > model.settings.disk_full;
     Move best{.score = kNegligible * static_cast<double>(source.node->total_bytes)};
     for (Shard* const shard : source.shards) {
         const double size = shard->size_bytes();
@@ -105,7 +105,7 @@ void balance_disks(Model& model) {
         while (source->disk() > model.disk_limit && may_copy(model)) {
             const Move move = best_disk_move(model, *source);
             if (move.shard == nullptr) {
-                if (source->disk() > kDiskFull && !source->shards.empty())
+                if (source->disk() > model.settings.disk_full && !source->shards.empty())
                     model.block(node_text(source->node->id),
                                 "add a node or disk space, or shorten retention",
                                 reason + "; no replica can move to another node now");

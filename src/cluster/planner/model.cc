@@ -137,7 +137,7 @@ void Model::set_limits() {
     }
     traffic_limit =
         mean_traffic + std::max(mean_traffic * settings.tolerance, settings.imbalance_min);
-    disk_limit = std::clamp(mean_disk + kDiskTolerance, kDiskLimitMin, kDiskFull);
+    disk_limit = std::clamp(mean_disk + kDiskTolerance, kDiskLimitMin, settings.disk_full);
     for (std::size_t i = 0; i < hosts.size(); ++i) {
         Round& rounds = hosts[i].history->busy_rounds;
         rounds = current_traffic_[i] > mean_current ? rounds + 1 : 0;
@@ -182,7 +182,8 @@ Host* Model::choose_target(const Shard& shard, const Host& leaving) {
     Host* best = nullptr;
     decltype(cost(leaving)) best_cost;
     for (Host* const host : targets) {
-        if (host->disk(shard.size_bytes()) > kDiskFull || std::ranges::count(shard.hosts, host) > 0)
+        if (host->disk(shard.size_bytes()) > settings.disk_full ||
+            std::ranges::count(shard.hosts, host) > 0)
             continue;
         const auto own = cost(*host);
         if (best == nullptr || own < best_cost) std::tie(best, best_cost) = std::tie(host, own);

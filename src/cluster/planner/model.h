@@ -14,9 +14,6 @@
 
 namespace dlog::planner {
 
-/// No move fills a disk beyond this fraction.
-inline constexpr double kDiskFull = 0.85;
-
 struct Host;
 
 /// One partition. A node's *traffic* is what it receives and sends for its partitions.

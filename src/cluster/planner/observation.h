@@ -22,6 +22,7 @@ struct Settings {
     std::size_t moves_max = 0;   ///< autopilot.moves.max
     double tolerance = 0;        ///< autopilot.balance.percent, as a fraction
     double imbalance_min = 0;    ///< autopilot.balance.min.bytes.per.second
+    double disk_full = 1;        ///< autopilot.disk.full.percent, as a fraction
     bool limits_clients = true;  ///< autopilot.client.limits.enable
     /// auto.leader.rebalance.enable
     bool has_preferred_leaders = true;

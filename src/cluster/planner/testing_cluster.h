@@ -127,7 +127,8 @@ class ModelCluster {
                       .lost_after = seconds(600),
                       .moves_max = 20,
                       .tolerance = 0.1,
-                      .imbalance_min = 1e6};
+                      .imbalance_min = 1e6,
+                      .disk_full = 0.85};
     Observation seen;
     /// Each measured rate is off by up to this fraction.
     double noise = 0.3;
