@@ -11,6 +11,7 @@ import dlog
 import dlog.aio
 import pytest
 from dlog_command import dlog_at
+from kafka_proxy import Proxy
 from key_order import by_key, key_of, keyed_lines
 from node import BINARY
 from waiting import PATIENCE_S, eventually
@@ -94,6 +95,47 @@ def test_an_idle_producer_resends_without_being_called(node, client, topic, comm
             eventually(lambda: read(client.consume(topic)), equals=by_key(range(50)))
 
     asyncio.run(main())
+
+
+def test_a_lost_response_during_a_split_repeats_no_record(node, client, name):
+    client.admin.create_topic(name, partitions=2, settings={"partitioning": "range"})
+    is_split, is_rejected, is_lost = threading.Event(), threading.Event(), threading.Event()
+
+    def produce(_connection, request, forward):
+        """Loses the responses for partition 1, up to the first one that follows a rejection in partition 0."""
+        response = forward(request)
+        (result,) = response["Responses"][0]["PartitionResponses"]
+        if result["Index"] == 0 and result["ErrorCode"] != 0:
+            is_rejected.set()
+        elif result["Index"] == 1 and is_split.is_set() and not is_lost.is_set():
+            if is_rejected.is_set():
+                is_lost.set()
+            raise ConnectionError
+        return response
+
+    with (
+        Proxy(int(node.address.rpartition(":")[2]), Produce=produce) as proxy,
+        node.connect(address=proxy.bootstrap) as behind,
+        behind.producer() as producer,
+    ):
+        send(producer, name, range(20))
+        producer.flush()
+        dlog_at(node.address, "topic", "split", name, 0)
+        is_split.set()
+        send(producer, name, range(20, 40))
+    assert is_lost.is_set()
+    assert read(client.consume(name)) == by_key(range(40))
+
+
+def test_a_producer_with_a_small_queue_writes_many_partitions(client, name):
+    client.admin.create_topic(name, partitions=12, settings={"partitioning": "range"})
+    with client.producer({"queue.buffering.max.kbytes": 64, "queue.buffering.max.messages": 10}) as producer:
+        send(producer, name, range(300))
+        producer.flush()
+        producer.send(name, bytes(100_000))
+        with pytest.raises(dlog.UsageError, match="larger than"):
+            producer.flush()
+    assert read(client.consume(name)) == by_key(range(300))
 
 
 def test_writes_that_cannot_follow_a_split_fail_and_write_nothing(client, topic, command):

@@ -16,13 +16,15 @@ from ._config import Config
 from ._consumer import Consumer, Record, next_offsets
 from ._encoding import Key, Value, encode_value, key_bytes, to_milliseconds
 from ._kafka import translate, translating
-from ._ranges import LookUp, Router
 from ._resource import WAKE_INTERVAL_S, Poolable, Resource
+from ._router import Layouts, LookUp, Router
 
 Headers = Mapping[str, str | bytes | None] | Sequence[tuple[str, str | bytes | None]]
 
 # librdkafka looks for expired records only once a second.
 _EXPIRY_MARGIN_S = 2
+# The router does not wake a sender when its queue has space again.
+_FULL_QUEUE_PAUSE_S = 0.01
 
 
 class Position(NamedTuple):
@@ -52,7 +54,6 @@ class _Reports:
         if error is None:
             self.delivered = record
             return
-        self.failure_count += 1
         self.has_failed |= error.code() != KafkaError._PURGE_QUEUE
         failure = translate(error, f"write to {record.topic()!r}", writes=True)
         if error.code() == KafkaError.INVALID_PARTITIONS:
@@ -60,6 +61,10 @@ class _Reports:
                 f"partition {record.partition()} of {record.topic()!r} was split or merged; write the records again"
             )
             failure = errors.ConflictError(message, error.name())
+        self.on_failure(failure)
+
+    def on_failure(self, failure: errors.Error) -> None:
+        self.failure_count += 1
         # Records that librdkafka purges are a consequence of another failure, which is the one to report.
         if self.failure is None or str(self.failure.code).startswith("_PURGE"):
             self.failure = failure
@@ -99,11 +104,12 @@ class Producer(Poolable):
     def _open(self) -> None:
         self._reports = _Reports()
         callbacks = {"on_delivery": self._reports.on_delivery, "error_cb": self._reports.connection_errors.append}
+        settings = {**self._settings, **callbacks}
         with translating("create a producer"):
-            self._handle = confluent_kafka.Producer({**self._settings, **callbacks})
-        self._router = Router(self._handle, self._look_up, self._reports.on_delivery, self._timeout)
-        self._router.has_acks = all(str(self._settings.get(name)) != "0" for name in ("acks", "request.required.acks"))
-        self._plain = self._router.plain
+            self._handle = confluent_kafka.Producer(settings)
+        self._layouts = Layouts(self._look_up, self._timeout)
+        self._router = Router(self._layouts, settings, self._reports.on_failure, self._timeout)
+        self._plain = self._layouts.plain
 
     @property
     def kafka(self) -> confluent_kafka.Producer:
@@ -131,7 +137,7 @@ class Producer(Poolable):
             except (TypeError, ValueError, BufferError, KafkaException):
                 pass  # Nothing was queued. The general path encodes, waits or reports.
         while not self.try_send(topic, value, key, headers, partition, timestamp):
-            self.kafka.poll(WAKE_INTERVAL_S)
+            self.kafka.poll(_FULL_QUEUE_PAUSE_S)
 
     def try_send(
         self,
@@ -145,14 +151,18 @@ class Producer(Poolable):
         """Like `send`, but returns False if the queue is full."""
         handle: Any = self.kafka
         try:
-            return self._router.produce(
-                topic,
-                encode_value(value),
-                None if key is None else key_bytes(key),
-                partition,
-                timestamp=0 if timestamp is None else to_milliseconds(timestamp),
-                headers=encode_headers(headers) if headers else None,
-            )
+            value, key = encode_value(value), None if key is None else key_bytes(key)
+            milliseconds = 0 if timestamp is None else to_milliseconds(timestamp)
+            pairs = encode_headers(headers) if headers else None
+            if self._layouts.learn(topic) and partition is None:
+                if not isinstance(self, TransactionalProducer):
+                    return self._router.try_send(topic, value, key, milliseconds, pairs)
+                # A rejected record aborts the transaction, so it is never resent.
+                partition = self._layouts.ranged[topic].route(key)
+                self._router.await_partition(handle, topic, partition)
+            number = -1 if partition is None else partition
+            handle.produce(topic, value, key, number, timestamp=milliseconds, headers=pairs)
+            return True
         except BufferError:
             if len(handle) == 0:
                 raise errors.UsageError("the record is larger than queue.buffering.max.kbytes") from None
@@ -175,10 +185,9 @@ class Producer(Poolable):
     def _flush(self, handle: confluent_kafka.Producer) -> None:
         deadline = time.monotonic() + self._timeout + _EXPIRY_MARGIN_S
         with translating("write records", writes=True):
-            while pending := handle.flush(WAKE_INTERVAL_S):
+            while pending := handle.flush(WAKE_INTERVAL_S) + self._router.flush(WAKE_INTERVAL_S):
                 if time.monotonic() > deadline:
                     raise errors.OutcomeUnknownError(f"{pending} records were not acknowledged and may be written")
-            self._router.settle()
         if failure := self._reports.take_failure():
             self._router.forget()
             raise failure
@@ -194,8 +203,11 @@ class Producer(Poolable):
             self._handle = None
             self._router.close()
 
+    def _pending_count(self) -> int:
+        return len(self._handle) + self._router.flush(0)
+
     def __del__(self) -> None:
-        if self._handle is not None and not self._closed and type(self) is Producer and len(self._handle):
+        if self._handle is not None and not self._closed and type(self) is Producer and self._pending_count():
             warnings.warn("a dlog.Producer was not closed; records may be lost", RuntimeWarning, stacklevel=1)
 
 
@@ -279,7 +291,6 @@ class TransactionalProducer(Producer):
 
     def _open(self) -> None:
         super()._open()
-        self._router.resends = False  # A rejected record aborts the transaction.
         with translating(f"initialize the transactional ID {self._settings['transactional.id']!r}"):
             self.kafka.init_transactions(self._timeout)
 

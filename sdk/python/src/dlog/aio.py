@@ -127,8 +127,8 @@ def _until_accepted(
         # The first record for a topic looks up its layout, which must not block the event loop.
         producer: Any = self.sync
         topic = args[0] if args else kwargs.get("topic")
-        if isinstance(topic, str) and not producer._closed and not producer._router.knows(topic):
-            await _run(producer._router.learn, topic)
+        if isinstance(topic, str) and not producer._closed and not producer._layouts.knows(topic):
+            await _run(producer._layouts.learn, topic)
         while not method(self.sync, *args, **kwargs):
             await asyncio.sleep(_POLL_INTERVAL_S)
 
