@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import urllib.request
 
 import pytest
 from dlog_command import dlog, dlog_at
@@ -70,14 +69,7 @@ def test_a_bad_destination_is_overdue_with_its_reason_until_it_is_repaired(tmp_p
         assert "is overdue" in problem and "mount" in problem
         assert "is overdue" in run("top", "-n", 1, "--interval", 0.01, "--bootstrap", node.bootstrap).stderr
         node.wait_for_log("a scheduled backup is overdue")
-
-        def console() -> dict:
-            url = f"http://127.0.0.1:{node.http_port}/v1/cluster"
-            request = urllib.request.Request(url, headers={"Accept": "application/json"})
-            with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
-                return json.load(response)
-
-        shown = eventually(console, until=lambda got: "backup is overdue" in str(got["problems"]), interval_s=0.2)
+        shown = eventually(node.console_summary, until=lambda got: "backup is overdue" in str(got["problems"]))
         assert "mount" in shown["backups"]["problem"]
 
         (tmp_path / "mount").unlink()
@@ -85,7 +77,7 @@ def test_a_bad_destination_is_overdue_with_its_reason_until_it_is_repaired(tmp_p
         eventually(lambda: status(node)["problem"], "the problem ends", equals=None, interval_s=0.2)
         owner(node, "acl", "add", "--allow", "ANONYMOUS", "-o", "describe", "--cluster")
         assert "CLUSTER_AUTHORIZATION_FAILED" in dlog(node, "backup", "status", code=1)
-        eventually(lambda: console()["backups"], "the console hides the status", equals=None, interval_s=0.2)
+        eventually(lambda: node.console_summary()["backups"], "the console hides the status", equals=None)
 
 
 @pytest.mark.parametrize("flags, message", [

@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import functools
+import json
 import os
 import pathlib
 import random
@@ -285,6 +286,13 @@ class Node:
         with urllib.request.urlopen(f"http://{self.host}:{self.http_port}/metrics", timeout=PATIENCE_S) as answer:
             text = answer.read().decode()
         return float(re.search(rf"^{name} (\S+)$", text, re.MULTILINE)[1])
+
+    def console_summary(self) -> dict:
+        """Returns what the console's overview shows."""
+        url = f"http://{self.host}:{self.http_port}/v1/cluster"
+        request = urllib.request.Request(url, headers={"Accept": "application/json"})
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            return json.load(response)
 
     def known_broker_count(self) -> int:
         """Returns the number of brokers in this node's own metadata. A client library might ask another node."""

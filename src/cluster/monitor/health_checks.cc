@@ -147,6 +147,12 @@ std::vector<Problem> find_problems(const Snapshot& look, const Report& report,
         check_partitions(look, scope.topics_of(look), check, problems);
     for (const std::string& complaint : look.complaints)
         problems.push_back({Level::kWarning, complaint, std::string(kStatus)});
+    if (look.lacks_site_lease) {
+        problems.push_back({Level::kFault,
+                            "This node rejects writes for lack of a site lease. The standby "
+                            "cluster may have taken over.",
+                            "dlog mirror status --from SOURCE --to STANDBY"});
+    }
     // The error itself may name topics that the user may not see.
     if (look.has_backup_problem && scope.sees_nodes()) {
         problems.push_back({look.is_backup_overdue ? Level::kFault : Level::kWarning,

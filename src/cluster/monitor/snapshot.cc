@@ -49,6 +49,33 @@ void GroupSnapshot::add(const Topics& topics, std::string_view topic, std::int32
     commits.push_back({static_cast<std::uint32_t>(*place), partition, offset});
 }
 
+void GroupSnapshot::add_range_positions(const Topics& topics,
+                                        std::span<const PartitionSnapshot> partitions) {
+    std::vector<Commit> all;
+    for (auto next = commits.begin(); next != commits.end();) {
+        const std::uint32_t place = next->topic;
+        const auto own = std::ranges::equal_range(commits, place, {}, &Commit::topic);
+        next = own.end();
+        const Topic& topic = topics.all()[place];
+        const HashRangesPtr& ranges = topic.ranges;
+        const std::size_t first = all.size();
+        if (ranges == nullptr || std::cmp_not_equal(ranges->size(), topic.partition_count)) {
+            all.insert(all.end(), own.begin(), own.end());
+            continue;
+        }
+        const auto logs = partitions.subspan(topic.first, topic.partition_count);
+        for (const PartitionSnapshot& log : logs) {
+            const auto number = static_cast<std::int32_t>(all.size() - first);
+            const auto found = std::ranges::find(own, number, &Commit::partition);
+            const Offset offset =
+                std::max(found == own.end() ? Offset(0) : found->offset, log.first);
+            const bool is_finished = offset >= ranges->at(number).barrier;
+            all.push_back({place, number, is_finished ? std::max(offset, log.end) : offset});
+        }
+    }
+    commits = std::move(all);
+}
+
 const GroupSnapshot* Snapshot::find_group(std::string_view id) const {
     const auto found = std::ranges::lower_bound(*groups, id, std::less(), &GroupSnapshot::id);
     return found == groups->end() || found->id != id ? nullptr : &*found;

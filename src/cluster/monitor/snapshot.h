@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "monitor/counters.h"
@@ -30,6 +31,8 @@ struct Topic {
     std::string model = {};
     bool is_verified = false;
     bool has_columns = false;
+    /// Null unless the topic has partitioning=range.
+    HashRangesPtr ranges = {};
     /// The index of the topic's partition 0 in `Snapshot::partitions`. Set by `Topics::add`.
     std::size_t first = 0;
 
@@ -95,6 +98,9 @@ struct GroupSnapshot {
 
     /// Appends a commit, unless the partition does not exist.
     void add(const Topics& topics, std::string_view topic, std::int32_t partition, Offset offset);
+    /// In a topic with partitioning=range, a group reads a partition without a commit from its
+    /// start, and skips what follows a barrier. This adjusts the sorted `commits` accordingly.
+    void add_range_positions(const Topics& topics, std::span<const PartitionSnapshot> partitions);
     bool operator==(const GroupSnapshot&) const = default;
 };
 
@@ -128,6 +134,8 @@ struct Snapshot {
     /// The state of scheduled backups. An overdue backup is a problem too.
     bool has_backup_problem = false;
     bool is_backup_overdue = false;
+    /// Automatic failover is armed, and the node that took this snapshot rejects writes.
+    bool lacks_site_lease = false;
 
     [[nodiscard]] std::span<const PartitionSnapshot> partitions_of(const Topic& topic) const {
         return std::span(*partitions).subspan(topic.first, topic.partition_count);

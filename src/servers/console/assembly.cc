@@ -8,7 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "metadata/settings/range_partitioning.h"
 #include "metadata/topic_config.h"
 #include "node/metrics.h"
 #include "port/net.h"
@@ -125,38 +124,6 @@ GroupSnapshot group_of(const monitor::Topics& topics, NodeReport::GroupReport to
     return group;
 }
 
-/// In a topic with partitioning=range, a group reads a partition without a commit from its start,
-/// and skips what follows a barrier. This makes its lag say so.
-void add_range_positions(const monitor::Topics& topics,
-                         std::span<const monitor::PartitionSnapshot> partitions,
-                         GroupSnapshot& group) {
-    std::vector<monitor::Commit> all;
-    for (auto next = group.commits.begin(); next != group.commits.end();) {
-        const std::uint32_t place = next->topic;
-        const auto commits =
-            std::ranges::equal_range(group.commits, place, {}, &monitor::Commit::topic);
-        next = commits.end();
-        const monitor::Topic& topic = topics.all()[place];
-        const HashRangesPtr ranges =
-            topic.settings ? metadata::hash_ranges_of(*topic.settings) : nullptr;
-        const std::size_t first = all.size();
-        if (ranges == nullptr || std::cmp_not_equal(ranges->size(), topic.partition_count)) {
-            all.insert(all.end(), commits.begin(), commits.end());
-            continue;
-        }
-        const auto logs = partitions.subspan(topic.first, topic.partition_count);
-        for (const monitor::PartitionSnapshot& log : logs) {
-            const auto number = static_cast<std::int32_t>(all.size() - first);
-            const auto found = std::ranges::find(commits, number, &monitor::Commit::partition);
-            const Offset offset =
-                std::max(found == commits.end() ? Offset(0) : found->offset, log.first);
-            const bool is_finished = offset >= ranges->at(number).barrier;
-            all.push_back({place, number, is_finished ? std::max(offset, log.end) : offset});
-        }
-    }
-    group.commits = std::move(all);
-}
-
 std::vector<GroupSnapshot> groups_of(const monitor::Topics& topics,
                                      std::span<const monitor::PartitionSnapshot> partitions,
                                      std::map<NodeId, NodeReport> reports) {
@@ -172,7 +139,7 @@ std::vector<GroupSnapshot> groups_of(const monitor::Topics& topics,
     });
     const auto repeated = std::ranges::unique(groups, {}, &GroupSnapshot::id);
     groups.erase(repeated.begin(), repeated.end());
-    for (GroupSnapshot& group : groups) add_range_positions(topics, partitions, group);
+    for (GroupSnapshot& group : groups) group.add_range_positions(topics, partitions);
     return groups;
 }
 
@@ -190,7 +157,8 @@ Layout::Layout(node::MetadataPtr from) : view(std::move(from)) {
                  .settings = {state, &state->configs},
                  .model = console::model_of(state->configs),
                  .is_verified = topic.config.verification,
-                 .has_columns = declares_columns(state->configs)});
+                 .has_columns = declares_columns(state->configs),
+                 .ranges = topic.ranges});
         for (const metadata::PartitionState& partition : state->partitions) {
             replica_counts.push_back(static_cast<std::int32_t>(
                 std::min(partition.replicas.size(), partition.wanted().size())));

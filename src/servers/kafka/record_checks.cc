@@ -123,8 +123,8 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     if (record.headers.count() > 0) check_expectation(index, record);
 }
 
-/// A partition's range never changes, so metadata of any age gives the same result. Only a mirror
-/// has partitions without a range, and it rejects producers anyway.
+/// Metadata of any age gives the same result. Only a mirror topic can lack a partition's range or
+/// change it, and a mirror topic rejects producers anyway.
 bool RecordChecks::is_in_hash_range(ByteView key) const {
     return !topic_.ranges->has(partition_) ||
            topic_.ranges->at(partition_).contains(range_hash(key));

@@ -43,8 +43,10 @@ port::Task<Partitions> collect_topics(Session& session, Snapshot* look,
     monitor::Topics all;
     Partitions partitions;
     for (const auto& [topic_name, topic] : by_name) {
-        all.add(
-            {.name = topic->name, .id = topic->id, .partition_count = topic->partitions.size()});
+        all.add({.name = topic->name,
+                 .id = topic->id,
+                 .partition_count = topic->partitions.size(),
+                 .ranges = topic->ranges});
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const client::PartitionName name{topic->name, static_cast<std::int32_t>(i)};
             partitions.push_back({.leader = topic->partitions[i].leader,
@@ -132,7 +134,9 @@ port::Task<std::vector<monitor::GroupSnapshot>> collect_groups(Session& session,
     }
     for (const client::GroupSummary& group : *groups) {
         auto one = co_await collect_group(session, look->topics.get(), group.id);
-        if (one) all.push_back(*std::move(one));
+        if (!one) continue;
+        one->add_range_positions(*look->topics, *look->partitions);
+        all.push_back(*std::move(one));
     }
     co_return all;
 }
