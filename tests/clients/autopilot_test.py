@@ -14,7 +14,8 @@ from messages import Client
 from node import BINARY, Node, NodeCluster
 from waiting import PATIENCE_S, eventually
 
-BRISK = {"autopilot-interval-ms": "50", "autopilot-node-lost-ms": "2000"}
+# All nodes share this machine's disk, which may be nearly full.
+BRISK = {"autopilot-interval-ms": "50", "autopilot-node-lost-ms": "2000", "autopilot-disk-full-percent": "100"}
 
 
 def status(node) -> dict:
@@ -53,8 +54,11 @@ def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
         node = cluster.nodes[1]
         dlog(node, "topic", "create", "orders", "--partitions", 4)
         dlog(node, "produce", "orders", text="".join(f"{number}\n" for number in range(100)))
+        dlog(node, "topic", "create", "single", "--partitions", 8, "--replication-factor", 1)
+        offline = sum(one.replicas == [4] for one in partitions(node, "single"))
         cluster.nodes[4].kill()
         proposal = eventually(lambda: decisions(node, "replace-replica", "proposed"), "a proposal")[0]
+        eventually(lambda: dlog(node, "topic", "describe", "single").count(" none "), equals=offline)
         assert proposal["reason"].startswith("node 4 has been down for")
         assert "`dlog autopilot mode act`" in dlog(node, "autopilot")
         assert any(4 in one.replicas for one in partitions(node, "orders"))

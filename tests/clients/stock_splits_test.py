@@ -77,8 +77,13 @@ def test_lag_and_a_reset_cover_the_children_that_a_group_has_not_read(tmp_path):
 
         def lags():
             (group,) = json.loads(dlog(node, "group", "describe", "g", "--json"))
-            return sum(one["lag"] for one in group["partitions"]), node.metric(LAG)
+            (shown,) = json.loads(dlog(node, "top", "--json", "-n", 1, "--interval", 0.01))["groups"]
+            return sum(one["lag"] for one in group["partitions"]), node.metric(LAG), shown["lag"]
 
-        eventually(lags, equals=(20, 20), ignoring=TypeError)
+        eventually(lags, equals=(20, 20, 20), ignoring=TypeError)
+        assert "is sealed" not in dlog(node, "group", "describe", "g")
         dlog(node, "group", "reset", "g", "--to", "end")
-        eventually(lags, equals=(0, 0))
+        eventually(lags, equals=(0, 0, 0))
+        dlog(node, "group", "reset", "g", "--to", "beginning")
+        note = "t partition 0 is sealed; its children are assigned once the group commits offset 5"
+        assert note in dlog(node, "group", "describe", "g")

@@ -90,6 +90,8 @@ function Delete({ topic, records, close }: { topic: string; records: number; clo
   );
 }
 
+const offsetText = (offset: number) => (offset < 0 ? '-' : count(offset));
+
 function Partitions({ partitions }: Pick<TopicDetail, 'partitions'>) {
   const replicasOf = ({ leader, replicas, in_sync }: (typeof partitions)[number]) => {
     const behind = replicas.filter((node) => !in_sync.includes(node));
@@ -105,8 +107,8 @@ function Partitions({ partitions }: Pick<TopicDetail, 'partitions'>) {
       columns={[
         { name: 'No.', width: '32px', cell: (row) => row.partition },
         { name: 'Leader, replicas', width: 'minmax(0, 1fr)', cell: replicasOf },
-        { name: 'First offset', width: '80px', isNumber: true, cell: (row) => count(row.first_offset) },
-        { name: 'Next offset', width: '80px', isNumber: true, cell: (row) => count(row.next_offset) },
+        { name: 'First offset', width: '80px', isNumber: true, cell: (row) => offsetText(row.first_offset) },
+        { name: 'Next offset', width: '80px', isNumber: true, cell: (row) => offsetText(row.next_offset) },
       ]}
     />
   );

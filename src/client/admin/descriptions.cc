@@ -5,6 +5,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
+#include "client/partition_text.h"
 #include "client/ranges.h"
 
 namespace dlog::client {
@@ -32,6 +33,7 @@ std::string progress_json(const Progress& one) {
                         {"committed", is_known ? std::to_string(one.committed) : "null"},
                         {"end", std::to_string(one.end)},
                         {"lag", is_known ? std::to_string(one.lag()) : "null"},
+                        {"holds_children", json_bool(one.holds_children)},
                         {"member", one.member == nullptr ? "null" : json_string(one.member->id)}});
 }
 
@@ -47,6 +49,44 @@ std::string hash_ranges_json(const HashRanges& ranges) {
              {"barrier", barrier == kNoBarrier ? "null" : std::to_string(barrier.value)}}));
     }
     return json_array(all);
+}
+
+/// True if the partition has no leader, and too few running replicas to elect one.
+bool is_offline(const Cluster& cluster, const PartitionInfo& partition) {
+    const std::vector<NodeId> brokers = cluster.known_brokers();
+    const auto is_up = [&](NodeId node) { return std::ranges::count(brokers, node) > 0; };
+    return !is_up(partition.leader) &&
+           2 * std::ranges::count_if(partition.replicas, is_up) <= std::ssize(partition.replicas);
+}
+
+/// Sets only `topic`, `first` and `last`. Waits for each partition that is not offline.
+port::Task<Result<TopicDescription>> describe_partitions(Cluster* cluster, std::string name,
+                                                         Instant deadline) {
+    Backoff backoff(cluster->config(), cluster->random());
+    while (true) {
+        TopicDescription described;
+        DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster->shape_of(name, deadline));
+        const std::span topics(&described.topic, 1);
+        const auto first =
+            co_await list_cluster_offsets(*cluster, topics, kEarliestOffset, deadline);
+        const auto last = co_await list_cluster_offsets(*cluster, topics, kLatestOffset, deadline);
+        std::optional<std::int32_t> awaited;
+        for (const std::int32_t number : described.topic->partition_numbers()) {
+            const PartitionName place(described.topic->name, number);
+            const bool is_known = first.contains(place) && last.contains(place);
+            described.first.push_back({number, is_known ? first.at(place) : kNoOffset});
+            described.last.push_back({number, is_known ? last.at(place) : kNoOffset});
+            const auto& partition = described.topic->partitions[static_cast<std::size_t>(number)];
+            if (!is_known && !awaited && !is_offline(*cluster, partition)) awaited = number;
+        }
+        if (!awaited) co_return described;
+        cluster->forget_topic(name);
+        if (!co_await cluster->wait(backoff.next(), deadline)) {
+            co_return unexpected(
+                broker_error(protocol::ErrorCode::kLeaderNotAvailable,
+                             "no leader reports the offsets of " + partition_text(name, *awaited)));
+        }
+    }
 }
 
 }  // namespace
@@ -96,16 +136,8 @@ std::string setting_json(const Setting& setting) {
 
 port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::string name,
                                                     Instant deadline) {
-    TopicDescription described;
-    DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster.topic(name, false, deadline));
-    const std::vector<std::int32_t> partitions = described.topic->partition_numbers();
-    DLOG_CO_TRY_ASSIGN(described.first,
-                       co_await list_offsets(cluster, name, partitions, kEarliestOffset, deadline));
-    DLOG_CO_TRY_ASSIGN(described.last,
-                       co_await list_offsets(cluster, name, partitions, kLatestOffset, deadline));
-    if (described.first.size() != partitions.size() || described.last.size() != partitions.size()) {
-        co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "ListOffsets"});
-    }
+    DLOG_CO_TRY_ASSIGN(TopicDescription described,
+                       co_await describe_partitions(&cluster, name, deadline));
     auto settings =
         co_await describe_settings(cluster, {ConfigTarget::Kind::kTopic, name}, deadline);
     if (settings) {
@@ -113,7 +145,9 @@ port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::strin
     } else if (settings.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
         co_return unexpected(std::move(settings).error());
     }
-    const TopicSizes topics{{name, static_cast<std::int32_t>(partitions.size())}};
+    if (std::ranges::count(described.last, kNoOffset, &ListedOffset::offset) > 0)
+        co_return described;
+    const TopicSizes topics{{name, static_cast<std::int32_t>(described.last.size())}};
     const auto ranges = co_await query_ranges(
         cluster, {.topics = topics, .wants_columns = true, .wants_tier = true}, deadline);
     if (!ranges) co_return described;
@@ -197,6 +231,8 @@ port::Task<Result<std::vector<Progress>>> progress_of(Cluster& cluster,
         if (topic && topic->ranges && topic->ranges->has(place.second)) {
             const Offset barrier = topic->ranges->at(place.second).barrier;
             progress.end = std::min(progress.end, std::max(progress.committed, barrier.value));
+            progress.holds_children = barrier != kNoBarrier &&
+                                      std::max<std::int64_t>(progress.committed, 0) < barrier.value;
         }
         all.push_back(progress);
     }

@@ -33,7 +33,7 @@ struct ColumnFiles {
 
 struct TopicDescription {
     TopicInfoPtr topic;
-    /// Both have one offset for each partition.
+    /// Both have one offset for each partition, which is kNoOffset if the partition is offline.
     std::vector<ListedOffset> first;
     std::vector<ListedOffset> last;
     /// Not set if the user lacks the privilege to describe the topic's settings.
@@ -61,6 +61,8 @@ struct Progress {
     std::int64_t committed = -1;  ///< -1: nothing was committed
     std::int64_t end = 0;
     const MemberDescription* member = nullptr;
+    /// The partition is sealed, and the group gets its children only after it has committed `end`.
+    bool holds_children = false;
 
     [[nodiscard]] std::int64_t lag() const { return std::max<std::int64_t>(end - committed, 0); }
 };

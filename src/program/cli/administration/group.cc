@@ -17,6 +17,7 @@
 #include "client/admin/descriptions.h"
 #include "client/admin/groups.h"
 #include "client/admin/offset_reset.h"
+#include "client/partition_text.h"
 #include "port/clock.h"
 
 namespace dlog::cli {
@@ -55,7 +56,13 @@ std::string group_details_text(const client::GroupDescription& group,
                              "  members=" + std::to_string(group.members.size());
     std::vector<std::vector<std::string>> rows = {
         {"topic", "partition", "committed", "end", "lag", "member", "host"}};
+    std::string notes;
     for (const client::Progress& one : all) {
+        if (one.holds_children) {
+            notes += "  " + client::partition_text(one.place.first, one.place.second) +
+                     " is sealed; its children are assigned once the group commits offset " +
+                     std::to_string(one.end) + '\n';
+        }
         rows.push_back({one.place.first, std::to_string(one.place.second),
                         one.committed < 0 ? "-" : std::to_string(one.committed),
                         std::to_string(one.end), lag_text(one),
@@ -63,7 +70,7 @@ std::string group_details_text(const client::GroupDescription& group,
                         one.member == nullptr ? "-" : one.member->host});
     }
     return printable(head) + '\n' +
-           (all.empty() ? "  nothing is committed or assigned\n" : table_text(rows));
+           (all.empty() ? "  nothing is committed or assigned\n" : table_text(rows)) + notes;
 }
 
 port::Task<int> describe_groups(Session& session, std::vector<std::string> names, bool is_json) {
