@@ -115,7 +115,7 @@ def test_a_lost_response_during_a_split_repeats_no_record(node, client, name):
 
     with (
         Proxy(int(node.address.rpartition(":")[2]), Produce=produce) as proxy,
-        node.connect(address=proxy.bootstrap) as behind,
+        node.connect(address=proxy.bootstrap, timeout=PATIENCE_S) as behind,
         behind.producer() as producer,
     ):
         send(producer, name, range(20))

@@ -17,7 +17,7 @@ from ._consumer import Consumer, Record, next_offsets
 from ._encoding import Key, Value, encode_value, key_bytes, to_milliseconds
 from ._kafka import translate, translating
 from ._resource import WAKE_INTERVAL_S, Poolable, Resource
-from ._router import Layouts, LookUp, Router
+from ._router import Layouts, LookUp, Outgoing, Router, partition_count
 
 Headers = Mapping[str, str | bytes | None] | Sequence[tuple[str, str | bytes | None]]
 
@@ -154,12 +154,11 @@ class Producer(Poolable):
             value, key = encode_value(value), None if key is None else key_bytes(key)
             milliseconds = 0 if timestamp is None else to_milliseconds(timestamp)
             pairs = encode_headers(headers) if headers else None
-            if self._layouts.learn(topic) and partition is None:
-                if not isinstance(self, TransactionalProducer):
-                    return self._router.try_send(topic, value, key, milliseconds, pairs)
-                # A rejected record aborts the transaction, so it is never resent.
-                partition = self._layouts.ranged[topic].route(key)
-                self._router.await_partition(handle, topic, partition)
+            if not self._layouts.knows(topic):
+                self._learn(topic)
+            if topic in self._layouts.ranged:
+                deadline = time.monotonic() + self._timeout
+                return self._send_ranged(Outgoing(topic, value, key, partition, milliseconds, pairs, deadline))
             number = -1 if partition is None else partition
             handle.produce(topic, value, key, number, timestamp=milliseconds, headers=pairs)
             return True
@@ -178,6 +177,13 @@ class Producer(Poolable):
             with translating(f"write to {topic!r}"):
                 raise
 
+    def _learn(self, topic: str) -> None:
+        """Looks up whether the topic has ranges. It blocks."""
+        self._layouts.refresh(topic)
+
+    def _send_ranged(self, record: Outgoing) -> bool:
+        return self._router.try_send(record)
+
     def flush(self) -> None:
         """Waits until all queued records are acknowledged. Raises the first delivery error since the last flush."""
         self._flush(self.kafka)
@@ -189,7 +195,9 @@ class Producer(Poolable):
                 if time.monotonic() > deadline:
                     raise errors.OutcomeUnknownError(f"{pending} records were not acknowledged and may be written")
         if failure := self._reports.take_failure():
-            self._router.forget()
+            # A topic may have been created again.
+            self._layouts.clear()
+            self._router.close_lanes()
             raise failure
 
     def _release(self) -> None:
@@ -293,6 +301,20 @@ class TransactionalProducer(Producer):
         super()._open()
         with translating(f"initialize the transactional ID {self._settings['transactional.id']!r}"):
             self.kafka.init_transactions(self._timeout)
+
+    def _learn(self, topic: str) -> None:
+        super()._learn(topic)
+        if ranges := self._layouts.ranged.get(topic):
+            deadline = time.monotonic() + self._timeout / 4
+            while partition_count(self.kafka, topic, self._timeout / 4) < ranges.opened and time.monotonic() < deadline:
+                time.sleep(WAKE_INTERVAL_S)
+
+    def _send_ranged(self, record: Outgoing) -> bool:
+        """A rejected record aborts the transaction, so it is never resent."""
+        topic, value, key, partition, timestamp, headers, _ = record
+        partition = self._layouts.ranged[topic].route(key) if partition is None else partition
+        self._handle.produce(topic, value, key, partition, timestamp=timestamp, headers=headers)
+        return True
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[Self]:

@@ -2,10 +2,11 @@
 
 import collections
 import contextlib
+import dataclasses
 import functools
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 
 import confluent_kafka
@@ -14,14 +15,15 @@ from confluent_kafka import KafkaError, KafkaException
 from ._kafka import translate
 from ._ranges import Ranges
 from ._resource import WAKE_INTERVAL_S
-from .errors import Error, UnavailableError, UsageError
+from .errors import Error, OutcomeUnknownError, UnavailableError, UsageError
 
 # Takes a topic and a timeout in seconds, and returns None for a topic without ranges.
 LookUp = Callable[[str, float], Ranges | None]
 
-_HANDLES_MAX = 8
+_LANES_MAX = 8
 _RECORD_OVERHEAD_BYTES = 300
-_IN_FLIGHT_SETTINGS = ("max.in.flight", "max.in.flight.requests.per.connection")
+# librdkafka cannot wait for several handles at once.
+_POLL_INTERVAL_S = 0.002
 
 
 class Layouts:
@@ -35,33 +37,58 @@ class Layouts:
     def knows(self, topic: str) -> bool:
         return topic in self.plain or topic in self.ranged
 
-    def learn(self, topic: str) -> bool:
-        """Returns whether the topic has ranges. If the lookup fails it has none, and the node checks each record."""
-        if not self.knows(topic):
-            self.refresh(topic)
-            if topic not in self.ranged:
-                self.plain.add(topic)
-        return topic in self.ranged
-
     def refresh(self, topic: str) -> None:
+        """If the first lookup fails, the topic counts as plain. The node then rejects any misplaced record."""
         with contextlib.suppress(Error, KafkaException):
             if ranges := self._look_up(topic, self._timeout / 4):
                 self.ranged[topic] = ranges
+        if topic not in self.ranged:
+            self.plain.add(topic)
+
+    def clear(self) -> None:
+        self.plain.clear()
+        self.ranged.clear()
 
 
-class _Record(NamedTuple):
-    deadline: float
+def partition_count(handle: Any, topic: str, timeout: float) -> int:
+    """Refreshes librdkafka's metadata, which must include a partition to write to. Returns 0 after a failure."""
+    try:
+        return len(handle.list_topics(topic, timeout).topics[topic].partitions)
+    except KafkaException:
+        return 0
+
+
+class Outgoing(NamedTuple):
+    """A record for the router."""
+
     topic: str
     value: bytes | None
     key: bytes | None
+    partition: int | None  # If it is given, the record is not resent elsewhere.
     timestamp: int
     headers: list[tuple[str, bytes | None]] | None
+    deadline: float
+
+    def size(self) -> int:
+        size = _RECORD_OVERHEAD_BYTES + len(self.value or b"") + len(self.key or b"")
+        return size + sum(len(name) + len(value or b"") for name, value in self.headers) if self.headers else size
+
+
+@dataclasses.dataclass
+class _Lane:
+    """A librdkafka handle, and the records of one partition that it is writing."""
+
+    handle: Any
+    partition_counts: dict[str, int] = dataclasses.field(default_factory=dict)
+    place: tuple[str, int] | None = None
+    sent: list[Outgoing] = dataclasses.field(default_factory=list)
+    rejected: list[Outgoing] = dataclasses.field(default_factory=list)
 
 
 class Router:
-    """Writes records in rounds from its own thread, and resends those that a sealed partition rejects.
+    """Writes records from its own thread, and resends those that a sealed partition rejects.
 
-    A layout changes only between rounds, when nothing is in flight, so no record overtakes another of its key.
+    A topic's layout changes only while none of its records is in flight, so no record overtakes another of its key.
 
     After any rejected batch, librdkafka bumps its producer epoch, and the node no longer recognizes the retry of a
     batch whose response was lost. So each librdkafka handle has only one partition and one batch in flight.
@@ -72,146 +99,160 @@ class Router:
     ) -> None:
         """`settings` are librdkafka's, with an `on_delivery` callback that gets each record's final outcome."""
         self._layouts, self._on_failure, self._timeout = layouts, on_failure, timeout
-        self._settings = {**settings, **dict.fromkeys(_IN_FLIGHT_SETTINGS, 1)}
+        self._settings = {**settings, "max.in.flight": 1, "max.in.flight.requests.per.connection": 1}
         self._has_acks = all(str(settings.get(name)) != "0" for name in ("acks", "request.required.acks"))
-        # One queue is being written while the next fills.
-        self._queue_bytes_max = int(settings["queue.buffering.max.kbytes"]) * 1024 // 2
-        self._handles: list[Any] = []
-        self._partition_counts: dict[tuple[int, str], int] = {}  # By the id of the handle, and the topic.
+        self._bytes_max = int(settings["queue.buffering.max.kbytes"]) * 1024
         self._stopped = threading.Event()
-        self._lock = threading.Lock()  # Guards the remaining attributes.
-        self._queue: list[_Record] = []
-        self._queue_bytes = 0
-        self._round_size = 0
+        # These belong to the thread.
+        self._lanes: list[_Lane] = []
+        self._waiting: dict[tuple[str, int], collections.deque[Outgoing]] = collections.defaultdict(collections.deque)
+        self._stale: set[str] = set()
+        self._refresh_at = 0.0
+        # The lock guards these.
+        self._lock = threading.Lock()
+        self._incoming: list[Outgoing] = []
+        self._count = self._bytes = 0  # Of the records that are neither written nor failed.
         self._thread: threading.Thread | None = None
 
-    def try_send(
-        self,
-        topic: str,
-        value: bytes | None,
-        key: bytes | None,
-        timestamp: int,
-        headers: list[tuple[str, bytes | None]] | None,
-    ) -> bool:
+    def try_send(self, record: Outgoing) -> bool:
         """Queues a record for a topic in `Layouts.ranged`. Returns False if the queue is full."""
         if not self._has_acks:
-            raise UsageError(f"{topic!r} has partitioning=range; with acks=0, a split would lose records")
-        size = _RECORD_OVERHEAD_BYTES + len(value or b"") + len(key or b"")
-        if headers:
-            size += sum(len(name) + len(content or b"") for name, content in headers)
+            raise UsageError(f"{record.topic!r} has partitioning=range; with acks=0, a split would lose records")
         with self._lock:
-            if self._queue_bytes > self._queue_bytes_max:
+            if self._bytes > self._bytes_max:
                 return False
             if self._thread is None:
                 thread = threading.Thread(target=self._run, name="dlog-router", daemon=True)
                 thread.start()
                 self._thread = thread
-            self._queue.append(_Record(time.monotonic() + self._timeout, topic, value, key, timestamp, headers))
-            self._queue_bytes += size
+            self._incoming.append(record)
+            self._count += 1
+            self._bytes += record.size()
         return True
 
     def flush(self, timeout: float) -> int:
         """Waits up to `timeout` seconds until every record is written or has failed. Returns how many remain."""
         if thread := self._thread:
             thread.join(timeout)
-        return len(self._queue) + self._round_size
-
-    def forget(self) -> None:
-        """Call it after a failure, with nothing queued. A topic may have been created again."""
-        self._layouts.plain.clear()
-        self._layouts.ranged.clear()
-        self._partition_counts.clear()
+        return self._count
 
     def close(self) -> None:
-        """Abandons the queued records."""
+        """Fails the remaining records."""
         self._stopped.set()
         if thread := self._thread:
             thread.join()
-        self._handles.clear()
+        self.close_lanes()
 
-    def await_partition(self, handle: Any, topic: str, partition: int) -> bool:
-        """Returns False if `handle` has not learned of the partition in time. It would then fail its records."""
-        deadline = time.monotonic() + self._timeout / 4
-        while self._partition_counts.get((id(handle), topic), 0) <= partition:
-            if time.monotonic() > deadline or self._stopped.is_set():
-                return False
-            with contextlib.suppress(KafkaException):
-                count = len(handle.list_topics(topic, self._timeout / 4).topics[topic].partitions)
-                self._partition_counts[id(handle), topic] = count
-                if count > partition:
-                    break
-            time.sleep(WAKE_INTERVAL_S)
-        return True
+    def close_lanes(self) -> None:
+        """Drops the librdkafka handles and their metadata. No record may remain."""
+        self._lanes.clear()
 
     def _run(self) -> None:
-        """Ends when the queue is empty, so that an idle producer has no thread."""
-        while True:
-            with self._lock:
-                self._round_size = len(self._queue)
-                records, self._queue, self._queue_bytes = self._queue, [], 0
-                if not records:
-                    self._thread = None
-                    return
-            pause = 0.0
-            while not self._stopped.wait(pause) and (records := self._write_round(records)):
-                for topic in {record.topic for record in records}:
-                    self._layouts.refresh(topic)
-                pause = min(2 * pause + 0.005, WAKE_INTERVAL_S)
+        """Ends when no record remains, so that an idle producer has no thread."""
+        try:
+            while not self._stopped.is_set():
+                with self._lock:
+                    if self._count == 0:
+                        self._thread = None
+                        return
+                    incoming, self._incoming = self._incoming, []
+                self._route(incoming)
+                self._reroute_stale_topics()
+                self._start_lanes()
+                self._finish_lanes()
+            self._abandon("the producer was closed")
+        except Exception as error:  # Otherwise nobody would learn that the records are stuck.
+            self._abandon(repr(error))
 
-    def _write_round(self, records: list[_Record]) -> list[_Record]:
-        """Returns the records to send again. They are certainly not written, and each key's are in order."""
-        by_partition = collections.defaultdict(list)
+    def _abandon(self, reason: str) -> None:
+        self._lanes.clear()
+        self._waiting.clear()
+        self._stale.clear()
+        with self._lock:
+            if self._count > 0:
+                self._on_failure(OutcomeUnknownError(f"{self._count} records may not be written: {reason}"))
+            self._incoming, self._count, self._bytes, self._thread = [], 0, 0, None
+
+    def _route(self, records: Iterable[Outgoing]) -> None:
         for record in records:
-            by_partition[record.topic, self._layouts.ranged[record.topic].route(record.key)].append(record)
-        places = list(by_partition)
-        unwritten: list[_Record] = []
-        for first in range(0, len(places), _HANDLES_MAX):
-            try:
-                for index, place in enumerate(places[first : first + _HANDLES_MAX]):
-                    if index == len(self._handles):
-                        self._handles.append(confluent_kafka.Producer(self._settings))
-                    self._produce(self._handles[index], *place, by_partition[place], unwritten)
-                for handle in self._handles:
-                    while handle.flush(WAKE_INTERVAL_S) and not self._stopped.is_set():
-                        pass
-            except KafkaException as error:  # It is fatal for its handle.
-                self._on_failure(translate(error.args[0], "write records", writes=True))
-                self._handles.clear()
-                self._partition_counts.clear()
-        return unwritten
+            ranges = self._layouts.ranged[record.topic]
+            partition = ranges.route(record.key) if record.partition is None else record.partition
+            self._waiting[record.topic, partition].append(record)
 
-    def _produce(
-        self, handle: Any, topic: str, partition: int, records: list[_Record], unwritten: list[_Record]
-    ) -> None:
+    def _reroute_stale_topics(self) -> None:
+        topics = self._stale - {lane.place[0] for lane in self._lanes if lane.place}
+        if not topics or time.monotonic() < self._refresh_at:
+            return
+        self._stale -= topics
+        for topic in topics:
+            self._layouts.refresh(topic)
+        queues = [self._waiting.pop(place) for place in list(self._waiting) if place[0] in topics]
+        for queue in queues:
+            self._route(queue)
+        self._refresh_at = time.monotonic() + WAKE_INTERVAL_S
+
+    def _start_lanes(self) -> None:
+        busy = {lane.place for lane in self._lanes if lane.place}
+        ready = [place for place in self._waiting if place not in busy and place[0] not in self._stale]
+        ready = ready[: _LANES_MAX - len(busy)]
+        while len(self._lanes) < len(busy) + len(ready):
+            self._lanes.append(_Lane(confluent_kafka.Producer(self._settings)))
+        for lane, place in zip([lane for lane in self._lanes if not lane.place], ready, strict=False):
+            lane.place, queue = place, self._waiting.pop(place)
+            self._fill(lane, *place, queue)
+            if queue:
+                self._waiting[place] = queue
+
+    def _fill(self, lane: _Lane, topic: str, partition: int, queue: collections.deque[Outgoing]) -> None:
         now = time.monotonic()
-        is_known = now <= records[-1].deadline and self.await_partition(handle, topic, partition)
-        for record in records:
+        if lane.partition_counts.get(topic, 0) <= partition and now <= queue[-1].deadline:
+            lane.partition_counts[topic] = partition_count(lane.handle, topic, self._timeout / 4)
+        is_known = partition < lane.partition_counts.get(topic, 0)
+        while queue:
+            record = queue[0]
             if now > record.deadline:
                 message = f"cannot write to {topic!r} within {self._timeout:g} s; see `dlog topic describe`"
                 self._on_failure(UnavailableError(message))
-            elif not is_known:
-                unwritten.append(record)
-            else:
-                self._enqueue(handle, partition, record, functools.partial(self._on_delivery, unwritten, record))
+            elif not is_known and record.partition is None:
+                self._stale.add(topic)
+                return
+            elif not self._produce(lane, partition, record):
+                return
+            lane.sent.append(queue.popleft())
 
-    def _enqueue(self, handle: Any, partition: int, record: _Record, report: Callable[[Any, Any], None]) -> None:
-        _, topic, value, key, timestamp, headers = record
-        while not self._stopped.is_set():
-            try:
-                handle.produce(topic, value, key, partition, on_delivery=report, timestamp=timestamp, headers=headers)
-            except BufferError:
-                if len(handle) > 0:
-                    handle.flush(WAKE_INTERVAL_S)
-                    continue
-                self._on_failure(UsageError("the record is larger than queue.buffering.max.kbytes"))
-            except KafkaException as error:
-                self._on_failure(translate(error.args[0], f"write to {topic!r}"))
-            except (TypeError, ValueError, OverflowError) as error:
-                self._on_failure(UsageError(f"cannot write to {topic!r}: {error}"))
-            return
+    def _produce(self, lane: _Lane, partition: int, record: Outgoing) -> bool:
+        """Returns False if the lane is full."""
+        topic, value, key, _, timestamp, headers, _ = record
+        report = functools.partial(self._on_delivery, lane.rejected, record)
+        try:
+            lane.handle.produce(topic, value, key, partition, on_delivery=report, timestamp=timestamp, headers=headers)
+        except BufferError:
+            if len(lane.handle) > 0:
+                return False
+            self._on_failure(UsageError("the record is larger than queue.buffering.max.kbytes"))
+        except KafkaException as error:
+            self._on_failure(translate(error.args[0], f"write to {topic!r}"))
+        except (TypeError, ValueError, OverflowError) as error:
+            self._on_failure(UsageError(f"cannot write to {topic!r}: {error}"))
+        return True
 
-    def _on_delivery(self, unwritten: list[_Record], record: _Record, error: KafkaError | None, message: Any) -> None:
-        if error is not None and error.code() == KafkaError.INVALID_PARTITIONS:
-            unwritten.append(record)
+    def _on_delivery(self, rejected: list[Outgoing], record: Outgoing, error: KafkaError | None, message: Any) -> None:
+        if error is not None and error.code() == KafkaError.INVALID_PARTITIONS and record.partition is None:
+            rejected.append(record)
         else:
             self._settings["on_delivery"](error, message)
+
+    def _finish_lanes(self) -> None:
+        if not any(lane.place for lane in self._lanes):
+            self._stopped.wait(_POLL_INTERVAL_S)
+        for lane in self._lanes:
+            if lane.place is None or lane.handle.flush(_POLL_INTERVAL_S):
+                continue
+            if lane.rejected:
+                self._waiting[lane.place].extendleft(reversed(lane.rejected))
+                self._stale.add(lane.place[0])
+            size = sum(map(Outgoing.size, lane.sent)) - sum(map(Outgoing.size, lane.rejected))
+            with self._lock:
+                self._count -= len(lane.sent) - len(lane.rejected)
+                self._bytes -= size
+            lane.place, lane.sent, lane.rejected = None, [], []

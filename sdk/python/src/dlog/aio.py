@@ -128,7 +128,7 @@ def _until_accepted(
         producer: Any = self.sync
         topic = args[0] if args else kwargs.get("topic")
         if isinstance(topic, str) and not producer._closed and not producer._layouts.knows(topic):
-            await _run(producer._layouts.learn, topic)
+            await _run(producer._learn, topic)
         while not method(self.sync, *args, **kwargs):
             await asyncio.sleep(_POLL_INTERVAL_S)
 
