@@ -73,6 +73,7 @@ export async function readType(type: string, signal: AbortSignal): Promise<Actor
     get<TopicDetail>(`v1/topics/${encodeURIComponent(type)}`, signal),
     readHosts(type, signal),
   ]);
+  if (mailbox.partitions.some((one) => one.next_offset < 0)) throw new Error(`A mailbox of ${type} is offline.`);
   const shards = mailbox.partitions.slice(0, shardsMax).map(({ partition: shard, first_offset, next_offset }) => {
     const row = rows.find((one) => one.shard === String(shard)) ?? {};
     const number = (name: string) => Number(row[name]) || 0;

@@ -66,7 +66,7 @@ function Alter({
   );
 }
 
-function Delete({ topic, records, close }: { topic: string; records: number; close: () => void }) {
+function Delete({ topic, size, close }: { topic: string; size: string; close: () => void }) {
   return (
     <Change<{ id: string; groups: string[] }>
       title={`Delete ${topic}`}
@@ -74,7 +74,7 @@ function Delete({ topic, records, close }: { topic: string; records: number; clo
       check={() => send('DELETE', `${pathOf(topic)}?dry_run=true`)}
       tell={({ groups }) => (
         <div class="stack">
-          <State is="warn">The topic has {plural(records, 'record')}. Deletion cannot be undone.</State>
+          <State is="warn">The topic has {size}. Deletion cannot be undone.</State>
           {groups.length > 0 && (
             <State is="warn">
               It is consumed by {plural(groups.length, 'group')}: {groups.slice(0, 5).join(', ').slice(0, 300)}
@@ -167,6 +167,8 @@ export function Settings({ name }: { name: string }) {
     .filter((one) => one.name.includes(sought))
     .sort((a, b) => isOwn(b) - isOwn(a) || a.name.localeCompare(b.name));
   const records = detail.partitions.reduce((sum, row) => sum + row.next_offset - row.first_offset, 0);
+  const isOffline = detail.partitions.some((row) => row.next_offset < 0);
+  const size = isOffline ? 'offline partitions with an unknown number of records' : plural(records, 'record');
   const close = () => setOpen(undefined);
   const advice = !detail.settings
     ? 'Viewing settings requires the describe-configs privilege.'
@@ -225,7 +227,7 @@ export function Settings({ name }: { name: string }) {
         </section>
       </div>
       {open === 'delete' ? (
-        <Delete topic={name} records={records} close={close} />
+        <Delete topic={name} size={size} close={close} />
       ) : (
         open && <Alter topic={name} setting={open} close={close} />
       )}
