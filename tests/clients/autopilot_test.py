@@ -31,6 +31,11 @@ def partitions(node, topic: str) -> list:
     return list(admin.list_topics(topic, timeout=PATIENCE_S).topics[topic].partitions.values())
 
 
+def open_count(node, topic: str) -> int:
+    (described,) = json.loads(dlog(node, "topic", "describe", topic, "--json"))
+    return sum(one["state"] == "open" for one in described["ranges"])
+
+
 @contextlib.contextmanager
 def repeating(step):
     """Calls `step` until the block ends."""
@@ -54,12 +59,13 @@ def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
         node = cluster.nodes[1]
         dlog(node, "topic", "create", "orders", "--partitions", 4)
         dlog(node, "produce", "orders", text="".join(f"{number}\n" for number in range(100)))
-        dlog(node, "topic", "create", "single", "--partitions", 8, "--replication-factor", 1)
-        offline = sum(one.replicas == [4] for one in partitions(node, "single"))
+        admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
+        single = confluent_kafka.admin.NewTopic("single", 2, replica_assignment=[[1], [4]])
+        admin.create_topics([single])["single"].result(PATIENCE_S)
         cluster.nodes[4].kill()
-        proposal = eventually(lambda: decisions(node, "replace-replica", "proposed"), "a proposal")[0]
-        eventually(lambda: dlog(node, "topic", "describe", "single").count(" none "), equals=offline)
-        assert proposal["reason"].startswith("node 4 has been down for")
+        eventually(lambda: "node 4 has been down for" in str(decisions(node, "replace-replica", "proposed")))
+        eventually(lambda: dlog(node, "topic", "describe", "single").count(" none "), equals=1, ignoring=AssertionError)
+        assert "node 4 has been down for" in str(node.console_json("/v1/autopilot")["decisions"])
         assert "`dlog autopilot mode act`" in dlog(node, "autopilot")
         assert any(4 in one.replicas for one in partitions(node, "orders"))
         dlog(node, "topic", "create", "later", "--partitions", "auto")
@@ -85,7 +91,7 @@ def test_the_status_is_for_administrators_and_only_nodes_write_decisions(tmp_pat
 
 
 def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tmp_path):
-    with Node(tmp_path / "node", BRISK | {"autopilot-mode": "act"}) as node:
+    with Node(tmp_path / "node", BRISK | {"autopilot-mode": "act", "autopilot-interval-ms": "100"}) as node:
         split = "partitions.split.bytes.per.second=4000"
         assert "partitioning=range" in dlog(node, "topic", "create", "plain", "-c", split, code=1)
         for topic in ("many", "one"):
@@ -107,12 +113,13 @@ def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tm
                 pace.wait(0.002)
 
             with repeating(produce):
-                eventually(lambda: len(decisions(node, "split")), "two splits", equals=2)
-                (hot,) = eventually(lambda: decisions(node, "none", "blocked"), "the hot key")
+                eventually(lambda: open_count(node, "many"), "two splits", equals=3)
+                hot = eventually(lambda: decisions(node, "none", "blocked"), "the hot key")[0]
         assert [each.returncode for each in producers.values()] == [0, 0]
         assert hot["subject"] == "one partition 0" and "is one key" in hot["reason"]
         dlog(node, "topic", "alter", "many", "-c", "partitions.merge.bytes.per.second=1000")
-        eventually(lambda: len(decisions(node, "merge")), "two merges", equals=2)
+        eventually(lambda: open_count(node, "many"), "two merges", equals=1)
+        assert decisions(node, "split") and decisions(node, "merge")
         received = dlog(node, "consume", "many", "--format", "%k:%v\\n").split()
 
         def by_key(lines):

@@ -81,7 +81,7 @@ def test_a_frozen_source_is_failed_over_and_is_fenced_when_it_resumes(tmp_path, 
 
         # No mirror runs, so only the lease fences the old source.
         assert east.metric("dlog_site_lease_expired") == 1
-        eventually(lambda: "lack of a site lease" in str(east.console_summary()["problems"]))
+        eventually(lambda: "lack of a site lease" in str(east.console_json()["problems"]))
         assert produce(east, "figs", "--timeout-ms", 1000, code=None).returncode != 0
         running.start()
         assert running.process.wait(PATIENCE_S) == 0, running.log

@@ -69,15 +69,15 @@ def test_a_bad_destination_is_overdue_with_its_reason_until_it_is_repaired(tmp_p
         assert "is overdue" in problem and "mount" in problem
         assert "is overdue" in run("top", "-n", 1, "--interval", 0.01, "--bootstrap", node.bootstrap).stderr
         node.wait_for_log("a scheduled backup is overdue")
-        shown = eventually(node.console_summary, until=lambda got: "backup is overdue" in str(got["problems"]))
+        shown = eventually(node.console_json, until=lambda got: "backup is overdue" in str(got["problems"]))
         assert "mount" in shown["backups"]["problem"]
 
         (tmp_path / "mount").unlink()
-        (tmp_path / "mount").mkdir()
+        (tmp_path / "mount").mkdir(exist_ok=True)
         eventually(lambda: status(node)["problem"], "the problem ends", equals=None, interval_s=0.2)
         owner(node, "acl", "add", "--allow", "ANONYMOUS", "-o", "describe", "--cluster")
         assert "CLUSTER_AUTHORIZATION_FAILED" in dlog(node, "backup", "status", code=1)
-        eventually(lambda: node.console_summary()["backups"], "the console hides the status", equals=None)
+        eventually(lambda: node.console_json()["backups"], "the console hides the status", equals=None)
 
 
 @pytest.mark.parametrize("flags, message", [

@@ -287,9 +287,9 @@ class Node:
             text = answer.read().decode()
         return float(re.search(rf"^{name} (\S+)$", text, re.MULTILINE)[1])
 
-    def console_summary(self) -> dict:
-        """Returns what the console's overview shows."""
-        url = f"http://{self.host}:{self.http_port}/v1/cluster"
+    def console_json(self, path: str = "/v1/cluster") -> dict:
+        """Requests a route of the console. The default is the overview."""
+        url = f"http://{self.host}:{self.http_port}{path}"
         request = urllib.request.Request(url, headers={"Accept": "application/json"})
         with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
             return json.load(response)
