@@ -127,6 +127,14 @@ def test_a_lost_response_during_a_split_repeats_no_record(node, client, name):
     assert read(client.consume(name)) == by_key(range(40))
 
 
+def test_a_topic_that_is_created_again_without_ranges_gets_kafkas_partitions(client, topic):
+    client.produce(topic, "0", key_of(0))
+    client.admin.delete_topic(topic)
+    client.admin.create_topic(topic, partitions=4)
+    for key in map(key_of, range(8)):
+        assert client.produce(topic, "1", key).partition == dlog.partition_for(key, 4)
+
+
 def test_a_producer_with_a_small_queue_writes_many_partitions(client, name):
     client.admin.create_topic(name, partitions=12, settings={"partitioning": "range"})
     with client.producer({"queue.buffering.max.kbytes": 64, "queue.buffering.max.messages": 10}) as producer:

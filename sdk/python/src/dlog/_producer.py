@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import math
 import time
 import warnings
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -99,6 +100,8 @@ class Producer(Poolable):
             "delivery.report.only.error": True,
         }
         self._settings = {**config.kafka(defaults), **settings}
+        milliseconds = float(self._settings.get("delivery.timeout.ms", self._settings["message.timeout.ms"]))
+        self._delivery_timeout = milliseconds / 1000 or math.inf
         self._open()
 
     def _open(self) -> None:
@@ -157,7 +160,7 @@ class Producer(Poolable):
             if not self._layouts.knows(topic):
                 self._learn(topic)
             if topic in self._layouts.ranged:
-                deadline = time.monotonic() + self._timeout
+                deadline = time.monotonic() + self._delivery_timeout
                 return self._send_ranged(Outgoing(topic, value, key, partition, milliseconds, pairs, deadline))
             number = -1 if partition is None else partition
             handle.produce(topic, value, key, number, timestamp=milliseconds, headers=pairs)
@@ -179,7 +182,7 @@ class Producer(Poolable):
 
     def _learn(self, topic: str) -> None:
         """Looks up whether the topic has ranges. It blocks."""
-        self._layouts.refresh(topic)
+        self._layouts.learn(topic)
 
     def _send_ranged(self, record: Outgoing) -> bool:
         return self._router.try_send(record)
@@ -189,15 +192,19 @@ class Producer(Poolable):
         self._flush(self.kafka)
 
     def _flush(self, handle: confluent_kafka.Producer) -> None:
+        self._await_delivery(handle)
+        self._raise_failure()
+
+    def _await_delivery(self, handle: confluent_kafka.Producer) -> None:
         deadline = time.monotonic() + self._timeout + _EXPIRY_MARGIN_S
         with translating("write records", writes=True):
             while pending := handle.flush(WAKE_INTERVAL_S) + self._router.flush(WAKE_INTERVAL_S):
                 if time.monotonic() > deadline:
                     raise errors.OutcomeUnknownError(f"{pending} records were not acknowledged and may be written")
+
+    def _raise_failure(self) -> None:
         if failure := self._reports.take_failure():
-            # A topic may have been created again.
-            self._layouts.clear()
-            self._router.close_lanes()
+            self._router.forget()  # A topic may have been created again.
             raise failure
 
     def _release(self) -> None:
@@ -249,6 +256,7 @@ class Writer(Producer):
 
     def _refresh(self, topic: str) -> None:
         """A topic may have been recreated with another partition count, and a table ignores misplaced records."""
+        self._layouts.ranged.pop(topic, None)
         deadline = time.monotonic() + self._timeout
         while True:
             try:
@@ -311,9 +319,8 @@ class TransactionalProducer(Producer):
 
     def _send_ranged(self, record: Outgoing) -> bool:
         """A rejected record aborts the transaction, so it is never resent."""
-        topic, value, key, partition, timestamp, headers, _ = record
-        partition = self._layouts.ranged[topic].route(key) if partition is None else partition
-        self._handle.produce(topic, value, key, partition, timestamp=timestamp, headers=headers)
+        topic, value, key, _, timestamp, headers, _ = record
+        self._handle.produce(topic, value, key, self._layouts.route(record), timestamp=timestamp, headers=headers)
         return True
 
     @contextlib.contextmanager
@@ -324,6 +331,8 @@ class TransactionalProducer(Producer):
         """
         with translating("begin a transaction"):
             self.kafka.begin_transaction()
+        for topic in list(filter(self._layouts.is_expired, self._layouts.ranged)):
+            del self._layouts.ranged[topic]
         try:
             yield self
             self.flush()

@@ -21,6 +21,7 @@ from .errors import Error, OutcomeUnknownError, UnavailableError, UsageError
 LookUp = Callable[[str, float], Ranges | None]
 
 _LANES_MAX = 8
+_LAYOUT_LIFETIME_S = 10
 _RECORD_OVERHEAD_BYTES = 300
 # librdkafka cannot wait for several handles at once.
 _POLL_INTERVAL_S = 0.002
@@ -31,23 +32,49 @@ class Layouts:
 
     def __init__(self, look_up: LookUp, timeout: float) -> None:
         self.plain: set[str] = set()
-        self.ranged: dict[str, Ranges] = {}
+        # None stands for a topic that has been created again without ranges.
+        self.ranged: dict[str, Ranges | None] = {}
+        self._expiries: dict[str, float] = {}
         self._look_up, self._timeout = look_up, timeout
 
     def knows(self, topic: str) -> bool:
         return topic in self.plain or topic in self.ranged
 
-    def refresh(self, topic: str) -> None:
-        """If the first lookup fails, the topic counts as plain. The node then rejects any misplaced record."""
+    def learn(self, topic: str) -> None:
+        """If the lookup fails, the topic counts as plain. The node then rejects any misplaced record."""
+        ranges = None
         with contextlib.suppress(Error, KafkaException):
-            if ranges := self._look_up(topic, self._timeout / 4):
-                self.ranged[topic] = ranges
-        if topic not in self.ranged:
+            ranges = self._look_up(topic, self._timeout / 4)
+        # Another asyncio task may have learned the layout meanwhile, and have records in flight.
+        if self.knows(topic):
+            return
+        if ranges:
+            self.ranged[topic], self._expiries[topic] = ranges, time.monotonic() + _LAYOUT_LIFETIME_S
+        else:
             self.plain.add(topic)
 
-    def clear(self) -> None:
-        self.plain.clear()
-        self.ranged.clear()
+    def refresh(self, topic: str) -> None:
+        """Replaces a layout in `ranged`. None of the topic's records may be in flight."""
+        with contextlib.suppress(Error, KafkaException):
+            self.ranged[topic] = self._look_up(topic, self._timeout / 4)
+
+    def is_expired(self, topic: str) -> bool:
+        return time.monotonic() > self._expiries.get(topic, 0)
+
+    def has_changed_kind(self, topic: str) -> bool:
+        """Checks an expired layout. The node reports a split by a rejection, but not a topic that lost its ranges."""
+        if self.is_expired(topic):
+            self._expiries[topic] = time.monotonic() + _LAYOUT_LIFETIME_S
+            with contextlib.suppress(Error, KafkaException):
+                return (self._look_up(topic, self._timeout / 4) is None) != (self.ranged[topic] is None)
+        return False
+
+    def route(self, record: "Outgoing") -> int:
+        """Returns the record's partition, or -1 if librdkafka chooses it."""
+        if record.partition is not None:
+            return record.partition
+        ranges = self.ranged[record.topic]
+        return ranges.route(record.key) if ranges else -1
 
 
 def partition_count(handle: Any, topic: str, timeout: float) -> int:
@@ -100,7 +127,10 @@ class Router:
         """`settings` are librdkafka's, with an `on_delivery` callback that gets each record's final outcome."""
         self._layouts, self._on_failure, self._timeout = layouts, on_failure, timeout
         self._settings = {**settings, "max.in.flight": 1, "max.in.flight.requests.per.connection": 1}
-        self._has_acks = all(str(settings.get(name)) != "0" for name in ("acks", "request.required.acks"))
+        self._has_acks = not any(
+            name.endswith("acks") and str(value) == "0"
+            for name, value in (*settings.items(), *settings.get("default.topic.config", {}).items())
+        )
         self._bytes_max = int(settings["queue.buffering.max.kbytes"]) * 1024
         self._stopped = threading.Event()
         # These belong to the thread.
@@ -141,11 +171,14 @@ class Router:
         self._stopped.set()
         if thread := self._thread:
             thread.join()
-        self.close_lanes()
-
-    def close_lanes(self) -> None:
-        """Drops the librdkafka handles and their metadata. No record may remain."""
         self._lanes.clear()
+
+    def forget(self) -> None:
+        """Drops the layouts and librdkafka's metadata, unless records still need them."""
+        self._layouts.plain.clear()
+        if self._count == 0:
+            self._layouts.ranged.clear()
+            self._lanes.clear()
 
     def _run(self) -> None:
         """Ends when no record remains, so that an idle producer has no thread."""
@@ -157,12 +190,13 @@ class Router:
                         return
                     incoming, self._incoming = self._incoming, []
                 self._route(incoming)
+                self._stale.update(filter(self._layouts.has_changed_kind, {record.topic for record in incoming}))
                 self._reroute_stale_topics()
                 self._start_lanes()
                 self._finish_lanes()
             self._abandon("the producer was closed")
         except Exception as error:  # Otherwise nobody would learn that the records are stuck.
-            self._abandon(repr(error))
+            self._abandon(str(error))
 
     def _abandon(self, reason: str) -> None:
         self._lanes.clear()
@@ -175,9 +209,7 @@ class Router:
 
     def _route(self, records: Iterable[Outgoing]) -> None:
         for record in records:
-            ranges = self._layouts.ranged[record.topic]
-            partition = ranges.route(record.key) if record.partition is None else record.partition
-            self._waiting[record.topic, partition].append(record)
+            self._waiting[record.topic, self._layouts.route(record)].append(record)
 
     def _reroute_stale_topics(self) -> None:
         topics = self._stale - {lane.place[0] for lane in self._lanes if lane.place}
@@ -211,8 +243,7 @@ class Router:
         while queue:
             record = queue[0]
             if now > record.deadline:
-                message = f"cannot write to {topic!r} within {self._timeout:g} s; see `dlog topic describe`"
-                self._on_failure(UnavailableError(message))
+                self._on_failure(UnavailableError(f"cannot write to {topic!r} in time; see `dlog topic describe`"))
             elif not is_known and record.partition is None:
                 self._stale.add(topic)
                 return

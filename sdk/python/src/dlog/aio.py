@@ -212,13 +212,18 @@ class Producer(_Closing[dlog.Producer]):
     send = _until_accepted(dlog.Producer.try_send)
 
     async def flush(self) -> None:
-        await _run(self.sync.flush)
+        # The thread outlives a cancellation, so it must leave a delivery error for the next flush.
+        await _run(self.sync._await_delivery, self.sync.kafka)
+        self.sync._raise_failure()
 
 
 class TransactionalProducer(Producer):
     """See `dlog.TransactionalProducer`."""
 
     sync: dlog.TransactionalProducer
+
+    async def flush(self) -> None:
+        await _run(self.sync.flush)
 
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[Self]:
