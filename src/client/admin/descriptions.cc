@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
+#include "port/clock.h"
 
 namespace dlog::client {
 
@@ -51,25 +52,42 @@ std::string hash_ranges_json(const HashRanges& ranges) {
     return json_array(all);
 }
 
-/// True if the partition has no leader, and too few running replicas to elect one.
-bool is_offline(const Cluster& cluster, const PartitionInfo& partition) {
+/// Returns whether most replicas of the partition are down. It may then have no offsets to report.
+bool lacks_majority(const Cluster& cluster, const PartitionInfo& partition) {
     const std::vector<NodeId> brokers = cluster.known_brokers();
     const auto is_up = [&](NodeId node) { return std::ranges::count(brokers, node) > 0; };
-    return !is_up(partition.leader) &&
-           2 * std::ranges::count_if(partition.replicas, is_up) <= std::ssize(partition.replicas);
+    return 2 * std::ranges::count_if(partition.replicas, is_up) <= std::ssize(partition.replicas);
 }
 
-/// Sets only `topic`, `first` and `last`. Waits for each partition that is not offline.
+/// Like `list_cluster_offsets`, but waits only briefly for the partitions that lack a majority.
+port::Task<std::map<PartitionName, Offset>> list_available_offsets(Cluster* cluster,
+                                                                   TopicInfoPtr topic,
+                                                                   Timestamp time,
+                                                                   Instant deadline) {
+    std::map<PartitionName, Offset> offsets;
+    for (const bool is_doubtful : {false, true}) {
+        TopicInfo selected = *topic;
+        for (PartitionInfo& partition : selected.partitions) {
+            if (lacks_majority(*cluster, partition) != is_doubtful) partition.leader = NodeId(-1);
+        }
+        const TopicInfoPtr shared = std::make_shared<const TopicInfo>(std::move(selected));
+        if (is_doubtful) deadline = std::min(deadline, cluster->ports().clock.now() + seconds(2));
+        offsets.merge(co_await list_cluster_offsets(*cluster, {&shared, 1}, time, deadline));
+    }
+    co_return offsets;
+}
+
+/// Sets only `topic`, `first` and `last`. Waits for each partition that has a majority.
 port::Task<Result<TopicDescription>> describe_partitions(Cluster* cluster, std::string name,
                                                          Instant deadline) {
     Backoff backoff(cluster->config(), cluster->random());
     while (true) {
         TopicDescription described;
         DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster->shape_of(name, deadline));
-        const std::span topics(&described.topic, 1);
         const auto first =
-            co_await list_cluster_offsets(*cluster, topics, kEarliestOffset, deadline);
-        const auto last = co_await list_cluster_offsets(*cluster, topics, kLatestOffset, deadline);
+            co_await list_available_offsets(cluster, described.topic, kEarliestOffset, deadline);
+        const auto last =
+            co_await list_available_offsets(cluster, described.topic, kLatestOffset, deadline);
         std::optional<std::int32_t> awaited;
         for (const std::int32_t number : described.topic->partition_numbers()) {
             const PartitionName place(described.topic->name, number);
@@ -77,7 +95,7 @@ port::Task<Result<TopicDescription>> describe_partitions(Cluster* cluster, std::
             described.first.push_back({number, is_known ? first.at(place) : kNoOffset});
             described.last.push_back({number, is_known ? last.at(place) : kNoOffset});
             const auto& partition = described.topic->partitions[static_cast<std::size_t>(number)];
-            if (!is_known && !awaited && !is_offline(*cluster, partition)) awaited = number;
+            if (!is_known && !awaited && !lacks_majority(*cluster, partition)) awaited = number;
         }
         if (!awaited) co_return described;
         cluster->forget_topic(name);

@@ -296,11 +296,12 @@ std::string partition_table(const client::TopicInfo& topic,
     for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
         const std::int64_t begin = first[i].offset.value;
         const std::int64_t end = last[i].offset.value;
+        const std::int32_t leader = topic.partitions[i].leader.value;
         const auto known = [&](std::int64_t value) {
             return end < 0 ? "-" : std::to_string(value);
         };
         out += "  " + column(std::to_string(i), 11) +
-               column(end < 0 ? "none" : std::to_string(topic.partitions[i].leader.value), 8) +
+               column(leader < 0 ? "none" : std::to_string(leader), 8) +
                column(joined(topic.partitions[i].replicas, ","), 12) +
                column(joined(topic.partitions[i].in_sync, ","), 12) + column(known(begin), 22) +
                column(known(end), 22) + known(end - begin) + '\n';
