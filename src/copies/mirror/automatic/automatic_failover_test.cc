@@ -379,6 +379,19 @@ TEST_CASE("a failover reports the loss, fences the returning source, and allows 
     CHECK(three.are_same("t"));
 }
 
+TEST_CASE("the source's responses do not change the target if they arrive after a failover") {
+    ThreeSites three;
+    three.begin();
+    three.isolate_east();
+    three.create(three.east, "late");
+    REQUIRE(three.world.run_until([&] { return three.hook_runs > 0; }, seconds(60)));
+    three.world.heal();
+    REQUIRE(three.reaches(FailoverStage::kFenced));
+    three.world.run_for(kTestLease);
+    client::Cluster& west = *three.west.client;
+    CHECK_FALSE(three.run(west.shape_of("late", west.default_deadline())).has_value());
+}
+
 TEST_CASE(
     "a failover halts if the mirror was cut off earlier, also after a restart of the mirror") {
     ThreeSites three;
