@@ -118,6 +118,9 @@ def back_up(node: Node, folder: pathlib.Path) -> None:
     subprocess.run([BINARY, "backup", "verify", folder], check=True)
 
 
+# The error depends on whether the old node first reads the feature level or a record of a newer version.
+TOO_OLD = "(?s)the node ended.*(feature level|is not of this version)"
+
 # An old node would ignore each of these.
 NEW_THINGS = [
     ["topic", "create", "copy", "--config", "mirror.source=elsewhere"],
@@ -162,7 +165,7 @@ def test_a_cluster_goes_to_this_version_and_back_and_loses_nothing(tmp_path, old
 
             assert last.stop() == 0
             last.program = old
-            with pytest.raises(RuntimeError, match="(?s)the node ended.*feature level"):
+            with pytest.raises(RuntimeError, match=TOO_OLD):
                 last.start(120)
             clients.goes_on()
             roll(BINARY, [3], killed=3)  # It has ended already.
@@ -219,5 +222,5 @@ def test_a_node_that_is_alone_goes_to_this_version_and_back(tmp_path, old):
             dlog(node, *words)
         assert node.stop() == 0
         node.program = old
-        with pytest.raises(RuntimeError, match="(?s)the node ended.*feature level"):
+        with pytest.raises(RuntimeError, match=TOO_OLD):
             node.start()
