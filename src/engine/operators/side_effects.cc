@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <duckdb/planner/column_binding_map.hpp>
+#include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/operator/logical_aggregate.hpp>
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
