@@ -396,7 +396,8 @@ TEST_CASE("a group's offsets are set, shown, moved and deleted") {
         CHECK(outcome.output.find("\"to\":" + target + "}") != std::string::npos);
     }
     outcome = fixture.command({"group", "describe", "billing", "--json"});
-    CHECK(outcome.output.find("\"committed\":0,\"end\":10,\"lag\":10,\"member\":null") !=
+    CHECK(outcome.output.find(
+              "\"committed\":0,\"end\":10,\"lag\":10,\"holds_children\":false,\"member\":null") !=
           std::string::npos);
     CHECK(fixture.command({"group", "reset", "billing"}).exit_code == kUsage);
     CHECK(fixture.command({"group", "delete", "billing"}).output == "deleted billing\n");
