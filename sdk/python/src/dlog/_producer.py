@@ -170,10 +170,12 @@ class Producer(Poolable):
                 raise errors.UsageError("the record is larger than queue.buffering.max.kbytes") from None
             # Acknowledged records occupy the queue until their reports are served.
             queued = len(handle)
-            handle.poll(0)
+            with translating(f"write to {topic!r}"):
+                handle.poll(0)
             return len(handle) < queued and self.try_send(topic, value, key, headers, partition, timestamp)
         except (TypeError, ValueError, OverflowError, KafkaException):
-            handle.poll(0)
+            with translating(f"write to {topic!r}"):
+                handle.poll(0)
             # An earlier failure explains why a transactional producer rejects further records.
             if isinstance(self, TransactionalProducer) and self._reports.failure:
                 raise self._reports.failure from None
