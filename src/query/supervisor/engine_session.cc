@@ -211,6 +211,9 @@ void EngineSession::end_handoff(wire::Returned returned) {
     lane_->loans().end(*std::exchange(loan_, std::nullopt));
     is_advancing_ = returned.is_answering;
     returned_ = std::move(returned);
+    if (!loss_) return;
+    log_.set_interrupted(true);
+    locks_.wake();
 }
 
 bool EngineSession::ask(FromEngine question) {
@@ -304,7 +307,9 @@ port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
 
 void EngineSession::interrupt(wire::Interrupt reason) {
     if (has_lost_engine_) return;
-    log_.set_interrupted(is_advancing_ || pause_.has_value());
+    // A request that failed now could overtake the interrupt, and the engine would report a
+    // cancellation to the client instead of the termination. So wait for the socket.
+    if (!loss_ || !loan_) log_.set_interrupted(is_advancing_ || pause_.has_value());
     ipc::Interrupt message;
     message.reason = static_cast<std::int8_t>(reason);
     (void)lane_->link().send({.session = number_}, message);
