@@ -35,7 +35,7 @@ write_basic_package_version_file(${CMAKE_BINARY_DIR}/dlog-config-version.cmake C
 install(FILES ${CMAKE_BINARY_DIR}/dlog-config.cmake ${CMAKE_BINARY_DIR}/dlog-config-version.cmake
     DESTINATION ${package_dir} COMPONENT client)
 install(TARGETS dlog COMPONENT program RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-install(TARGETS dlog-engine dlog-functions dlog-schemas COMPONENT program RUNTIME DESTINATION lib/dlog)
+install(TARGETS dlog-engine dlog-functions dlog-pkcs11 dlog-schemas COMPONENT program RUNTIME DESTINATION lib/dlog)
 install(FILES ${DLOG_DUCKDB}/libduckdb.so COMPONENT program DESTINATION lib/dlog)
 install(FILES ${DLOG_WASMTIME} ${DLOG_FULLTEXT} COMPONENT program DESTINATION lib/dlog OPTIONAL)
 install(PROGRAMS ${CMAKE_BINARY_DIR}/dlog-tunnel COMPONENT program DESTINATION lib/dlog OPTIONAL)

@@ -1,11 +1,21 @@
-/// The sign-in form, for a user name and password or a token. The node responds with an HttpOnly cookie.
+/// The sign-in form, for a password, a token or single sign-on. The node responds with an HttpOnly cookie.
 import { useState } from 'preact/hooks';
-import { type Refusal, send } from '../node';
+import { type Refusal, send, useAnswer } from '../node';
+import { startSignOn } from '../sso';
 import { Command, Logo, Trouble } from './small';
 
-export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => void; cancel?: () => void }) {
+interface Props {
+  ways: string[];
+  /// The error of the single sign-on or the sign-out that led here.
+  failure?: Refusal;
+  done: () => void;
+  cancel?: () => void;
+}
+
+export function SignIn({ ways, failure, done, cancel }: Props) {
+  const { value: sso } = useAnswer(() => send<{ issuer?: string }>('GET', 'v1/sso'), []);
   const [hasToken, setToken] = useState(!ways.includes('password'));
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState(failure);
   const submit = (event: SubmitEvent) => {
     event.preventDefault();
     const form = new FormData(event.currentTarget as HTMLFormElement);
@@ -17,6 +27,11 @@ export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => voi
         <Logo />
         Sign in to DLog
       </h1>
+      {sso?.issuer && (
+        <button type="button" class="main" onClick={() => startSignOn().catch(setError)}>
+          Continue with single sign-on
+        </button>
+      )}
       <form class="fields" key={hasToken} onSubmit={submit}>
         {hasToken ? (
           <label class="stack">
@@ -37,7 +52,7 @@ export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => voi
         )}
         {error && <Trouble error={error} />}
         <div class="line">
-          <button type="submit" class="main">
+          <button type="submit" class={sso?.issuer ? '' : 'main'}>
             Sign in
           </button>
           {ways.length > 1 && (

@@ -598,7 +598,8 @@ metadata::BrokerRules Controller::broker_rules() const {
     return {.node = core_.config.node_id,
             .at_start = core_.config.settings,
             .settings = node::broker_settings(),
-            .is_clustered = core_.shared.cluster != nullptr};
+            .is_clustered = core_.shared.cluster != nullptr,
+            .now = core_.ports.clock.wall_now()};
 }
 
 port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfigs request) {

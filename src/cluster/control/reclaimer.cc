@@ -71,6 +71,8 @@ port::Task<bool> Reclaimer::follow_lost_records(const node::TopicView* topic) {
 }
 
 port::Task<bool> Reclaimer::delete_expired(const node::TopicView* topic) {
+    // A hold also preserves the records of an earlier TRUNCATE.
+    if (topic->config.protected_age_ms > 0) co_return false;
     bool is_done = true;
     for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
         if (topic->owner(i) != core_.id() || !topic->is_held(i)) continue;

@@ -29,6 +29,8 @@
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/external_settings.h"
 #include "metadata/settings/range_partitioning.h"
+#include "metadata/settings/retention_lock.h"
+#include "metadata/settings/sign_outs.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -188,6 +190,9 @@ class ConfigAlteration {
             case ConfigResource::kClientMetrics:
                 return alter_subscription(resource);
             case ConfigResource::kCaller:
+                if (resource.changes.size() != 1 || resource.changes[0].name != kSignOutSetting)
+                    break;
+                return sign_out(state_, resource.name, rules_.now, records_);
             case ConfigResource::kAutopilot:
                 break;
         }
@@ -213,6 +218,7 @@ class ConfigAlteration {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         const ConfigMap broker = broker_.effective();
+        DLOG_TRY(check_protection_change(author_, topic.configs, *next, rules_.now));
         auto valid = keep_hash_ranges(topic, *next);
         if (valid) valid = check_topic_configs(*next, broker);
         if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);

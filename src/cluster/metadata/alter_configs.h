@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "metadata/config_definition.h"
 #include "metadata/controller.h"
 
@@ -63,6 +64,7 @@ struct BrokerRules {
     const ConfigMap& at_start;
     std::span<const BrokerSetting> settings;
     bool is_clustered = false;  ///< True if partitions are replicated (see Defaults::is_clustered).
+    Timestamp now = {};         ///< The controller's wall clock.
 };
 
 /// One result per resource, in request order; kNone if the resource was altered.

@@ -22,6 +22,8 @@ struct Author {
     bool may_add_others = false;
     /// If true, the authors that the request names are recorded instead of the requesting user.
     bool is_super = false;
+    /// The request came through a node's owner socket. It is not passed on with a catalog change.
+    bool is_owner = false;
 
     /// For example "User:ann". Empty if `user` names no principal.
     [[nodiscard]] std::string principal() const;

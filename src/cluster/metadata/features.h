@@ -95,8 +95,11 @@ inline constexpr std::int16_t kCoordinationLevel = 24;
 /// Adds the autopilot, partitions that split and merge, scheduled backups and site leases.
 inline constexpr std::int16_t kAutopilotLevel = 25;
 
+/// Adds retention locks, legal holds, revoked console sessions and signing keys in an HSM.
+inline constexpr std::int16_t kComplianceLevel = 26;
+
 /// The highest feature level that this version supports.
-inline constexpr std::int16_t kLatestFeatureLevel = 25;
+inline constexpr std::int16_t kLatestFeatureLevel = 26;
 
 /// The Kafka feature that selects the transaction protocol for clients. It is derived from the
 /// cluster's feature level.

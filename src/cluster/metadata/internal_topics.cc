@@ -28,8 +28,14 @@ std::expected<void, std::string> check_internal_topic(std::string_view name, con
     if (is_mirror_journal(name) && !mirror_source_of(topic).starts_with("journal:")) {
         return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
+    if (name == "__audit" && !mirror_source_of(topic).empty())
+        return std::unexpected("The audit log cannot be a mirror, which would reject its events.");
     if (!must_be_compacted(name)) return {};
     const TopicConfig config = effective_topic_config(topic, broker);
+    if (config.protected_age_ms > 0 && name != kSchemasTopicName) {
+        return std::unexpected("The topic " + std::string(name) +
+                               " must be compacted, so it cannot have a lock or a hold.");
+    }
     if (name == "__tiers" && config.write_caching) {
         return std::unexpected(
             "The topic __tiers needs write.caching=false: replicas delete their own records once "

@@ -19,7 +19,8 @@ LogKeysPtr with_record(LogKeysPtr keys, const LogKeyRecord& record) {
 }
 
 Decision<Rejection> decide(const State& state, const RotateLogKey& request) {
-    if (std::string fault = feature_level_error(state, kLogKeysLevel, "Rotating the log key");
+    const std::int16_t level = request.seed.empty() ? kComplianceLevel : kLogKeysLevel;
+    if (std::string fault = feature_level_error(state, level, "Rotating the log key");
         !fault.empty()) {
         return {.records = {}, .reply = {ErrorCode::kUnsupportedVersion, std::move(fault)}};
     }

@@ -19,7 +19,7 @@ inline constexpr std::size_t kLogKeyRotationsMax = 256;
 
 /// The rotation history of the signing key. Rotations are numbered from 1.
 struct LogKeys {
-    /// The seed of the newest key: random bytes, as secret as the key.
+    /// The seed of the newest key: random bytes, as secret as the key. Empty for a key in an HSM.
     std::string seed;
     /// One signed statement (note) per rotation, oldest first, in which the old and the new key
     /// sign each other.

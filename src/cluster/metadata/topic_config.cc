@@ -14,6 +14,7 @@
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/range_thresholds.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
 #include "rules/record_rule.h"
@@ -457,6 +458,7 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     values.read("min.insync.replicas", config.min_insync_replicas);
     values.read("retention.bytes", config.retention_bytes);
     values.read("retention.ms", config.retention_ms);
+    config.protected_age_ms = protected_age_ms(topic);
     values.read("segment.bytes", config.segment_bytes);
     if (topic.contains("internal.segment.bytes")) {
         values.read("internal.segment.bytes", config.segment_bytes);
@@ -469,7 +471,7 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     values.read("write.caching", config.write_caching);
     config.is_copy = !mirror_source_of(topic).empty();
     config.spreads_records = spreads_records(topic);
-    if (!config.verification && !config.spreads_records) {
+    if (!config.verification && !config.spreads_records && config.protected_age_ms == 0) {
         values.read(kUncleanElection, config.unclean_leader_election);
     }
     config.write_quorum = quorum_of(values.text(kWriteQuorum));

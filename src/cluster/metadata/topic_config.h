@@ -122,6 +122,7 @@ struct TopicConfig {
     /// Replicas that must confirm a read; 0: the majority. Empty for read.quorum=none.
     std::optional<std::int32_t> read_quorum = {};
     CompactionStrategy compaction_strategy = {};
+    std::int64_t protected_age_ms = 0;  ///< See settings/retention_lock.h.
 
     bool operator==(const TopicConfig&) const = default;
 };

@@ -26,6 +26,7 @@
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
 #include "metadata/settings/range_partitioning.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -267,6 +268,7 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (auto check = record_authors(state, author, {}, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
+    DLOG_TRY(check_protection_change(author, {}, *configs));
     if (auto check = change_tiering(state, author, nullptr, *configs, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
@@ -341,7 +343,10 @@ Rejection check_topic_deletion(const State& state, const TopicReference& topic, 
                        : "Neither the topic's name nor its id is given."};
     }
     found = has_id ? state.topic(topic.id) : state.topic(topic.name);
-    if (found != nullptr) return {};
+    if (found != nullptr) {
+        const auto allowed = check_unprotected(*found);
+        return allowed ? Rejection() : allowed.error();
+    }
     return has_id ? Rejection{ErrorCode::kUnknownTopicId, "There is no topic with this id."}
                   : Rejection{ErrorCode::kUnknownTopicOrPartition,
                               "There is no topic with this name."};

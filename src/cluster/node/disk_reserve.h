@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "port/disk.h"
+#include "port/forwarding_disk.h"
 #include "port/ports.h"
 #include "port/task.h"
 
@@ -47,55 +48,16 @@ class Reserve {
 [[nodiscard]] port::Task<void> keep_reserve(Core* home, Reserve* reserve);
 
 /// Wraps a core's disk so that the node's own files use the reserve when the disk is full.
-class ReservedDisk final : public port::Disk {
+class ReservedDisk final : public port::ForwardingDisk {
   public:
     template <class T>
     using Result = port::Task<port::DiskResult<T>>;
 
-    ReservedDisk(const port::Ports& ports, Reserve& reserve) : ports_(ports), reserve_(reserve) {}
+    ReservedDisk(const port::Ports& ports, Reserve& reserve)
+        : ForwardingDisk(ports.disk), ports_(ports), reserve_(reserve) {}
 
     Result<void> write(port::FilePtr file, std::uint64_t position,
                        std::vector<Buffer> parts) override;
-
-    Result<port::FilePtr> open(std::string path, port::OpenMode mode) override {
-        return ports_.disk.open(std::move(path), mode);
-    }
-    Result<std::size_t> read(port::FilePtr file, std::uint64_t position,
-                             MutableBytes into) override {
-        return ports_.disk.read(std::move(file), position, into);
-    }
-    Result<void> sync(std::vector<port::FilePtr> files,
-                      std::vector<std::string> directories) override {
-        return ports_.disk.sync(std::move(files), std::move(directories));
-    }
-    Result<void> truncate(port::FilePtr file, std::uint64_t size) override {
-        return ports_.disk.truncate(std::move(file), size);
-    }
-    Result<port::FileInfo> stat(port::FilePtr file) override {
-        return ports_.disk.stat(std::move(file));
-    }
-    Result<port::FileInfo> stat_path(std::string path) override {
-        return ports_.disk.stat_path(std::move(path));
-    }
-    Result<void> remove(std::string path) override { return ports_.disk.remove(std::move(path)); }
-    Result<void> remove_all(std::string path) override {
-        return ports_.disk.remove_all(std::move(path));
-    }
-    Result<void> rename(std::string from, std::string to) override {
-        return ports_.disk.rename(std::move(from), std::move(to));
-    }
-    Result<void> make_directories(std::string path) override {
-        return ports_.disk.make_directories(std::move(path));
-    }
-    Result<std::vector<std::string>> list(std::string path) override {
-        return ports_.disk.list(std::move(path));
-    }
-    Result<port::SpaceInfo> space(std::string path) override {
-        return ports_.disk.space(std::move(path));
-    }
-    Result<port::FilePtr> lock(std::string path) override {
-        return ports_.disk.lock(std::move(path));
-    }
 
   private:
     Result<void> write_own(port::FilePtr file, std::uint64_t position, std::vector<Buffer> parts);

@@ -174,6 +174,15 @@ storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
     log.timestamp_type = config.message_timestamp_type == metadata::TimestampType::kLogAppendTime
                              ? storage::TimestampType::kLogAppendTime
                              : storage::TimestampType::kCreateTime;
+    if (const std::int64_t age_ms = config.protected_age_ms; age_ms > 0) {
+        log.retention_bytes = -1;
+        const bool keeps_all = age_ms == INT64_MAX || log.retention_ms < 0;
+        log.retention_ms = keeps_all ? -1 : std::max(log.retention_ms, age_ms);
+        log.min_compaction_lag_ms = std::max(log.min_compaction_lag_ms, age_ms);
+        log.max_compaction_lag_ms = std::max(log.max_compaction_lag_ms, age_ms);
+        log.delete_retention_ms =
+            std::max(log.delete_retention_ms, std::min(age_ms, INT64_MAX / 2));
+    }
     return log;
 }
 

@@ -114,6 +114,11 @@ struct NodeConfig {
     /// metadata.log.max.record.bytes.between.snapshots
     std::uint64_t metadata_snapshot_bytes = 20'971'520;
 
+    bool is_encrypted = false;      ///< encryption.key is set.
+    bool publishes_iceberg = true;  ///< In the object store; see encryption.exclude.
+    /// The result of the compliance checks of the startup settings (compliance/controls.h).
+    metadata::ConfigMap findings;
+
     ProofConfig proofs;
     /// Null if the node has no `tier.url` (tier_settings.h).
     std::shared_ptr<const TierSettings> tier;

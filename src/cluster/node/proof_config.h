@@ -28,6 +28,20 @@ class HttpPoster {
         const port::Ports* ports, std::string url, std::string body, Duration timeout) = 0;
 };
 
+/// Ed25519 keys that stay in a hardware security module. Used by all cores.
+class Hsm {
+  public:
+    enum class Role : std::uint8_t { kCluster, kNode };
+    /// Raw bytes, or an error message.
+    using Output = port::Task<std::expected<std::string, std::string>>;
+
+    virtual ~Hsm() = default;
+    [[nodiscard]] virtual bool has(Role role) const = 0;
+    /// Returns the role's first key, which must exist. `caller` belongs to the calling core.
+    virtual Output public_key(port::Spawn* caller, Role role) = 0;
+    virtual Output sign(port::Spawn* caller, std::string public_key, std::string message) = 0;
+};
+
 /// Witnesses outside of the cluster (c2sp.org/tlog-witness).
 struct ExternalWitnesses {
     struct Place {
@@ -47,6 +61,10 @@ struct ProofConfig {
     bool signs_with_ml_dsa = false;  ///< proofs.ml.dsa
     /// Null if there are no witnesses.
     std::shared_ptr<HttpPoster> poster = nullptr;
+    /// proofs.signing.key, proofs.node.key. May be null.
+    Hsm* hsm = nullptr;
+
+    [[nodiscard]] bool uses_hsm(Hsm::Role role) const { return hsm != nullptr && hsm->has(role); }
 };
 
 }  // namespace dlog::node

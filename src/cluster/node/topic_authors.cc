@@ -71,7 +71,8 @@ metadata::Author author_of(const Core& core, const access::Caller& caller) {
                 core, is_open ? access::Caller{.principal = {}, .is_owner = true} : caller),
             .may_add_others = rules.may(core.config.access, caller, access::Operation::kDescribe,
                                         access::ResourceType::kCluster, access::kClusterName),
-            .is_super = is_open || is_super_caller(core, caller)};
+            .is_super = is_open || is_super_caller(core, caller),
+            .is_owner = caller.is_owner};
 }
 
 bool authorize_settings(const Core& core, const access::Caller& caller, metadata::NewTopic& topic) {

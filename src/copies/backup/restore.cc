@@ -664,6 +664,12 @@ Task<Result<void>> Restorer::apply_state() {
     DLOG_CO_TRY_ASSIGN(const Buffer text, co_await read_small(at_, *manifest_.state));
     DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
                        transfer::parse_cluster_state(as_text(text.view())));
+    const auto is_own = [&](const auto& key) { return key.chain.contains(state.cluster_id); };
+    if (state.signing_keys && std::ranges::none_of(*state.signing_keys, is_own)) {
+        at_.observer.noted(
+            "the backup lacks its cluster's signing key, as with an HSM: in another cluster, "
+            "verified topics get a new log name and key");
+    }
     if (wants_all_state()) {
         DLOG_CO_TRY_ASSIGN(const transfer::ClusterState present,
                            co_await transfer::read_cluster_state(
@@ -748,7 +754,9 @@ void Restorer::note_surprises(const Plan& plan) {
         has_expired = has_expired || (expires && newest != kNoTimestamp &&
                                       at_.ports.clock.wall_now().ms - newest.ms > retention_ms);
     }
-    if (has_expired) {
+    const bool is_protected =
+        topic.settings.contains("legal.hold") || topic.settings.contains("retention.lock.until");
+    if (has_expired && !is_protected) {
         at_.observer.noted(topic.name + " has records that are older than its retention.ms, so " +
                            "the cluster deletes them soon; restore with -c retention.ms=-1 to " +
                            "keep them");

@@ -25,6 +25,12 @@ objects::Error invalid_object(const objects::Store& store, const std::string& na
                         : "restore the object from an earlier version or a copy of the store"};
 }
 
+/// An encrypted store detects a torn object before its checksum can.
+bool is_torn(const objects::Error& error) {
+    return error.fault == objects::Fault::kInvalid &&
+           error.text.starts_with("the encrypted object");
+}
+
 template <class Manifest>
 using Decode = storage::Result<Manifest> (*)(std::string_view name, ByteView bytes);
 
@@ -38,7 +44,7 @@ port::Task<objects::Result<Newest<Manifest>>> read_listed(objects::Store* store,
         if (newest.skipped.size() == kSkippedManifestsMax) break;
         const std::string name = tier::manifest_name(prefix, version);
         const auto bytes = co_await store->get(name, tier::kManifestBytesMax);
-        if (!bytes && bytes.error().fault != objects::Fault::kTooLarge) {
+        if (!bytes && bytes.error().fault != objects::Fault::kTooLarge && !is_torn(bytes.error())) {
             co_return unexpected(bytes.error());
         }
         auto manifest = decode(name, bytes ? bytes->view() : ByteView{});

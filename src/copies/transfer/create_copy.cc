@@ -16,6 +16,7 @@
 #include "client/outcome.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
+#include "metadata/settings/retention_lock.h"
 #include "protocol/messages/create_topics.h"
 #include "schema/external.h"
 #include "schema/live.h"
@@ -434,6 +435,9 @@ class CopyMaker {
             if (!is_same && !is_among(kNotUpdatedSettings, name)) changes.push_back({name, value});
         }
         for (const auto& [name, value] : present.own) {
+            // Each cluster releases its own holds and locks.
+            if (name == metadata::kLegalHoldSetting || name == metadata::kLockUntilSetting)
+                continue;
             if (!wanted.contains(name) && !is_among(kNotUpdatedSettings, name)) {
                 changes.push_back({name, std::nullopt});
             }

@@ -1,8 +1,6 @@
 #include "columnstore/block_files.h"
 
 #include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <map>
@@ -16,12 +14,14 @@
 #include "base/sqlstate.h"
 #include "columnstore/column_layout.h"
 #include "contract/block_store.h"
+#include "datafile/file.h"
 
 namespace dlog::duck {
 namespace {
 
 /// As long as the longest pause between two checks of a topic's column files.
 constexpr std::int64_t kBlockSweepPauseMs = 4'000;
+constexpr std::size_t kDecryptedBytesMax = 32 << 20;
 
 std::string block_series_id(const std::string& topic_id) {
     return columnar::FileName{.topic_id = topic_id, .offsets = {}, .series = kSampleBlockSeries}
@@ -34,19 +34,13 @@ class MappedBlock final : public contract::Block {
     explicit MappedBlock(const ColumnFile& file) {
         first = file.name().offsets.first;
         mark = {.end = file.name().offsets.end, .epoch = file.name().epoch};
-        const int descriptor = ::open(file.path().c_str(), O_RDONLY | O_CLOEXEC);
-        if (descriptor < 0) return;
         const auto size = static_cast<std::size_t>(file.bytes());
-        // The sandbox allows only private mappings.
-        void* const start = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
-        ::close(descriptor);
-        if (start != MAP_FAILED) bytes = {static_cast<const std::uint8_t*>(start), size};
+        mapping_ = datafile::File(file.path(), O_RDONLY).map(size);
+        if (mapping_ != nullptr) bytes = {mapping_.get(), size};
     }
-    MappedBlock(const MappedBlock&) = delete;
-    MappedBlock& operator=(const MappedBlock&) = delete;
-    ~MappedBlock() override {
-        if (!bytes.empty()) ::munmap(const_cast<std::uint8_t*>(bytes.data()), bytes.size());
-    }
+
+  private:
+    std::shared_ptr<std::uint8_t> mapping_;
 };
 
 class BlockFiles final : public contract::ColumnMaintainer, public contract::BlockStore {
@@ -148,6 +142,13 @@ class BlockFiles final : public contract::ColumnMaintainer, public contract::Blo
     void unmap_removed() {
         const std::lock_guard lock(mutex_);
         std::erase_if(mapped_, [](const auto& entry) { return entry.first.expired(); });
+        if (!datafile::is_encrypted()) return;
+        // The kernel cannot evict a decrypted block.
+        std::size_t idle_bytes = 0;
+        std::erase_if(mapped_, [&](const auto& entry) {
+            return entry.second.use_count() == 1 &&
+                   (idle_bytes += entry.second->bytes.size()) > kDecryptedBytesMax;
+        });
     }
 
     /// Removes the blocks with deleted records, also if no query follows.

@@ -1,14 +1,16 @@
 #include "columnstore/column_copies.h"
 
+#include <fcntl.h>
+
 #include <algorithm>
 #include <cstddef>
-#include <fstream>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "columnar/jobs.h"
 #include "columnstore/column_layout.h"
+#include "datafile/file.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -26,21 +28,24 @@ constexpr std::int64_t kMissPauseMs = 2'000;
 class ColumnFileCopy final : public contract::TableCopy {
   public:
     ColumnFileCopy(std::string head, const ColumnFilePtr& file) : piece_(std::move(head)) {
-        if (file) stream_.open(file->path(), std::ios::binary);
+        if (file) file_.emplace(file->path(), O_RDONLY);
     }
 
     contract::Result<std::optional<std::string_view>> next() override {
         if (!std::exchange(has_named_, true)) return piece_;
+        if (!file_) return std::nullopt;
         piece_.resize(kColumnCopyPieceBytes);
-        stream_.read(piece_.data(), kColumnCopyPieceBytes);
-        piece_.resize(static_cast<std::size_t>(stream_.gcount()));
+        const MutableBytes into(reinterpret_cast<std::uint8_t*>(piece_.data()), piece_.size());
+        piece_.resize(file_->read(position_, into).value_or(0));
+        position_ += piece_.size();
         // A read error ends the stream early. The receiver detects that by the checksum.
         if (piece_.empty()) return std::nullopt;
         return piece_;
     }
 
   private:
-    std::ifstream stream_;
+    std::optional<datafile::File> file_;
+    std::uint64_t position_ = 0;
     std::string piece_;
     bool has_named_ = false;
 };

@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 #include <tuple>
 #include <utility>
@@ -41,16 +40,15 @@ constexpr std::chrono::minutes kIdleMin(10);
 constexpr std::size_t kStorePieceBytes = 256 << 10;
 
 std::optional<std::uint32_t> checksum_of(const std::string& path) {
-    std::ifstream file(path, std::ios::binary);
-    std::string piece(kStorePieceBytes, '\0');
+    const datafile::File file(path, O_RDONLY);
+    std::vector<std::uint8_t> piece(kStorePieceBytes);
     std::uint32_t checksum = 0;
-    while (file) {
-        file.read(piece.data(), static_cast<std::streamsize>(piece.size()));
-        const auto size = static_cast<std::size_t>(file.gcount());
-        checksum =
-            codec::extend_crc32c(checksum, as_bytes(std::string_view(piece).substr(0, size)));
+    for (std::uint64_t position = 0;; position += piece.size()) {
+        const auto size = file.read(position, piece);
+        if (!size) return std::nullopt;
+        checksum = codec::extend_crc32c(checksum, ByteView(piece).first(*size));
+        if (*size < piece.size()) return checksum;
     }
-    return file.eof() ? std::optional(checksum) : std::nullopt;
 }
 
 /// Whether both files were built from the same records and for the same columns.
@@ -83,7 +81,8 @@ ColumnFile::Stamp ColumnFile::stamp_of(const std::string& path) {
     struct stat found{};
     if (::stat(path.c_str(), &found) != 0) return {};
     return {.inode = found.st_ino,
-            .bytes = found.st_size,
+            .bytes = static_cast<std::int64_t>(
+                datafile::content_size(static_cast<std::uint64_t>(found.st_size))),
             .changed_ns = found.st_mtim.tv_sec * 1'000'000'000 + found.st_mtim.tv_nsec};
 }
 
@@ -325,28 +324,22 @@ NewColumnFile::NewColumnFile(ColumnStore& store, FileName name, std::int64_t rep
       name_(std::move(name)),
       replaced_bytes_(replaced_bytes),
       path_(store.dir() + '/' + name_.text() + columnar::kUnfinishedMark),
-      descriptor_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666)) {
+      file_(path_, O_RDWR | O_CREAT | O_TRUNC) {
     name_.checksum = 0;
 }
 
 NewColumnFile::~NewColumnFile() {
-    if (descriptor_ < 0) return;
-    ::close(descriptor_);
-    ::unlink(path_.c_str());
+    if (file_.is_open()) ::unlink(path_.c_str());
 }
 
 contract::Result<void> NewColumnFile::append(std::string_view bytes) {
-    if (descriptor_ < 0) return contract::fail(sqlstate::kIoError, "cannot create a column file");
+    if (!file_.is_open()) return contract::fail(sqlstate::kIoError, "cannot create a column file");
+    const auto position = static_cast<std::uint64_t>(bytes_);
     bytes_ += static_cast<std::int64_t>(bytes.size());
     DLOG_TRY(store_.find_room(bytes_, replaced_bytes_));
     name_.checksum = codec::extend_crc32c(name_.checksum, as_bytes(bytes));
-    while (!bytes.empty()) {
-        const ssize_t written = ::write(descriptor_, bytes.data(), bytes.size());
-        if (written < 0 && errno != EINTR) return write_error();
-        bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
-    }
     // Sync each piece, because one large fsync would delay log appends (decisions/0015).
-    if (::fdatasync(descriptor_) != 0) return write_error();
+    if (!file_.write(position, as_bytes(bytes)) || !file_.sync()) return write_error();
     return {};
 }
 

@@ -19,6 +19,7 @@
 #include "columnar/jobs.h"
 #include "contract/column_maintainer.h"
 #include "contract/log.h"
+#include "datafile/file.h"
 
 namespace dlog::duck {
 
@@ -196,7 +197,7 @@ class NewColumnFile {
     columnar::FileName name_;
     const std::int64_t replaced_bytes_;
     const std::string path_;
-    const int descriptor_;
+    datafile::File file_;
     std::int64_t bytes_ = 0;
 };
 

@@ -1,7 +1,6 @@
 #include "columnstore/sorted_copy.h"
 
 #include <fcntl.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <bit>
@@ -19,6 +18,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "codec/crc32c.h"
+#include "datafile/file.h"
 
 namespace dlog::duck {
 namespace {
@@ -159,14 +159,9 @@ void narrow_wanted_keys(const duckdb::TableFilter& filter, const duckdb::Logical
 class SortedCopyReader {
   public:
     explicit SortedCopyReader(const ColumnFile& copy)
-        : descriptor_(::open(copy.path().c_str(), O_RDONLY | O_CLOEXEC)),
+        : file_(copy.path(), O_RDONLY),
           count_(static_cast<std::size_t>(
               std::max<std::int64_t>(copy.bytes() / std::ssize(kHead) - 1, 0))) {}
-    SortedCopyReader(const SortedCopyReader&) = delete;
-    SortedCopyReader& operator=(const SortedCopyReader&) = delete;
-    ~SortedCopyReader() {
-        if (descriptor_ >= 0) ::close(descriptor_);
-    }
 
     /// Returns the first `most` entries with keys from `from` to `to`, inclusive.
     [[nodiscard]] std::vector<SortEntry> find(OrderKey from, OrderKey to, std::size_t most) const {
@@ -187,13 +182,13 @@ class SortedCopyReader {
     [[nodiscard]] std::vector<SortEntry> read(std::size_t first, std::size_t count) const {
         std::vector<SortEntry> entries(count);
         const std::size_t size = count * sizeof(SortEntry);
-        const auto at = static_cast<off_t>(kHead.size() + first * sizeof(SortEntry));
-        if (::pread(descriptor_, entries.data(), size, at) != static_cast<ssize_t>(size))
+        const MutableBytes into(reinterpret_cast<std::uint8_t*>(entries.data()), size);
+        if (file_.read(kHead.size() + first * sizeof(SortEntry), into) != size)
             throw duckdb::IOException("cannot read a sorted copy");
         return entries;
     }
 
-    const int descriptor_;
+    const datafile::File file_;
     const std::size_t count_;
 };
 

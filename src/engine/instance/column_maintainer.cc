@@ -11,6 +11,7 @@
 #include "columnar/jobs.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/column_layout.h"
+#include "datafile/file.h"
 #include "duck/errors.h"
 #include "instance/column_builder.h"
 #include "instance/iceberg_tables.h"
@@ -189,7 +190,8 @@ class Refresher final : public contract::ColumnMaintainer {
             topics.emplace(topic->id, std::move(visits));
         }
         topics_ = std::move(topics);
-        if (serves_always_) iceberg_.set_topics(listed);
+        // Other programs could not read encrypted files, and a table's metadata contains values.
+        if (serves_always_ && !datafile::is_encrypted()) iceberg_.set_topics(listed);
         for (const std::string& id : stored)
             if (!is_kept(id)) store_->remove_topic(id);
         return {};

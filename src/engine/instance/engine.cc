@@ -19,6 +19,7 @@
 #include "direct/direct_statement.h"
 #include "documents/document_plans.h"
 #include "documents/path_function.h"
+#include "duck/encrypted_files.h"
 #include "duck/errors.h"
 #include "duck/function_limits.h"
 #include "duck/memory_limit.h"
@@ -377,6 +378,7 @@ class DuckEngine : public contract::Engine {
         set("autoinstall_known_extensions", duckdb::Value::BOOLEAN(false));
         set("autoload_known_extensions", duckdb::Value::BOOLEAN(false));
         set("allow_persistent_secrets", duckdb::Value::BOOLEAN(false));
+        encrypt_data_files(config);
         register_log(config);
         register_cypher_scans(config);
         register_dynamic_filters(config);

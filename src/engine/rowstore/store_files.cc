@@ -1,11 +1,12 @@
 #include "rowstore/store_files.h"
 
+#include <fcntl.h>
+
 #include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
-#include <fstream>
 #include <mutex>
 #include <set>
 #include <string_view>
@@ -14,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "datafile/file.h"
 #include "duck/result_reader.h"
 
 namespace dlog::duck {
@@ -54,21 +56,22 @@ void run_while_wanted(duckdb::Connection& connection, const std::string& sql,
 class ViewFileCopy : public contract::TableCopy {
   public:
     explicit ViewFileCopy(const std::string& file)
-        : file_(file, std::ios::binary), piece_(kViewCopyPieceBytes) {
-        if (!file_) throw duckdb::IOException("cannot open the copy of a row store");
+        : file_(file, O_RDONLY), piece_(kViewCopyPieceBytes) {
+        if (!file_.is_open()) throw duckdb::IOException("cannot open the copy of a row store");
     }
 
     contract::Result<std::optional<std::string_view>> next() override {
-        file_.read(piece_.data(), static_cast<std::streamsize>(piece_.size()));
-        if (file_.bad()) return contract::fail(sqlstate::kIoError, "cannot read a row store copy");
-        const auto size = static_cast<std::size_t>(file_.gcount());
-        if (size == 0) return std::nullopt;
-        return std::string_view(piece_.data(), size);
+        const auto size = file_.read(position_, piece_);
+        if (!size) return contract::fail(sqlstate::kIoError, "cannot read a row store copy");
+        if (*size == 0) return std::nullopt;
+        position_ += *size;
+        return as_text(piece_).substr(0, *size);
     }
 
   private:
-    std::ifstream file_;
-    std::vector<char> piece_;
+    datafile::File file_;
+    std::uint64_t position_ = 0;
+    std::vector<std::uint8_t> piece_;
 };
 
 }  // namespace
@@ -164,16 +167,14 @@ std::unique_ptr<contract::TableCopy> copy_store(duckdb::DatabaseInstance& instan
 
 bool write_copy(duckdb::ClientContext& context, contract::TableCopy& copy,
                 const std::string& file) {
-    std::ofstream out(file, std::ios::binary | std::ios::trunc);
-    while (out) {
+    datafile::File out(file, O_RDWR | O_CREAT | O_TRUNC);
+    for (std::uint64_t position = 0; out.is_open();) {
         if (context.IsInterrupted()) throw duckdb::InterruptException();
         const auto piece = copy.next();
         if (!piece) return false;
-        if (!*piece) {
-            out.close();
-            return !out.fail();
-        }
-        out.write((*piece)->data(), static_cast<std::streamsize>((*piece)->size()));
+        if (!*piece) return true;
+        if (!out.write(position, as_bytes(**piece))) return false;
+        position += (*piece)->size();
     }
     return false;
 }

@@ -1,8 +1,6 @@
 #include "searchstore/segment.h"
 
 #include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <system_error>
@@ -10,6 +8,7 @@
 #include <vector>
 
 #include "base/sqlstate.h"
+#include "datafile/file.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -80,19 +79,12 @@ SegmentPtr Segment::open(const columnar::FileName& name, bool is_fulltext, ByteV
 SegmentPtr Segment::map(const ColumnFilePtr& file, bool is_fulltext) {
     const auto size = static_cast<std::size_t>(file->bytes());
     if (size < kSegmentTrailerBytes) return nullptr;
-    const int descriptor = ::open(file->path().c_str(), O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0 && errno == ENOENT) return nullptr;
-    // The sandbox allows only private mappings.
-    void* const start =
-        descriptor < 0 ? MAP_FAILED : ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, descriptor, 0);
-    const int error = errno;
-    if (descriptor >= 0) ::close(descriptor);
-    if (start == MAP_FAILED)
+    const std::shared_ptr<std::uint8_t> mapping = datafile::File(file->path(), O_RDONLY).map(size);
+    if (mapping == nullptr && errno == ENOENT) return nullptr;
+    if (mapping == nullptr)
         raise(sqlstate::kIoError,
-              "cannot map an index segment: " + std::generic_category().message(error));
-    const std::shared_ptr<void> mapping(start, [size](void* at) { ::munmap(at, size); });
-    SegmentPtr segment =
-        open(file->name(), is_fulltext, {static_cast<const std::uint8_t*>(start), size}, mapping);
+              "cannot map an index segment: " + std::generic_category().message(errno));
+    SegmentPtr segment = open(file->name(), is_fulltext, {mapping.get(), size}, mapping);
     if (segment) segment->file_ = file;
     return segment;
 }

@@ -200,10 +200,19 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
         result.parts.emplace_back(std::move(slice.bytes));
         co_return result;
     }
-    DLOG_CO_TRY_ASSIGN(port::FilePtr file, co_await segments_.open(segment));
+    DLOG_CO_TRY_ASSIGN(const port::FilePtr file, co_await segments_.open(segment));
     add_aborted(request, result);
-    result.parts.emplace_back(port::FileRange{
-        .file = std::move(file), .position = slice.position, .length = slice.size_bytes});
+    port::OutPart& part = result.parts.emplace_back(
+        port::FileRange{.file = file, .position = slice.position, .length = slice.size_bytes});
+    if (file->supports_zero_copy()) co_return result;
+    auto bytes = co_await port::load(services_.ports.disk, part);
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    if (!bytes) {
+        // The next read verifies the segment, and reports or repairs the damage.
+        log_.verified().forget(segment, 0);
+        co_return unexpected(Error::kStorageFailed);
+    }
+    part = *std::move(bytes);
     co_return result;
 }
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "envelope/sectors.h"
 #include "partition/services.h"
 
 namespace dlog::partition {
@@ -26,6 +27,11 @@ constexpr std::size_t kUnsyncedIndexesMax = 32;
 /// The page cache unit. A read error affects a whole page.
 constexpr std::uint64_t kPageBytes = 4096;
 constexpr std::string_view kReplacementName = "repair.tmp";
+
+/// Returns how many of the file's bytes are on one page.
+std::uint64_t page_bytes_of(const port::File& file) {
+    return file.supports_zero_copy() ? kPageBytes : envelope::plain_size(kPageBytes);
+}
 
 }  // namespace
 
@@ -174,10 +180,12 @@ Task<DiskResult<Buffer>> PartitionDirectory::salvage_segment(Offset segment, std
                                                              std::size_t size_bytes) {
     Buffer bytes = Buffer::allocate(size_bytes);
     const MutableBytes into = bytes.mutable_view();
+    DLOG_CO_TRY_ASSIGN(const FilePtr file, co_await open_segment(segment));
+    const std::uint64_t page_bytes = page_bytes_of(*file);
     std::size_t done = 0;
     while (done < size_bytes) {
         const std::uint64_t at = position + done;
-        const std::size_t wanted = std::min(size_bytes - done, kPageBytes - at % kPageBytes);
+        const std::size_t wanted = std::min(size_bytes - done, page_bytes - at % page_bytes);
         const auto page = co_await read_segment(segment, at, wanted);
         if (!page && page.error() != DiskError::kIo) co_return unexpected(page.error());
         if (page) {
@@ -201,9 +209,11 @@ Task<DiskResult<void>> PartitionDirectory::write_over(Offset segment, std::uint6
 
 Task<DiskResult<void>> PartitionDirectory::write_pages(Offset segment, std::uint64_t position,
                                                        Buffer bytes) {
-    const std::uint64_t before = position % kPageBytes;
+    DLOG_CO_TRY_ASSIGN(const FilePtr opened, co_await open_segment(segment));
+    const std::uint64_t page_bytes = page_bytes_of(*opened);
+    const std::uint64_t before = position % page_bytes;
     const std::uint64_t end = position + bytes.size();
-    const std::uint64_t behind = (kPageBytes - end % kPageBytes) % kPageBytes;
+    const std::uint64_t behind = (page_bytes - end % page_bytes) % page_bytes;
     DLOG_CO_TRY_ASSIGN(Buffer head, co_await salvage_segment(segment, position - before, before));
     DLOG_CO_TRY_ASSIGN(Buffer tail, co_await salvage_segment(segment, end, behind));
     DLOG_CO_TRY_ASSIGN(FilePtr file, co_await open_segment(segment));

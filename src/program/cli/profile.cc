@@ -15,6 +15,7 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
+#include "cli/login.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
@@ -120,6 +121,11 @@ std::expected<void, std::string> write_profile(std::string_view name, const Sett
         if (value.contains('\n')) return unexpected(setting + " contains a newline");
         text += setting + "=" + value + "\n";
     }
+    return write_private_file(path, text);
+}
+
+std::expected<void, std::string> write_private_file(const std::string& path,
+                                                    const std::string& text) {
     std::error_code error;
     fs::create_directories(fs::path(path).parent_path(), error);
     const std::string draft = path + ".new";
@@ -208,6 +214,7 @@ int profile_remove(const Invocation& invocation) {
     const std::string& name = invocation.arguments.front();
     const auto path = profile_path(name);
     if (!path) return tell(kUsage, path.error());
+    remove_login(*path);
     if (::unlink(path->c_str()) != 0) {
         return tell(kFailed,
                     errno == ENOENT ? "there is no profile " + name : file_error("remove", *path));

@@ -22,6 +22,10 @@ using Settings = std::map<std::string, std::string>;
 [[nodiscard]] std::expected<void, std::string> write_profile(std::string_view name,
                                                              const Settings& settings);
 
+/// Like `write_profile`, for any file in the directory of profiles.
+[[nodiscard]] std::expected<void, std::string> write_private_file(const std::string& path,
+                                                                  const std::string& text);
+
 int profile_add(const Invocation& invocation);
 int profile_list(const Invocation& invocation);
 int profile_remove(const Invocation& invocation);

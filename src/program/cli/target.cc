@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "base/result.h"
+#include "cli/login.h"
 #include "cli/parse.h"
 #include "cli/prompt.h"
 #include "client/cluster.h"
@@ -16,11 +17,6 @@ std::string variable(const char* name) {
     return value == nullptr ? "" : value;
 }
 
-/// Returns an empty string if no profile is selected.
-std::string profile_name(const Invocation& invocation) {
-    return invocation.is_given("profile") ? invocation.option("profile") : variable("DLOG_PROFILE");
-}
-
 std::expected<Settings, std::string> settings_of(const Invocation& invocation) {
     Settings settings;
     if (const std::string name = profile_name(invocation); !name.empty()) {
@@ -31,6 +27,23 @@ std::expected<Settings, std::string> settings_of(const Invocation& invocation) {
 }
 
 }  // namespace
+
+std::string profile_name(const Invocation& invocation) {
+    return invocation.is_given("profile") ? invocation.option("profile") : variable("DLOG_PROFILE");
+}
+
+std::expected<client::Security, std::string> security_of(const Settings& settings) {
+    DLOG_TRY_ASSIGN(auto security, client::parse_security(settings));
+    const auto token = settings.find("sasl.token.file");
+    if (token == settings.end() || !token->second.ends_with(kLoginTokenEnding) ||
+        security.sign_in == nullptr || security.sign_in->mechanism != sasl::Mechanism::kOauthBearer)
+        return security;
+    auto renewing = std::make_shared<client::Authenticator>(*security.sign_in);
+    renewing->secret = [path = token->second] { return current_login_token(path); };
+    DLOG_TRY(renewing->secret());
+    security.sign_in = std::move(renewing);
+    return security;
+}
 
 std::expected<void, std::string> add_given_settings(const Invocation& invocation,
                                                     Settings& settings) {
@@ -90,7 +103,7 @@ std::expected<Target, std::string> find_target(const Invocation& invocation) {
     auto endpoints = client::parse_bootstrap(bootstrap_text(invocation));
     if (!endpoints) return unexpected("--" + endpoints.error());
     DLOG_TRY(add_password(settings));
-    DLOG_TRY_ASSIGN(auto security, client::parse_security(settings));
+    DLOG_TRY_ASSIGN(auto security, security_of(settings));
     return Target{.bootstrap = *std::move(endpoints), .security = std::move(security)};
 }
 

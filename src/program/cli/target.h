@@ -33,4 +33,10 @@ struct Target {
 /// If a user is set without a password, takes it from DLOG_PASSWORD or prompts on the terminal.
 [[nodiscard]] std::expected<void, std::string> add_password(Settings& settings);
 
+/// Returns an empty string if no profile is selected.
+[[nodiscard]] std::string profile_name(const Invocation& invocation);
+
+/// Like `client::parse_security`, but renews the tokens of `dlog login`.
+[[nodiscard]] std::expected<client::Security, std::string> security_of(const Settings& settings);
+
 }  // namespace dlog::cli

@@ -24,8 +24,10 @@
 #include "contract/block_store.h"
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
+#include "datafile/file.h"
 #include "duck/freed_memory.h"
 #include "duck/resident_memory.h"
+#include "envelope/data_keys.h"
 #include "fulltext/query.h"
 #include "ipc/shm/layout.h"
 #include "ipc/start_options.h"
@@ -60,6 +62,19 @@ MutableBytes map_memory(int descriptor, std::size_t size, int protection) {
     return {static_cast<std::uint8_t*>(at), size};
 }
 
+/// Reads the keys of the engine's files from standard input. Exits on failure.
+void read_data_keys(std::size_t size_bytes) {
+    if (size_bytes == 0) return;
+    std::vector<std::uint8_t> bytes(size_bytes);
+    const bool is_read = ::read(STDIN_FILENO, bytes.data(), size_bytes) == std::ssize(bytes);
+    const auto keys = envelope::DataKeys::decode(bytes);
+    if (!is_read || !keys) {
+        std::fputs("dlog-engine: cannot read the data keys\n", stderr);
+        std::exit(EXIT_FAILURE);
+    }
+    datafile::set_keys(std::make_shared<const envelope::DataKeys>(*keys));
+}
+
 void make_dir(const std::string& dir) {
     if (dir.empty()) return;
     std::error_code ignored;  // DuckDB reports a bad directory when it first needs it.
@@ -73,6 +88,7 @@ void make_dir(const std::string& dir) {
 std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& options) {
     // Table files contain topic data, so they must be as private as the topics.
     ::umask(::umask(0) | S_IWGRP | S_IRWXO);
+    read_data_keys(options.key_bytes);
     make_dir(options.engine.spill_dir);
     make_dir(options.engine.tables_dir);
     make_dir(options.engine.columns_dir);

@@ -3,6 +3,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "ipc/session_messages.h"
 #include "schema/live.h"
@@ -11,6 +12,8 @@
 namespace dlog::runner {
 
 namespace {
+
+constexpr std::size_t kDenialBytesMax = 1024;
 
 /// A user's view refreshes get a separate thread quota. Otherwise slow views could prevent their
 /// owner from dropping them.
@@ -124,6 +127,14 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     is_running_ = true;
     lock.unlock();
     wire::Response answer = conversation_->advance(*session_, std::move(input));
+    std::vector<std::string> denials = conversation_->take_denials();
+    if (answer.error && answer.error->sqlstate == sqlstate::kInsufficientPrivilege)
+        denials.push_back(answer.error->message);
+    for (const std::string& error : denials) {
+        ipc::Denied message;
+        message.message = error.substr(0, kDenialBytesMax);
+        (void)home_.clients.send({.session = number_}, message);
+    }
     lock.lock();
     is_running_ = false;
     statement_timeout_ = answer.statement_timeout;

@@ -4,8 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "base/joined.h"
 #include "base/result.h"
+#include "client/security.h"
 #include "node/token_issuers.h"
+#include "oidc/provider.h"
 #include "server/ldap_settings.h"
 #include "server/lists.h"
 
@@ -44,9 +47,36 @@ ConfigResult<AuthSetup> make_auth_setup(const Config& config) {
             .name_claim = config.text("sasl.oauthbearer.sub.claim.name"),
             .groups_claim = config.text("sasl.oauthbearer.groups.claim.name"),
             .scope_claim = config.text("sasl.oauthbearer.scope.claim.name"),
-            .leeway = seconds(config.integer("sasl.oauthbearer.clock.skew.seconds"))});
+            .leeway = seconds(config.integer("sasl.oauthbearer.clock.skew.seconds")),
+            .mfa_classes = parts_of(config.text("sso.mfa.acr")),
+            .mfa_methods = parts_of(config.text("sso.mfa.amr")),
+            .mfa_exempt_clients = parts_of(config.text("sso.mfa.exempt.clients"))});
+    } else if (config.is_set("sso.mfa.acr") || config.is_set("sso.mfa.amr")) {
+        return unexpected(
+            ConfigError{"multi-factor authentication needs sasl.oauthbearer.expected.issuer"});
     }
     return setup;
+}
+
+ConfigResult<web::SsoSettings> make_sso_settings(const Config& config) {
+    std::vector<std::string> scopes = parts_of(config.text("sso.scopes"));
+    scopes.insert(scopes.begin(), "openid");
+    web::SsoSettings settings{.client_id = config.text("sso.client.id"),
+                              .device_client_id = config.text("sso.device.client.id"),
+                              .scope = joined(scopes, " "),
+                              .session = milliseconds(config.integer("sso.session.ms"))};
+    if (settings.client_id.empty()) return settings;
+    if (settings.device_client_id.empty()) settings.device_client_id = settings.client_id;
+    if (!oidc::parse_private_url(config.text("sasl.oauthbearer.expected.issuer"))) {
+        return unexpected(ConfigError{
+            "sso.client.id needs sasl.oauthbearer.expected.issuer, as an https:// URL"});
+    }
+    if (config.is_set("sso.client.secret.file")) {
+        const auto secret = client::secret_in_file(config.text("sso.client.secret.file"), true)();
+        if (!secret) return unexpected(ConfigError{"sso.client.secret.file: " + secret.error()});
+        settings.client_secret = *secret;
+    }
+    return settings;
 }
 
 }  // namespace dlog::server

@@ -4,6 +4,7 @@
 #include "node/auth_config.h"
 #include "server/config.h"
 #include "server/jwks.h"
+#include "web/single_sign_on.h"
 
 namespace dlog::server {
 
@@ -15,5 +16,7 @@ struct AuthSetup {
 
 /// Reads the `sasl.*` settings and `connections.max.reauth.ms`.
 [[nodiscard]] ConfigResult<AuthSetup> make_auth_setup(const Config& config);
+
+[[nodiscard]] ConfigResult<web::SsoSettings> make_sso_settings(const Config& config);
 
 }  // namespace dlog::server

@@ -47,7 +47,8 @@ ConfigResult<void> set_backups(const Config& config, node::NodeConfig& node) {
     return {};
 }
 
-port::Task<std::expected<void, std::string>> start_backups(node::Core* home) {
+port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
+                                                           std::string master_keys) {
     const node::NodeConfig& node = home->config;
     if (node.backups == nullptr) co_return {};
     const std::string relay = "unix:" + node.data_dir + "/backup.sock";
@@ -57,7 +58,7 @@ port::Task<std::expected<void, std::string>> start_backups(node::Core* home) {
         .program = own_program(),
         .arguments = {std::string(kScheduledBackupArgument), relay, node.data_dir,
                       node.backups->url, std::to_string(node.backups->keep),
-                      std::to_string(node.backups->retention.ms())},
+                      std::to_string(node.backups->retention.ms()), std::move(master_keys)},
         .inherited = {""},
         .stream_count = 1};
     backuprunner::start(*home, [command](const std::string& previous_id) {

@@ -22,6 +22,7 @@ inline constexpr std::string_view kScheduledBackupArgument = "--scheduled-backup
 [[nodiscard]] ConfigResult<void> set_backups(const Config& config, node::NodeConfig& node);
 
 /// Does nothing without `backup.url`. The error is a message for the operator.
-[[nodiscard]] port::Task<std::expected<void, std::string>> start_backups(node::Core* home);
+[[nodiscard]] port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
+                                                                         std::string master_keys);
 
 }  // namespace dlog::server

@@ -496,6 +496,88 @@ std::vector<ConfigKey> backup_keys() {
     };
 }
 
+std::vector<ConfigKey> key_management_keys() {
+    return {
+        {.name = "encryption.key",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "URI",
+         .documentation = "Encrypts a new data directory, tiered storage and scheduled backups "
+                          "under this master key: `file:`, `aws-kms:`, `gcp-kms:`, `azure-kms:`, "
+                          "`openbao:`, `vault:`, `pkcs11:` or `command:`. Further keys in the list "
+                          "only decrypt."},
+        {.name = "encryption.exclude",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "LIST",
+         .documentation = "Leaves these to the object store's own encryption: `tier`, `backup`, "
+                          "`iceberg`. An encrypted node publishes Iceberg tables only with the "
+                          "last."},
+        {.name = "proofs.signing.key",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "URI",
+         .documentation = "PKCS#11 URIs of Ed25519 keys that sign verified topics. `dlog cluster "
+                          "rotate-key` switches the cluster to the first one."},
+        {.name = "proofs.node.key",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URI",
+         .documentation = "The PKCS#11 URI of the Ed25519 key with which this node countersigns "
+                          "checkpoints. Default: the file `witness.key` in the data directory."},
+    };
+}
+
+std::vector<ConfigKey> sso_keys() {
+    return {
+        {.name = "sso.client.id",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "ID",
+         .documentation = "Enables single sign-on in the console and in `dlog login`, as this "
+                          "OpenID Connect client of `sasl.oauthbearer.expected.issuer`."},
+        {.name = "sso.client.secret.file",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "FILE",
+         .documentation = "File with the client's secret, unless it is a public client."},
+        {.name = "sso.device.client.id",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "ID",
+         .documentation = "The public client that `dlog login` uses. Default: `sso.client.id`."},
+        {.name = "sso.scopes",
+         .type = KeyType::kList,
+         .default_value = "profile",
+         .value_name = "LIST",
+         .documentation = "The scopes that are requested in addition to `openid`."},
+        {.name = "sso.session.ms",
+         .type = KeyType::kInteger,
+         .default_value = "3600000",
+         .value_name = "N",
+         .documentation = "The lifetime of a console session after single sign-on.",
+         .minimum = 1000,
+         .maximum = 43'200'000},
+        {.name = "sso.mfa.acr",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "LIST",
+         .documentation = "Requires multi-factor authentication: on all listeners, a token needs "
+                          "one of these `acr` values. They are requested at sign-on."},
+        {.name = "sso.mfa.amr",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "LIST",
+         .documentation = "Like `sso.mfa.acr`, for `amr` values such as `mfa` and `otp`. If both "
+                          "are set, either suffices."},
+        {.name = "sso.mfa.exempt.clients",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "LIST",
+         .documentation = "The OAuth clients of services, whose tokens need no second factor."},
+    };
+}
+
 std::vector<ConfigKey> tier_keys() {
     return {
         {.name = "tier.url",
@@ -895,9 +977,10 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
-    for (auto& more : {listener_keys(), wireguard_keys(), authentication_keys(), ldap_keys(),
-                       cluster_keys(), proof_keys(), tier_keys(), backup_keys(), sql_keys(),
-                       observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
+    for (auto& more :
+         {listener_keys(), wireguard_keys(), authentication_keys(), ldap_keys(), cluster_keys(),
+          proof_keys(), key_management_keys(), sso_keys(), tier_keys(), backup_keys(), sql_keys(),
+          observe_keys(), alert_keys(), pipeline_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {

@@ -61,7 +61,8 @@ std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count) 
 }
 
 reactor::Command engine_command(const Config& config, std::size_t core_count,
-                                const std::string& privileges, std::size_t sharer_count) {
+                                const std::string& privileges, std::size_t sharer_count,
+                                std::string data_keys) {
     const std::size_t memory_bytes = engine_memory_bytes(config, sharer_count);
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
     // Each core needs one service thread and one DuckDB thread. A few more threads copy tables and
@@ -86,14 +87,16 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
                          (is_builder ? 0 : wasm::kScalarCompilerBytes),
         .columns_cpu_percent = columns_cpu_percent(config),
         .statements_max = statements_max,
-        .core_count = static_cast<std::uint32_t>(core_count)};
+        .core_count = static_cast<std::uint32_t>(core_count),
+        .key_bytes = data_keys.size()};
     return {.program = find_program(kProgram),
             .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = supervisor::kStreamsOfCore * core_count,
             .handoff_count = core_count,
             .memory_bytes = shm::kCoreBytes * core_count,
-            .notes_bytes = shm::kCoreNotesBytes * core_count};
+            .notes_bytes = shm::kCoreNotesBytes * core_count,
+            .input = std::move(data_keys)};
 }
 
 bool is_engine_compiling() {

@@ -22,7 +22,7 @@ inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
 /// the running program, or in ../lib/dlog once installed.
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& privileges,
-                                              std::size_t sharer_count);
+                                              std::size_t sharer_count, std::string data_keys = {});
 
 /// True if dlog-engine does not exist yet and the marker file dlog-engine.building is locked.
 /// `./run` locks the marker before it starts the node, and the lock ends with the build.

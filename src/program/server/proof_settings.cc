@@ -9,7 +9,9 @@
 #include "base/result.h"
 #include "http/client.h"
 #include "http/url.h"
+#include "kms/hsm_key.h"
 #include "proof/keys.h"
+#include "server/lists.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"
 
@@ -109,6 +111,14 @@ ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
     DLOG_TRY_ASSIGN(proofs.checkpoints_witnesses,
                     parse_witnesses(config, "proofs.checkpoints.witnesses"));
     proofs.signs_with_ml_dsa = config.boolean("proofs.ml.dsa");
+    for (const char* const setting : {"proofs.signing.key", "proofs.node.key"}) {
+        for (const std::string& uri : parts_of(config.text(setting))) {
+            if (const auto valid = kms::check_pkcs11_uri(uri); !valid)
+                return invalid_setting(setting, valid.error());
+        }
+    }
+    if (proofs.signs_with_ml_dsa && config.is_set("proofs.signing.key"))
+        return invalid_setting("proofs.ml.dsa", "it cannot be combined with proofs.signing.key");
     if (proofs.signs_with_ml_dsa) {
         const auto probe =
             digest::SigningKey::of_ml_dsa_87(digest::Bytes(digest::SigningKey::kSeedBytes));

@@ -48,6 +48,8 @@
 #include "server/authentication.h"
 #include "server/backup_settings.h"
 #include "server/cloud_launcher.h"
+#include "server/compliance_checks.h"
+#include "server/encryption.h"
 #include "server/engine_command.h"
 #include "server/executable.h"
 #include "server/listener_security.h"
@@ -58,6 +60,7 @@
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
 #include "server/self_telemetry.h"
+#include "server/signing_hsm.h"
 #include "server/start_summary.h"
 #include "server/subprocess_launcher.h"
 #include "server/systemd_notify.h"
@@ -70,6 +73,7 @@
 #include "web/gateway.h"
 #include "web/registry_route.h"
 #include "web/routes.h"
+#include "web/single_sign_on.h"
 
 namespace dlog::server {
 
@@ -150,6 +154,10 @@ struct Security {
     /// Includes the alert receivers' passwords and the CAs that verify their certificates.
     alerts::Settings alerts;
     std::optional<wireguard::Settings> wireguard;
+    web::SsoSettings sso;
+    metadata::ConfigMap findings;
+    const DirectoryEncryption* encryption = nullptr;
+    std::string backup_keys;  ///< The master keys of scheduled backups.
 };
 
 /// Joins the addresses of all listeners except the owner's socket with commas. Listeners that use
@@ -191,6 +199,11 @@ supervisor::InternalAccess inner_access(broker::Broker& node) {
                 [&node](CoreId core, const access::Caller& caller, std::string_view action) {
                     kafka::note_inner_rejection(*node.cores().at(core.value), caller,
                                                 supervisor::kClientId, action);
+                },
+            .note_denial =
+                [&node](CoreId core, const access::Caller& caller, std::string_view error) {
+                    kafka::note_denied_query(*node.cores().at(core.value), caller,
+                                             supervisor::kClientId, error);
                 },
             .audit =
                 [&node](CoreId core, const access::Caller& caller, node::AuditedChange change) {
@@ -274,7 +287,7 @@ class Server {
         pipelines_.serve();
         if (security_.http) console_.start();
         if (observer_ != nullptr) observer_->start();
-        DLOG_CO_TRY(co_await start_backups(node_.cores()[0]));
+        DLOG_CO_TRY(co_await start_backups(node_.cores()[0], security_.backup_keys));
         if (wireguard_) DLOG_CO_TRY(co_await wireguard_->serve());
         co_return std::expected<void, std::string>();
     }
@@ -319,6 +332,7 @@ class Server {
                          .metrics = [this] { return metrics_text(); },
                          .topic_metrics = std::bind_front(&Server::topic_metrics_text, this)});
         std::ranges::move(web::registry_routes(home), std::back_inserter(all));
+        std::ranges::move(web::sso_routes(home, security_.sso), std::back_inserter(all));
         std::ranges::move(telemetry_.routes(), std::back_inserter(all));
         std::ranges::move(alerts_.routes(), std::back_inserter(all));
         std::ranges::move(console_.routes(), std::back_inserter(all));
@@ -326,7 +340,7 @@ class Server {
     }
 
     port::Task<std::string> metrics_text() {
-        std::string text = process_metrics_text();
+        std::string text = process_metrics_text() + security_.encryption->metrics_text();
         if (wireguard_) text += wireguard_->metrics_text();
         if (node_.is_ready()) text += backuprunner::metrics_text(*node_.cores()[0]);
         if (node_.is_ready()) text += co_await observe::disk_metrics_text(node_.cores()[0]);
@@ -395,7 +409,9 @@ struct Running {
 
     LogSink& log;
     std::shared_ptr<observe::LogTap> log_tap;  ///< receives copies of log lines; may be null
+    DirectoryEncryption encryption;  ///< Outlives the coroutines that the reactor destroys.
     reactor::Reactor reactor;
+    std::optional<SigningHsm> hsm;
     std::optional<objects::CloudProcess> clouds;  ///< Set if the node has a `tier.url`.
     std::unique_ptr<Server> server;               // created and destroyed on core 0
     std::string summary;                          ///< Empty unless the start has succeeded.
@@ -430,9 +446,8 @@ port::Task<void> run_on_pool(std::shared_ptr<reactor::WorkerPool> pool,
 
 /// The arguments must outlive the returned runner.
 supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config,
-                                       LogSink& log) {
-    const auto start = [&reactor, &config, &log](const std::string& privileges,
-                                                 std::size_t sharer_count) {
+                                       LogSink& log, const DirectoryEncryption& encryption) {
+    const auto start = [&](const std::string& privileges, std::size_t sharer_count) {
         if (engine_memory_bytes(config, sharer_count) < kEngineBytesMin &&
             !config.boolean("sql.memory.overcommit")) {
             log.warn(
@@ -440,8 +455,9 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& 
                 "increase that setting, or reduce sql.engines.max",
                 {{"shares", std::to_string(sharer_count)}});
         }
-        return reactor.start_process(
-            engine_command(config, reactor.core_count(), privileges, sharer_count));
+        return reactor.start_process(engine_command(config, reactor.core_count(), privileges,
+                                                    sharer_count,
+                                                    encryption.engine_keys(privileges)));
     };
     return {.start = start,
             .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
@@ -458,11 +474,13 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& 
 }
 
 /// Opens the object store on each core, without contacting it.
-port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* node) {
+port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* node,
+                                            std::string master_keys) {
     port::Ports& home = running->reactor.ports(CoreId{0});
     running->clouds.emplace(home, cloud_launcher(home));
     const objects::OpenOptions options{.clouds = &*running->clouds, .state_dir = node->data_dir};
     const auto stores = std::make_shared<std::vector<objects::StorePtr>>();
+    std::shared_ptr<atrest::KeyStore> keys;
     for (CoreId core{0}; core.value < running->reactor.core_count(); ++core.value) {
         port::Ports& ports = running->reactor.background_ports(core);
         co_await port::hop(home.spawn, core);
@@ -470,7 +488,11 @@ port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* 
                                                   objects::process_environment(), options);
         co_await port::hop(ports.spawn, CoreId{0});
         if (!store) co_return unexpected(std::move(store.error()));
-        stores->push_back(*std::move(store));
+        const std::shared_ptr<objects::Store> plain = *std::move(store);
+        if (keys == nullptr) {
+            DLOG_CO_TRY_ASSIGN(keys, open_key_store(home, plain, master_keys));
+        }
+        stores->push_back(with_encryption(ports, plain, keys));
     }
     node::TierSettings settings = *node->tier;
     settings.make_store = [stores](const port::Ports& ports) {
@@ -480,21 +502,38 @@ port::Task<objects::Result<void>> open_tier(Running* running, node::NodeConfig* 
     co_return objects::Result<void>();
 }
 
+/// Returns the ports of all cores. After a failure, logs it and returns none.
+port::Task<std::vector<port::Ports>> open_storage(Running* running, node::NodeConfig* node,
+                                                  const Config* config) {
+    const auto failure = [&](const char* message, const objects::Error& error) {
+        running->log.error(message, {{"reason", error.text}, {"hint", error.hint}});
+        return std::vector<port::Ports>();
+    };
+    std::vector<port::Ports> plain;
+    for (std::uint32_t core = 0; core < running->reactor.core_count(); ++core) {
+        plain.push_back(running->reactor.ports(CoreId{core}));
+    }
+    const auto cores = co_await running->encryption.open(std::move(plain), config);
+    if (!cores) co_return failure("cannot open the data directory", cores.error());
+    if (node->tier != nullptr) {
+        const auto opened = co_await open_tier(running, node, master_keys_for(*config, "tier"));
+        if (!opened) co_return failure("cannot open the object store in tier.url", opened.error());
+    }
+    running->encryption.follow_rotations();
+    node->is_encrypted = config->is_set("encryption.key");
+    node->publishes_iceberg = master_keys_for(*config, "iceberg").empty();
+    co_return *cores;
+}
+
 port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, const Config* config,
                                Security security, Instant began) {
-    std::vector<port::Ports> cores;
-    for (std::uint32_t core = 0; core < running->reactor.core_count(); ++core) {
-        cores.push_back(running->reactor.ports(CoreId{core}));
-    }
-    if (node_config.tier != nullptr) {
-        if (const auto opened = co_await open_tier(running, &node_config); !opened) {
-            running->log.error("cannot open the object store in tier.url",
-                               {{"reason", opened.error().text}, {"hint", opened.error().hint}});
-            running->reactor.request_stop();
-            co_return;
-        }
-    }
-    supervisor::EngineRunner sql = engine_runner(running->reactor, *config, running->log);
+    std::vector<port::Ports> cores = co_await open_storage(running, &node_config, config);
+    if (cores.empty()) co_return running->reactor.request_stop();
+    security.encryption = &running->encryption;
+    node_config.findings = security.findings;
+    node_config.proofs.hsm = &running->hsm.emplace(cores[0], *config);
+    supervisor::EngineRunner sql =
+        engine_runner(running->reactor, *config, running->log, running->encryption);
     const std::string data_dir = node_config.data_dir;
     const NodeId node_id = node_config.node_id;
     node_config.restart = [running] {
@@ -541,13 +580,20 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
 port::Task<void> stop_on_core(Running* running) {
     // Stopping the process first fails its calls, for which the node would otherwise wait.
     if (running->clouds) co_await running->clouds->stop();
+    if (running->hsm) co_await running->hsm->stop();
     if (running->server != nullptr) co_await running->server->stop();
+    co_await running->encryption.stop();
     running->server.reset();
     running->clouds.reset();
+    running->hsm.reset();
 }
 
 ConfigResult<Security> make_security(const Config& config, std::vector<node::Listener> listeners) {
     Security security;
+    const std::size_t kafka_count = listeners.size();
+    DLOG_TRY_ASSIGN(security.sso, make_sso_settings(config));
+    DLOG_TRY(check_encryption(config));
+    security.backup_keys = master_keys_for(config, "backup");
     DLOG_TRY_ASSIGN(security.postgres, make_postgres_listener(config, listeners));
     DLOG_TRY_ASSIGN(security.http, make_http_config(config, listeners));
     DLOG_TRY_ASSIGN(security.otlp, make_otlp_ports(config, listeners));
@@ -567,6 +613,7 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
             ConfigError{"tls.profile is set, but no connection uses TLS: add a listener such as "
                         "tls://HOST:PORT, and ssl.keystore.location"});
     }
+    security.findings = check_node_compliance(config, listeners, kafka_count, security.peers);
     return security;
 }
 

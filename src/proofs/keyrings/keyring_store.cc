@@ -14,6 +14,7 @@
 #include "keyrings/messages/keyring_calls.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -582,10 +583,18 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
     // Merging many keys is slow, so do a trial merge on the thread pool first.
     Keyring merged = entry->keyring;
     Snapshot incoming{.keyring = *std::move(other), .changes = {}};
+    bool changes_own_keys = false;
     co_await core_.ports.spawn.offload([&] {
-        merged.merge(incoming.keyring);
+        merged.merge(incoming.keyring.without(merged.tree_ids()));
+        changes_own_keys = merged.merge(incoming.keyring);
         incoming.summarize();
     });
+    const metadata::TopicPtr state =
+        core_.view == nullptr ? nullptr : core_.view->state().topic(topic);
+    if (changes_own_keys && state != nullptr) {
+        if (const auto allowed = metadata::check_unprotected(*state); !allowed)
+            co_return CopiedKeyring{ErrorCode::kInvalidRequest, allowed.error().message};
+    }
     if (merged.size_bytes() > kKeyringBytesMax || merged.tree_ids().size() > kImportedTreesMax) {
         co_return CopiedKeyring{ErrorCode::kInvalidRequest, "The keyring would be too large."};
     }

@@ -40,8 +40,9 @@ std::uint64_t signable_size_min(const partition::Partition& log) {
     return static_cast<std::uint64_t>(end.value);
 }
 
+/// The note has no signature yet if the key is in an HSM.
 Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
-                               const proof::TreeHead& head, const proof::SignerKey& signer) {
+                               const proof::TreeHead& head, const Signer& signer) {
     if (ledger.has_diverged()) return unexpected(ledger.fault());
     const partition::Partition& log = *ledger.log();
     if (head.size < signable_size_min(log))
@@ -58,9 +59,10 @@ Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
         }
     }
     proof::Note note{.text = checkpoint.text(), .signatures = {}};
-    note.sign(signer, now);
+    if (signer.local()) note.sign(*signer.local(), now);
     if (core.config.proofs.signs_with_ml_dsa) {
-        const auto second = signer.ml_dsa_key();
+        if (!signer.local()) return unexpected("a key in an HSM cannot sign with ML-DSA");
+        const auto second = signer.local()->ml_dsa_key();
         if (!second) return unexpected(second.error().reason);
         note.sign(*second, now);
     }
@@ -88,10 +90,11 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
         const std::string origin = origin_of(core, ledger->log()->key());
         // Replicas accept only the newest key, which this node may learn of late, so look it up on
         // each attempt.
-        DLOG_CO_TRY_ASSIGN(const proof::SignerKey signer, signer_for(core, origin));
+        DLOG_CO_TRY_ASSIGN(const Signer signer, signer_for(core, origin));
         DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(origin));
         const proof::TreeHead head = ledger->head();
         DLOG_CO_TRY_ASSIGN(proof::Note note, sign_alone(core, *ledger, head, signer));
+        if (!signer.local()) DLOG_CO_TRY(co_await signer.sign(&core, &note, clock.wall_now()));
         auto others = co_await have_signed(&core, ledger, note.to_text(), head);
         if (others) {
             SignedHead made{.head = head,
@@ -180,7 +183,7 @@ void sign_last(const node::Core& core, Ledger& ledger) {
     const std::string origin = origin_of(core, ledger.log()->key());
     const auto signer = signer_for(core, origin);
     const auto chain = core.part<Ledgers>().keys().get(origin);
-    if (!signer || !chain) return;
+    if (!signer || !signer->local() || !chain) return;
     const auto note = sign_alone(core, ledger, head, *signer);
     if (note) {
         ledger.keep_signed(

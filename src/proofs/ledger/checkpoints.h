@@ -39,7 +39,7 @@ namespace dlog::ledger {
 void sign_for_file(node::Core& core, const LedgerPtr& ledger);
 
 /// Signs the final tree when a single node shuts down, so that the signature is stored with the
-/// tree's files.
+/// tree's files. A shutdown does not wait for an HSM, so this skips such a key.
 void sign_last(const node::Core& core, Ledger& ledger);
 
 }  // namespace dlog::ledger

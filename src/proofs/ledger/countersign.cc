@@ -93,7 +93,10 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
     if (ledger->has_diverged() || head.size < heads.countersigned_size) co_return rejection();
     heads.countersigned_size = head.size;
     proof::Note note{.text = opened->checkpoint.text(), .signatures = {}};
-    note.sign(**key, core.ports.clock.wall_now());
+    if (const auto done = co_await (*key)->sign(&core, &note, core.ports.clock.wall_now()); !done) {
+        core.ports.log.error("cannot countersign a checkpoint", {{"reason", done.error()}});
+        co_return rejection();
+    }
     // The stored checkpoint also needs the log's own signature.
     const auto chain = core.part<Ledgers>().keys().get(origin);
     if (auto kept = proof::parse_note(checkpoint); kept && chain && head.size > 0) {

@@ -40,8 +40,9 @@ Result<std::vector<KeyTexts>> export_keys(node::Core& core) {
     std::vector<KeyTexts> keys;
     for (const std::string& cluster : clusters) {
         DLOG_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(cluster));
-        DLOG_TRY_ASSIGN(const proof::SignerKey signer, signer_for(core, cluster));
-        keys.push_back({.chain = chain->text(), .private_key = signer.text()});
+        DLOG_TRY_ASSIGN(const Signer signer, signer_for(core, cluster));
+        if (!signer.local()) continue;
+        keys.push_back({.chain = chain->text(), .private_key = signer.local()->text()});
     }
     return keys;
 }
@@ -85,13 +86,13 @@ Result<metadata::ImportSecrets> generate_adopted_keys(const node::Core& core) {
             return unexpected("the key of cluster " + cluster +
                               " has reached its limit of rotations");
         }
-        DLOG_TRY_ASSIGN(const proof::SignerKey before, signer_for(core, cluster));
+        DLOG_TRY_ASSIGN(const Signer before, signer_for(core, cluster));
         const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);
         const auto after = proof::SignerKey::make(proof::KeyKind::kLog, cluster, seed);
         if (!after) return unexpected(after.error().reason);
         key.keys.seed = as_text(seed);
         key.keys.notes.push_back(
-            proof::sign_key_rotation(before, *after, core.ports.clock.wall_now()));
+            proof::sign_key_rotation(before.local().value(), *after, core.ports.clock.wall_now()));
         drawn.keys.push_back({.cluster_id = cluster, .key = std::move(key)});
     }
     return drawn;

@@ -362,8 +362,11 @@ Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
     if (!fetched.empty()) co_return fetched;
     if (const auto own = co_await files_.read_leaves(next_range(tree_, end))) {
         std::vector<proof::Hash> leaves = proof::hashes_in(own->view());
-        // A crash can leave zeros in place of bytes that were never synced.
-        if (std::ranges::find(leaves, proof::Hash{}) == leaves.end()) co_return leaves;
+        // A crash can leave zeros in place of bytes that were never synced. In an encrypted file
+        // they decrypt to random bytes, so a saved root must confirm the leaves.
+        const bool is_checkable = !core_.config.is_encrypted || wanted_;
+        if (is_checkable && std::ranges::find(leaves, proof::Hash{}) == leaves.end())
+            co_return leaves;
     }
     co_return unexpected("the records from offset " + std::to_string(tree_.size()) +
                          " onward were deleted, and no node has their hashes");

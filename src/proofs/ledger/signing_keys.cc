@@ -1,5 +1,6 @@
 #include "ledger/signing_keys.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -15,15 +16,15 @@ namespace dlog::ledger {
 
 namespace {
 
-Result<proof::SignerKey> make_signer(std::string_view name, ByteView seed) {
+Result<Signer> make_signer(std::string_view name, ByteView seed) {
     auto signer = proof::SignerKey::make(proof::KeyKind::kLog, name, seed);
     if (!signer) return unexpected(signer.error().reason);
-    return *std::move(signer);
+    return Signer(*std::move(signer));
 }
 
 /// Derives the first key from the cluster secret. Later keys are random, so the secret alone does
 /// not reveal them.
-Result<proof::SignerKey> first_signer(const metadata::State& state, std::string_view name) {
+Result<Signer> first_signer(const metadata::State& state, std::string_view name) {
     if (state.secret().empty()) {
         return unexpected(
             std::string("the cluster has no signing key yet: run `dlog cluster upgrade` once all "
@@ -51,26 +52,42 @@ Result<KeyChainPtr> make_chain(const proof::VerifierKey& first, const metadata::
 
 }  // namespace
 
-Result<proof::SignerKey> signer_for(const node::Core& core, std::string_view name) {
+Result<Signer> signer_for(const node::Core& core, std::string_view name) {
     const metadata::State& state = core.view->state();
     if (const auto* const adopted = find_adopted(state, name)) {
         return make_signer(name, as_bytes(adopted->second->keys.seed));
     }
     const metadata::LogKeysPtr& keys = state.log_keys();
-    return keys == nullptr ? first_signer(state, name) : make_signer(name, as_bytes(keys->seed));
+    if (keys == nullptr) return first_signer(state, name);
+    if (!keys->seed.empty()) return make_signer(name, as_bytes(keys->seed));
+    const auto rotation = proof::parse_key_rotation(keys->notes.back());
+    const auto key = rotation ? rotation->after.for_origin(name) : std::nullopt;
+    if (!key) return unexpected("the key in the HSM cannot sign for " + std::string(name));
+    return Signer(*key);
 }
 
-Result<metadata::RotateLogKey> generate_log_key(const node::Core& core) {
-    const std::string& cluster = core.shared.dir.meta.cluster_id;
-    DLOG_TRY_ASSIGN(const proof::SignerKey before, signer_for(core, cluster));
-    const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);
-    DLOG_TRY_ASSIGN(const proof::SignerKey after, make_signer(cluster, seed));
-    const metadata::LogKeysPtr& keys = core.view->state().log_keys();
-    const std::size_t rotations = keys == nullptr ? 0 : keys->notes.size();
-    return metadata::RotateLogKey{
-        .number = static_cast<std::int32_t>(rotations + 1),
-        .seed = std::string(as_text(seed)),
-        .note = proof::sign_key_rotation(before, after, core.ports.clock.wall_now())};
+port::Task<Result<metadata::RotateLogKey>> generate_log_key(const node::Core* core) {
+    const std::string cluster = core->shared.dir.meta.cluster_id;
+    DLOG_CO_TRY_ASSIGN(const Signer before, signer_for(*core, cluster));
+    const metadata::LogKeysPtr keys = core->view->state().log_keys();
+    auto after =
+        make_signer(cluster, random_bytes<digest::SigningKey::kSeedBytes>(core->ports.entropy));
+    if (core->config.proofs.uses_hsm(node::Hsm::Role::kCluster))
+        after = co_await Signer::in_hsm(core, node::Hsm::Role::kCluster, cluster);
+    DLOG_CO_TRY(after);
+    const auto names_key = [&](const auto& note) {
+        return note.contains(after->verifier().text());
+    };
+    if (keys != nullptr && std::ranges::any_of(keys->notes, names_key))
+        co_return unexpected("the first key in proofs.signing.key has been used: add a new one");
+    const Timestamp now = core->ports.clock.wall_now();
+    proof::Note note = proof::key_rotation_note(before.verifier(), after->verifier(), now);
+    DLOG_CO_TRY(co_await before.sign(core, &note, now));
+    DLOG_CO_TRY(co_await after->sign(core, &note, now));
+    co_return metadata::RotateLogKey{
+        .number = static_cast<std::int32_t>(keys == nullptr ? 1 : keys->notes.size() + 1),
+        .seed = after->local() ? std::string(as_text(after->local()->seed())) : "",
+        .note = note.to_text()};
 }
 
 Result<KeyChainPtr> LogKeyChain::get(std::string_view name) {
@@ -86,8 +103,7 @@ Result<KeyChainPtr> LogKeyChain::get(std::string_view name) {
         return known.chain;
     }
     if (chain_ != nullptr && keys_ == state.log_keys()) return chain_;
-    DLOG_TRY_ASSIGN(const proof::SignerKey first,
-                    first_signer(state, core_.shared.dir.meta.cluster_id));
+    DLOG_TRY_ASSIGN(const Signer first, first_signer(state, core_.shared.dir.meta.cluster_id));
     DLOG_TRY_ASSIGN(chain_, make_chain(first.verifier(), state.log_keys().get()));
     keys_ = state.log_keys();
     return chain_;

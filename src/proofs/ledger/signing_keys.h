@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "ledger/signed_head.h"
+#include "ledger/signer.h"
 #include "metadata/signing_keys.h"
 #include "proof/keys.h"
 
@@ -21,11 +22,11 @@ namespace dlog::ledger {
 /// Returns the current signing key. Fails until the cluster has one. `name` is a log's name in
 /// checkpoints, or the cluster id for the key that covers all logs. It may name a cluster whose key
 /// was imported.
-[[nodiscard]] Result<proof::SignerKey> signer_for(const node::Core& core, std::string_view name);
+[[nodiscard]] Result<Signer> signer_for(const node::Core& core, std::string_view name);
 
-/// Generates the next key, and a rotation note signed by both the current and the new key. The
-/// rotation takes effect once the controller accepts it.
-[[nodiscard]] Result<metadata::RotateLogKey> generate_log_key(const node::Core& core);
+/// Generates the next key, or takes it from the HSM if the node has one, and a rotation note signed
+/// by both the current and the new key. The rotation takes effect once the controller accepts it.
+[[nodiscard]] port::Task<Result<metadata::RotateLogKey>> generate_log_key(const node::Core* core);
 
 /// One core's cache of the cluster's key chain, whose keys are named after the cluster.
 class LogKeyChain {

@@ -17,7 +17,13 @@ std::string witness_name(const node::Core& core, NodeId node) {
     return core.shared.dir.meta.cluster_id + "/node/" + std::to_string(node.value);
 }
 
-Task<Result<std::shared_ptr<const proof::SignerKey>>> WitnessKey::get() {
+Task<Result<std::shared_ptr<const Signer>>> WitnessKey::get() {
+    if (key_ == nullptr && core_.config.proofs.uses_hsm(node::Hsm::Role::kNode)) {
+        DLOG_CO_TRY_ASSIGN(Signer key,
+                           co_await Signer::in_hsm(&core_, node::Hsm::Role::kNode,
+                                                   witness_name(core_, core_.config.node_id)));
+        key_ = std::make_shared<const Signer>(std::move(key));
+    }
     if (key_ != nullptr) co_return key_;
     const Result<std::string> text =
         co_await node::on(&core_, &core_.other(node::kControllerCore),
@@ -28,7 +34,7 @@ Task<Result<std::shared_ptr<const proof::SignerKey>>> WitnessKey::get() {
     if (key->verifier().name() != witness_name(core_, core_.config.node_id)) {
         co_return unexpected("the file witness.key belongs to " + key->verifier().name());
     }
-    key_ = std::make_shared<const proof::SignerKey>(*std::move(key));
+    key_ = std::make_shared<const Signer>(*std::move(key));
     co_return key_;
 }
 

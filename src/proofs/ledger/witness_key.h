@@ -7,9 +7,9 @@
 
 #include "base/ids.h"
 #include "ledger/signed_head.h"
+#include "ledger/signer.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "proof/keys.h"
 
 namespace dlog::node {
 struct Core;
@@ -28,15 +28,15 @@ class WitnessKey {
     WitnessKey(const WitnessKey&) = delete;
     WitnessKey& operator=(const WitnessKey&) = delete;
 
-    /// The key is generated on first use.
-    [[nodiscard]] port::Task<Result<std::shared_ptr<const proof::SignerKey>>> get();
+    /// The key is generated on first use, unless `proofs.node.key` names one in an HSM.
+    [[nodiscard]] port::Task<Result<std::shared_ptr<const Signer>>> get();
 
   private:
     [[nodiscard]] port::Task<Result<std::string>> text();
     [[nodiscard]] port::Task<Result<std::string>> read_or_make();
 
     node::Core& core_;
-    std::shared_ptr<const proof::SignerKey> key_;
+    std::shared_ptr<const Signer> key_;
     std::string text_;
     bool is_reading_ = false;
     port::Notifier read_;

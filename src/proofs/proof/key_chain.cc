@@ -61,11 +61,14 @@ bool are_one(const VerifierKey& trusted, const VerifierKey& key) {
 
 }  // namespace
 
+Note key_rotation_note(const VerifierKey& before, const VerifierKey& after, Timestamp now) {
+    DLOG_ASSERT(before.kind() == KeyKind::kLog && now.ms >= 0, now.ms);
+    DLOG_ASSERT(after.kind() == KeyKind::kLog && before.name() == after.name(), after.name());
+    return {.text = text_of_rotation(before, after, now), .signatures = {}};
+}
+
 std::string sign_key_rotation(const SignerKey& before, const SignerKey& after, Timestamp now) {
-    DLOG_ASSERT(before.verifier().kind() == KeyKind::kLog && now.ms >= 0, now.ms);
-    DLOG_ASSERT(after.verifier().kind() == KeyKind::kLog);
-    DLOG_ASSERT(before.verifier().name() == after.verifier().name(), after.verifier().name());
-    Note note{.text = text_of_rotation(before.verifier(), after.verifier(), now), .signatures = {}};
+    Note note = key_rotation_note(before.verifier(), after.verifier(), now);
     note.sign(before, now);
     note.sign(after, now);
     return note.to_text();

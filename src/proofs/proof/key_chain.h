@@ -11,6 +11,7 @@
 #include "proof/checkpoint.h"
 #include "proof/error.h"
 #include "proof/keys.h"
+#include "proof/note.h"
 
 namespace dlog::proof {
 
@@ -28,6 +29,9 @@ struct KeyRotation {
 /// Returns the signed note for a rotation. Both keys must be log keys with the same name.
 [[nodiscard]] std::string sign_key_rotation(const SignerKey& before, const SignerKey& after,
                                             Timestamp now);
+/// Returns that note without signatures.
+[[nodiscard]] Note key_rotation_note(const VerifierKey& before, const VerifierKey& after,
+                                     Timestamp now);
 /// Checks the format and both signatures.
 [[nodiscard]] Result<KeyRotation> parse_key_rotation(std::string_view note);
 

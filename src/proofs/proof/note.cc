@@ -62,18 +62,22 @@ std::optional<NoteSigner> check(const Note& note, const NoteSignature& signature
 }  // namespace
 
 void Note::sign(const SignerKey& key, Timestamp now) {
-    const VerifierKey& verifier = key.verifier();
-    NoteSignature signature{.name = verifier.name(), .key_id = verifier.id(), .bytes = {}};
-    if (verifier.kind() != KeyKind::kWitness) {
-        signature.bytes = key.sign(text);
-    } else {
-        DLOG_ASSERT(now.ms >= 0, now.ms);
-        const auto seconds = static_cast<std::uint64_t>(now.ms / kMsPerSecond);
+    add_signature(key.verifier(), now, key.sign(message_for(key.verifier(), now)));
+}
+
+std::string Note::message_for(const VerifierKey& key, Timestamp now) const {
+    if (key.kind() != KeyKind::kWitness) return text;
+    DLOG_ASSERT(now.ms >= 0, now.ms);
+    return cosigned_text(static_cast<std::uint64_t>(now.ms / kMsPerSecond), text);
+}
+
+void Note::add_signature(const VerifierKey& key, Timestamp now, ByteView bytes) {
+    NoteSignature signature{.name = key.name(), .key_id = key.id(), .bytes = {}};
+    if (key.kind() == KeyKind::kWitness) {
         signature.bytes.resize(kTimeBytes);
-        store_big_endian(signature.bytes.data(), seconds);
-        const digest::Bytes signed_bytes = key.sign(cosigned_text(seconds, text));
-        signature.bytes.insert(signature.bytes.end(), signed_bytes.begin(), signed_bytes.end());
+        store_big_endian(signature.bytes.data(), now.ms / kMsPerSecond);
     }
+    signature.bytes.insert(signature.bytes.end(), bytes.begin(), bytes.end());
     signatures.push_back(std::move(signature));
 }
 

@@ -32,6 +32,9 @@ struct Note {
 
     /// Adds a signature of the text. A witness key also signs `now`, in whole seconds.
     void sign(const SignerKey& key, Timestamp now);
+    /// The two halves of `sign`, for a private key that is stored elsewhere.
+    [[nodiscard]] std::string message_for(const VerifierKey& key, Timestamp now) const;
+    void add_signature(const VerifierKey& key, Timestamp now, ByteView bytes);
     /// Serializes the note: the text, an empty line, and one line per signature.
     [[nodiscard]] std::string to_text() const;
     bool operator==(const Note&) const = default;

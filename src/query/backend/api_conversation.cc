@@ -67,6 +67,10 @@ class ApiConversation final : public Conversation {
                 .next = sent_ < response_->body.size() ? wire::Next::kOutput : wire::Next::kEnd,
                 .http_status = response_->status};
     }
+    std::vector<std::string> take_denials() override {
+        if (!response_ || response_->status != 403) return {};
+        return {"permission denied for " + request_.path};
+    }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kTimedOut) is_timed_out_ = true;
         is_cancelled_ = true;

@@ -261,6 +261,7 @@ void Backend::fail(Turn& turn, contract::Error error) {
         detach_rows();
         (void)turn.session.prepare("ROLLBACK TO SAVEPOINT");
     }
+    if (error.sqlstate == sqlstate::kInsufficientPrivilege) denials_.push_back(error.message);
     node_.fail(turn.session);
     // The session can run no more statements, so a pool must not hand it out again.
     if (error.sqlstate == sqlstate::kAdminShutdown) return end_because(turn, std::move(error));

@@ -61,6 +61,7 @@ class Backend {
     void stop() { is_stopped_ = true; }
     /// Records whether an interrupt is a timeout, so the client gets the right error. Thread-safe.
     void set_timed_out(bool has_timed_out) { has_timed_out_ = has_timed_out; }
+    [[nodiscard]] std::vector<std::string> take_denials() { return std::exchange(denials_, {}); }
     /// Releases all engine resources. Must be the last call.
     void close(contract::Session& session);
 
@@ -254,6 +255,7 @@ class Backend {
     bool is_skipping_ = false;
     bool has_ended_ = false;
     std::atomic<bool> is_stopped_ = false;
+    std::vector<std::string> denials_;
     std::atomic<bool> has_timed_out_ = false;
 };
 

@@ -56,6 +56,7 @@ class PostgresConversation final : public Conversation {
         if (reason == wire::Interrupt::kUnwanted) backend_.stop();
     }
     void close(contract::Session& session) override { backend_.close(session); }
+    std::vector<std::string> take_denials() override { return backend_.take_denials(); }
 
   private:
     const wire::PostgresClient client_;

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "base/buffer.h"
 #include "contract/engine.h"
@@ -24,6 +26,8 @@ class Conversation {
     virtual void interrupted(wire::Interrupt reason) = 0;
     /// Releases all engine resources. Must be the last call.
     virtual void close(contract::Session& session) = 0;
+    /// Returns the privilege errors since the last call that were not a `Response::error`.
+    [[nodiscard]] virtual std::vector<std::string> take_denials() { return {}; }
 };
 
 class Apis;

@@ -27,6 +27,7 @@ void visit_all(Options& options, Visit visit) {
     visit("process-bytes", options.process_bytes);
     visit("statements-max", options.statements_max);
     visit("cores", options.core_count);
+    visit("key-bytes", options.key_bytes);
 }
 
 bool read(std::string_view text, std::string& to) {

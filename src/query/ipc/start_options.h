@@ -28,6 +28,8 @@ struct StartOptions {
     /// descriptor 3. They are followed by one handoff socket per core, the node-written shared
     /// memory and the engine-written shared memory (ipc/shm/layout.h).
     std::uint32_t core_count = 1;
+    /// The size of the data keys on standard input, or 0 if files are not encrypted.
+    std::size_t key_bytes = 0;
 };
 
 [[nodiscard]] std::vector<std::string> to_arguments(const StartOptions& options);

@@ -20,6 +20,7 @@ Publisher::~Publisher() = default;
 
 void Publisher::serve() {
     if (context_.core.config.tier == nullptr || context_.is_stopping) return;
+    if (!context_.core.config.publishes_iceberg) return;
     is_serving_ = true;
     view_changed({});
     context_.core.ports.spawn.spawn(schedule(work_.enter()));

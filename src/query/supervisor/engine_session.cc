@@ -236,6 +236,11 @@ bool EngineSession::receive(FromEngine frame) {
         if (!told->is_running) interrupted_at_ = lane_->core().ports.clock.now();
         return true;
     }
+    if (const auto* const denied = std::get_if<ipc::Denied>(&frame.message)) {
+        if (const auto& note = lane_->access().note_denial)
+            note(lane_->core().id(), caller(), denied->message);
+        return true;
+    }
     if (const auto* const told = std::get_if<ipc::Returned>(&frame.message)) {
         auto returned = ipc::returned_in(*told, std::move(frame.payload));
         if (!loan_ || !returned || returned->unread.size() > kUnreadBytesMax) return false;

@@ -47,6 +47,8 @@ struct InternalAccess {
     std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
     /// Records in the audit log, on the given core, that the caller was denied a privilege change.
     std::function<void(CoreId, const access::Caller&, std::string_view action)> note_rejection = {};
+    /// Like `note_rejection`, for a statement that has failed with this error of SQLSTATE 42501.
+    std::function<void(CoreId, const access::Caller&, std::string_view message)> note_denial = {};
     /// Writes a change of topics to the audit log, on the given core.
     std::function<port::Task<void>(CoreId, const access::Caller&, node::AuditedChange)> audit = {};
     /// Charges partitions that are created or deleted to the caller's mutation quota, on the given

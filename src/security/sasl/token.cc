@@ -135,6 +135,18 @@ std::expected<void, TokenRejection> check_purpose(const Json& claims, const Toke
     return {};
 }
 
+std::expected<void, TokenRejection> check_factors(const Json& claims, const TokenRules& rules) {
+    const auto has_any = [&](const char* claim, const std::vector<std::string>& wanted) {
+        const auto values = claims.texts(claim).value_or(std::vector<std::string>{});
+        return std::ranges::find_first_of(values, wanted) != values.end();
+    };
+    if ((rules.mfa_classes.empty() && rules.mfa_methods.empty()) ||
+        has_any("acr", rules.mfa_classes) || has_any("amr", rules.mfa_methods) ||
+        has_any(claims.has("azp") ? "azp" : "client_id", rules.mfa_exempt_clients))
+        return {};
+    return reject("the token was issued without multi-factor authentication");
+}
+
 /// Omits the claims that differ in each token of a user (RFC 7519 §4.1).
 std::vector<std::string> user_claims(const Json& claims) {
     constexpr std::string_view kOfToken[] = {R"("exp":)", R"("nbf":)", R"("iat":)", R"("jti":)"};
@@ -185,6 +197,7 @@ std::expected<Identity, TokenRejection> check_token(std::string_view token, cons
     DLOG_TRY(check_signature(parts, keys));
     DLOG_TRY_ASSIGN(const Timestamp expires_at, check_times(parts.claims, rules.leeway, now));
     DLOG_TRY(check_purpose(parts.claims, rules));
+    DLOG_TRY(check_factors(parts.claims, rules));
     Identity identity{.name = parts.claims.text(rules.name_claim).value_or(""),
                       .expires_at = expires_at,
                       .claims = user_claims(parts.claims)};

@@ -43,6 +43,11 @@ struct TokenRules {
     std::string scope_claim = "scope";
     /// The maximum clock skew between the issuer and this server.
     Duration leeway = seconds(30);
+    /// Multi-factor authentication. If either is not empty, the token needs one of these values in
+    /// `acr` (OpenID Connect Core §2) or in `amr` (RFC 8176), unless it is for an exempt client.
+    std::vector<std::string> mfa_classes = {};
+    std::vector<std::string> mfa_methods = {};
+    std::vector<std::string> mfa_exempt_clients = {};
 };
 
 struct TokenRejection {

@@ -183,7 +183,11 @@ ErrorCode check_config_access(const Request& request, metadata::ConfigResource t
             return may_use_group(request, name) ? ErrorCode::kNone
                                                 : ErrorCode::kGroupAuthorizationFailed;
         case metadata::ConfigResource::kCaller:
-            return ErrorCode::kNone;  // every client may see its own name and privileges
+            // Every client may see its own privileges, and end its own console sessions.
+            if (request.api->on_cluster != Operation::kAlterConfigs ||
+                (name == request.caller->principal.name && !request.caller->has_token))
+                return ErrorCode::kNone;
+            [[fallthrough]];
         case metadata::ConfigResource::kRole: {
             // Granting a role grants privileges, so it needs the same privilege as CreateAcls.
             const bool is_altered = request.api->on_cluster == Operation::kAlterConfigs;

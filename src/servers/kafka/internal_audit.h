@@ -23,6 +23,17 @@ inline void note_inner_rejection(node::Core& core, const access::Caller& caller,
                                               .outcome = "alter is not allowed"});
 }
 
+/// Records that a query has failed for lack of a privilege. Its text is not recorded, because it
+/// may contain values and passwords. Call it on `core`.
+inline void note_denied_query(node::Core& core, const access::Caller& caller,
+                              std::string_view client_id, std::string_view error) {
+    core.part<guard::CoreGuard>().audit.note({.event = "refusal",
+                                              .caller = &caller,
+                                              .client_id = client_id,
+                                              .action = "Query",
+                                              .outcome = error});
+}
+
 /// Returns when the event is in the audit log. Call it on `core`.
 [[nodiscard]] port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
                                                   std::string_view client_id,

@@ -281,7 +281,7 @@ Packer::Done Packer::maintain(client::Cluster* cluster, Topics topics) {
     term_->truncated_ends = ends;
     // Like the truncated records, their packs are deleted after the table's history period.
     const std::vector<Offset>& expired = source->topic->catalog.oldest().start_offsets;
-    if (expired != term_->erased_ends) {
+    if (expired != term_->erased_ends && source->config.protected_age_ms == 0) {
         DLOG_CO_TRY(
             co_await erase_packs(cluster, metadata::hidden_name(packs->topic->id), expired));
         term_->erased_ends = expired;

@@ -54,6 +54,7 @@ std::string setting_obstacle(const node::MetadataSnapshot& view, const node::Top
     const std::pair<bool, std::string_view> obstacles[] = {
         {config.verification, "it is verified"},
         {config.encrypts_values, "it is encrypted"},
+        {config.protected_age_ms > 0, "it has a retention lock or a legal hold"},
         {config.cleanup_compact || !config.cleanup_delete, "its cleanup.policy is not delete"},
         {config.retention_bytes >= 0, "it has a limit in retention.bytes"},
         {config.unclean_leader_election, "it allows unclean leader elections"},
@@ -105,6 +106,11 @@ std::vector<client::SettingChange> missing_settings(const node::TopicView& topic
         {"segment.ms", std::to_string(std::min(topic.config.segment_ms, kSegmentMs))},
         {"unclean.leader.election.enable", "false"},
         {"write.caching", "false"}};
+    // The packs are the only copy of old samples. Their protection is released separately.
+    for (const char* const name : {"legal.hold", "retention.lock.until"}) {
+        const std::string value(trim(own_setting(topic, name)));
+        if (!value.empty()) wanted.push_back({name, value});
+    }
     std::erase_if(wanted, [&](const client::SettingChange& one) {
         return packs != nullptr && own_setting(*packs, one.name) == one.value;
     });

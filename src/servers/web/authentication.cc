@@ -6,7 +6,11 @@
 #include <utility>
 
 #include "base/json.h"
+#include "client/admin/admin.h"
 #include "guard/authentication.h"
+#include "metadata/alter_configs.h"
+#include "metadata/features.h"
+#include "metadata/settings/sign_outs.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "sasl/bearer.h"
@@ -14,6 +18,7 @@
 #include "sasl/plain.h"
 #include "web/cookie.h"
 #include "web/json_response.h"
+#include "web/user_client.h"
 
 namespace dlog::web {
 
@@ -24,19 +29,11 @@ namespace {
 
 constexpr std::string_view kSignInPath = "/v1/sign-in";
 constexpr std::size_t kSignInBodyBytesMax = 16 << 10;
-constexpr Duration kCookieLifetime = seconds(12 * 3'600);
+constexpr Duration kSignOutTimeout = seconds(10);
 constexpr std::string_view kChallenge = "WWW-Authenticate";
 /// The client's reply to a rejected token, which makes the server report the failure (RFC 7628
 /// §3.2.3).
 constexpr std::string_view kAcknowledgement = "\x01";
-
-void set_cookie(const node::Core& core, Response& response, std::string_view value,
-                Duration lifetime, bool is_https) {
-    std::string line = cookie_name(core.view->state()) + '=' + std::string(value);
-    line += "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + std::to_string(lifetime.ms() / 1'000);
-    if (is_https) line += "; Secure";
-    response.headers.emplace_back("Set-Cookie", std::move(line));
-}
 
 std::optional<Credentials> credentials_in(std::string_view body) {
     const auto json = sasl::Json::parse(body);
@@ -68,31 +65,73 @@ Task<Response> give_cookie(guard::CoreGuard* guard, http::Request request,
     const node::MetadataPtr view = core.view;
     auto user = co_await sign_in(guard, client, *std::move(credentials));
     if (!user) co_return suppress_auth_dialog(std::move(user).error());
-    const Duration lifetime = std::min(user->ends - core.ports.clock.now(), kCookieLifetime);
-    const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
-    const auto cookie = make_cookie(view->state(), user->caller, end);
-    if (!cookie) {
-        co_return json_rejection(503, "The node cannot create a session cookie.",
-                                 "Either some nodes are not upgraded yet, or you are in too many "
-                                 "groups that have roles, or your token's claims are too large.");
-    }
-    Response response =
-        json_response(json_object({{"user", json_string(user->caller.principal.name)}}));
-    // A proxy on the same machine may terminate TLS.
-    const std::string* const origin = request.head.header("origin");
-    const bool is_https = is_encrypted(client->listener->protocol) ||
-                          (origin != nullptr && origin->starts_with("https://"));
-    set_cookie(core, response, *cookie, lifetime, is_https);
-    co_return response;
+    co_return start_session(core, view->state(), *user, uses_https(request.head, *client));
 }
 
-Task<Response> take_cookie(const node::Core* core) {
+Task<client::Result<void>> revoke_cookies(node::Core* core, access::Caller caller) {
+    const client::ConfigTarget user{
+        static_cast<client::ConfigTarget::Kind>(metadata::ConfigResource::kCaller),
+        caller.principal.name};
+    const std::vector<client::SettingChange> change{{std::string(metadata::kSignOutSetting), ""}};
+    UserClient client(*core, std::move(caller), core->stopping);
+    auto revoked = co_await client::alter_settings(client.cluster(), user, change, false,
+                                                   core->ports.clock.now() + kSignOutTimeout);
+    co_await client.close();
+    co_return revoked;
+}
+
+Task<Response> end_session(node::Core* core, http::Request request, std::string host) {
+    const port::Gate::Hold hold = core->work.enter();
+    const node::MetadataPtr view = core->view;
+    const std::string* const cookies = request.head.header("cookie");
+    const auto cookie =
+        cookies == nullptr ? std::nullopt : find_cookie(*cookies, cookie_name(view->state()));
+    auto caller = read_cookie(view->state(), cookie.value_or(""), core->ports.clock.wall_now());
     Response response{.status = 204};
+    if (caller && view->state().feature_level() >= metadata::kComplianceLevel) {
+        caller->host = std::move(host);
+        if (!co_await revoke_cookies(core, *std::move(caller))) {
+            response =
+                json_rejection(503, "This browser is signed out, but its cookie is not revoked.",
+                               "The controller is unavailable. Sign in and out again later.");
+        }
+    }
     remove_cookie(*core, response);
     co_return response;
 }
 
 }  // namespace
+
+bool uses_https(const http::RequestHead& head, const guard::AcceptedClient& client) {
+    const std::string* const origin = head.header("origin");
+    return is_encrypted(client.listener->protocol) ||
+           (origin != nullptr && origin->starts_with("https://"));
+}
+
+void set_cookie(Response& response, const std::string& name, std::string_view value,
+                Duration lifetime, bool is_https) {
+    std::string line = name + '=' + std::string(value);
+    line += "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + std::to_string(lifetime.ms() / 1'000);
+    if (is_https) line += "; Secure";
+    response.headers.emplace_back("Set-Cookie", std::move(line));
+}
+
+Response start_session(const node::Core& core, const metadata::State& state,
+                       const Authenticated& user, bool is_https) {
+    const Duration lifetime =
+        std::min(user.ends - core.ports.clock.now(), metadata::kCookieLifetimeMax);
+    const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
+    const auto cookie = make_cookie(state, user.caller, end);
+    if (!cookie) {
+        return json_rejection(503, "The node cannot create a session cookie.",
+                              "Either some nodes are not upgraded yet, or you are in too many "
+                              "groups that have roles, or your token's claims are too large.");
+    }
+    Response response =
+        json_response(json_object({{"user", json_string(user.caller.principal.name)}}));
+    set_cookie(response, cookie_name(state), *cookie, lifetime, is_https);
+    return response;
+}
 
 Task<std::expected<Authenticated, Response>> sign_in(guard::CoreGuard* guard,
                                                      const guard::AcceptedClient* client,
@@ -151,7 +190,7 @@ Response suppress_auth_dialog(Response response) {
 }
 
 void remove_cookie(const node::Core& core, Response& response) {
-    set_cookie(core, response, "", Duration{}, false);
+    set_cookie(response, cookie_name(core.view->state()), "", Duration{}, false);
 }
 
 Route sign_in_route(guard::CoreGuard& guard) {
@@ -167,8 +206,8 @@ Route sign_in_route(guard::CoreGuard& guard) {
 Route sign_out_route(guard::CoreGuard& guard) {
     return {.method = "DELETE",
             .path = std::string(kSignInPath),
-            .answer_unauthenticated = [&guard](const auto&, const auto*) {
-                return take_cookie(&guard.core);
+            .answer_unauthenticated = [&guard](http::Request request, const auto* client) {
+                return end_session(&guard.core, std::move(request), client->caller.host);
             }};
 }
 

@@ -32,12 +32,20 @@ struct Authenticated {
 /// Rewrites a 401 response so that the console's page handles it and the browser shows no password
 /// dialog.
 [[nodiscard]] http::Response suppress_auth_dialog(http::Response response);
+/// Whether the browser uses HTTPS, which a proxy on the node's machine may terminate.
+[[nodiscard]] bool uses_https(const http::RequestHead& head, const guard::AcceptedClient& client);
+/// Adds a header for a cookie that scripts and other sites cannot use.
+void set_cookie(http::Response& response, const std::string& name, std::string_view value,
+                Duration lifetime, bool is_https);
+/// Returns the response with the session cookie. `state` has the password that was checked.
+[[nodiscard]] http::Response start_session(const node::Core& core, const metadata::State& state,
+                                           const Authenticated& user, bool is_https);
 /// Adds a header that removes the cookie from the browser.
 void remove_cookie(const node::Core& core, http::Response& response);
 
 /// `POST /v1/sign-in` takes {"user": …, "password": …} or {"token": …}, and sets the cookie.
 [[nodiscard]] Route sign_in_route(guard::CoreGuard& guard);
-/// `DELETE /v1/sign-in`.
+/// `DELETE /v1/sign-in` revokes all of the user's cookies, on all nodes.
 [[nodiscard]] Route sign_out_route(guard::CoreGuard& guard);
 
 }  // namespace dlog::web

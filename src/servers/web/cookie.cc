@@ -9,6 +9,7 @@
 #include "base/trim.h"
 #include "digest/base64.h"
 #include "digest/hash.h"
+#include "metadata/settings/sign_outs.h"
 #include "sasl/json.h"
 
 namespace dlog::web {
@@ -39,9 +40,11 @@ std::string signed_value(const metadata::State& state, const access::Caller& cal
     const auto name_json = [](std::string_view name) {
         return json_string(digest::to_base64url(as_bytes(name)));
     };
+    const std::int64_t after_ms = metadata::last_sign_out_ms(state, caller.principal.name);
     const std::string claims = json_object({{"user", name_json(caller.principal.name)},
                                             {"groups", json_array(caller.groups, name_json)},
                                             {"claims", json_array(caller.claims, name_json)},
+                                            {"after_ms", std::to_string(after_ms)},
                                             {"end_ms", std::to_string(end.ms)}});
     return digest::to_base64url(as_bytes(claims)) + '.' +
            digest::to_base64url(signature_of(state, caller.principal.name, claims));
@@ -99,6 +102,9 @@ std::optional<access::Caller> read_cookie(const metadata::State& state, std::str
                                         signature_of(state, caller.principal.name, as_text(*text))))
         return std::nullopt;
     if (claims->number("end_ms").value_or(0) <= static_cast<double>(now.ms)) return std::nullopt;
+    const std::int64_t sign_out_ms = metadata::last_sign_out_ms(state, caller.principal.name);
+    if (claims->number("after_ms").value_or(0) < static_cast<double>(sign_out_ms))
+        return std::nullopt;
     for (const std::string& group : claims->texts("groups").value_or(std::vector<std::string>()))
         caller.groups.push_back(name_in(group));
     const auto token_claims = claims->texts("claims");

@@ -19,7 +19,7 @@ namespace dlog::web {
 [[nodiscard]] std::optional<std::string_view> find_cookie(std::string_view header,
                                                           std::string_view name);
 
-/// Returns the cookie's value, which is valid until `end` or until the user's password changes.
+/// Returns the cookie's value, which is valid until `end`, a sign-out or a change of password.
 /// Returns nothing if the cluster has no secret yet, or if the value is too large for browsers.
 [[nodiscard]] std::optional<std::string> make_cookie(const metadata::State& state,
                                                      access::Caller caller, Timestamp end);

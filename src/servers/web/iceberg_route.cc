@@ -123,6 +123,11 @@ Task<Response> load_table(node::Core* core, std::string dir, access::Caller call
         if (!topic) co_return std::move(topic).error();
         const TopicId id = (*topic)->topic->id;
         is_remote = supervisor::is_remote_iceberg_table(*core->view, **topic);
+        if (is_remote ? !core->config.publishes_iceberg : core->config.is_encrypted) {
+            co_return reject(404, "NoSuchTableException",
+                             "With encryption at rest, only tiered topics are Iceberg tables, and "
+                             "only if encryption.exclude contains iceberg.");
+        }
         auto response =
             co_await (is_remote ? load_remote(core, name, id) : load_local(core, dir, id));
         if (response) co_return *std::move(response);

@@ -110,9 +110,9 @@ Response tell_key(const node::Core& core, const ledger::Ledger& ledger, bool is_
         ledger::signer_for(core, is_for_others ? origin : origin.substr(0, origin.find('/')));
     if (!signer) return answer_of(std::unexpected(signer.error()));
     if (!is_ml_dsa) return Response{.body = signer->verifier().text() + "\n"};
-    if (!core.config.proofs.signs_with_ml_dsa)
+    if (!core.config.proofs.signs_with_ml_dsa || !signer->local())
         return say(404, "This node does not sign with ML-DSA: start it with --proofs-ml-dsa.");
-    const auto second = signer->ml_dsa_key();
+    const auto second = signer->local()->ml_dsa_key();
     if (!second) return answer_of(std::unexpected(second.error().reason));
     return Response{.body = second->verifier().text() + "\n"};
 }

@@ -36,6 +36,9 @@ class File {
   public:
     virtual ~File() = default;
     [[nodiscard]] virtual const std::string& path() const = 0;
+    /// False if the stored bytes differ from those that `Disk::read` returns, as in an encrypted
+    /// file. Such a file must not be part of a `FileRange`.
+    [[nodiscard]] virtual bool supports_zero_copy() const { return true; }
 };
 using FilePtr = std::shared_ptr<File>;
 

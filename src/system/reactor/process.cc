@@ -191,13 +191,20 @@ int spawn_program(const Command& command, const std::vector<int>& descriptors, p
         error =
             ::posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK);
     }
-    for (std::size_t i = 0; i < descriptors.size() && error == 0; ++i) {
-        error = ::posix_spawn_file_actions_adddup2(&actions, descriptors[i],
-                                                   kFirstStream + static_cast<int>(i));
-    }
     for (const int fd : {STDIN_FILENO, STDOUT_FILENO}) {
         if (error != 0) break;
         error = ::posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
+    }
+    const auto pass = [&](int fd, int as) {
+        if (error == 0) error = ::posix_spawn_file_actions_adddup2(&actions, fd, as);
+    };
+    for (std::size_t i = 0; i < descriptors.size(); ++i) {
+        const bool is_input = !command.input.empty() && i + 1 == descriptors.size();
+        pass(descriptors[i], is_input ? STDIN_FILENO : kFirstStream + static_cast<int>(i));
+    }
+    if (command.captures_output) {
+        pass(descriptors.at(0), STDOUT_FILENO);
+        pass(descriptors.at(1), STDERR_FILENO);
     }
     if (error == 0) {
         error = ::posix_spawn(&pid, command.program.c_str(), &actions, &attributes,
@@ -227,6 +234,14 @@ int add_handoff(ProgramEnds& ends, port::StartedProcess& started) {
     return ends.add(pair[1]) ? 0 : errno;
 }
 
+int add_input(const std::string& input, ProgramEnds& ends) {
+    if (input.empty()) return 0;
+    const int fd = ::memfd_create("dlog-input", MFD_CLOEXEC);
+    if (fd < 0) return errno;
+    const int error = ::pwrite(fd, input.data(), input.size(), 0) == std::ssize(input) ? 0 : ENOMEM;
+    return ends.add(fd) ? error : errno;
+}
+
 int add_memory(std::size_t size, MappedMemory::Writer writer, ProgramEnds& ends,
                std::shared_ptr<port::SharedMemory>& memory) {
     if (size == 0) return 0;
@@ -251,6 +266,7 @@ port::StartResult start_process(Loop& loop, const Command& command) {
     }
     if (error == 0) error = add_memory(command.memory_bytes, kThisProcess, ends, started.memory);
     if (error == 0) error = add_memory(command.notes_bytes, kBoth, ends, started.notes);
+    if (error == 0) error = add_input(command.input, ends);
     pid_t pid = 0;
     if (error == 0) error = spawn_program(command, ends.all(), pid);
     if (error != 0) {

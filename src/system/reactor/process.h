@@ -24,6 +24,10 @@ struct Command {
     std::size_t memory_bytes = 0;
     /// The size of the shared memory that the child can map writable. Its descriptor comes last.
     std::size_t notes_bytes = 0;
+    /// The child's standard input. It stays in memory, so it may be a secret.
+    std::string input = {};
+    /// Makes the first two streams the child's standard output and standard error as well.
+    bool captures_output = false;
 };
 
 /// Call this on the loop's core. Its thread must outlive the child, which may request to be killed

@@ -167,13 +167,18 @@ Task<DiskResult<void>> SimDisk::write(FilePtr file, std::uint64_t position,
         co_await busy(host_.options.write);
         co_return unexpected(DiskError::kIo);
     }
+    const auto random_prefix = [&](std::uint64_t at, std::size_t size) {
+        const std::size_t count = random_.below(size + 1);
+        if (!host_.options.cuts_writes_at_sectors || count == size) return count;
+        return count - std::min(count, (at + count) % kSectorBytes);
+    };
     std::size_t early = 0;
     switch (random_.below(3)) {
         case 0:
             early = bytes.size();
             break;
         case 1:
-            early = random_.below(bytes.size() + 1);
+            early = random_prefix(position, bytes.size());
             break;
         default:
             break;
@@ -189,7 +194,7 @@ Task<DiskResult<void>> SimDisk::write(FilePtr file, std::uint64_t position,
     if (!first) co_return unexpected(first.error());
     ByteView rest = all.subspan(early);
     if (happens(random_, host_.options.write_error)) {
-        (void)put(position + early, rest.first(random_.below(rest.size() + 1)));
+        (void)put(position + early, rest.first(random_prefix(position + early, rest.size())));
         fold("write failed", file->path(), position);
         co_return unexpected(DiskError::kIo);
     }

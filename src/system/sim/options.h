@@ -42,6 +42,9 @@ struct DiskOptions {
     Rate sync_error;
     /// Makes a sync report success but persist nothing, to check that tests detect data loss.
     bool sync_lies = false;
+    /// An interrupted write then ends between two sectors, as in Linux's page cache, and not at any
+    /// byte. Only encrypted files depend on that.
+    bool cuts_writes_at_sectors = false;
 };
 
 struct NetOptions {

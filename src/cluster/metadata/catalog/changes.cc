@@ -17,6 +17,7 @@
 #include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/relation_names.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "metadata/topic_name.h"
 #include "schema/namespaces.h"
@@ -80,6 +81,13 @@ std::expected<Definition, Rejection> next_definition(const TopicState& topic,
         next.start_offsets[i] = std::max(next.start_offsets[i], change.start_offsets[i]);
     }
     return next;
+}
+
+bool truncates(const TopicState& topic, const Definition& next) {
+    for (std::int32_t i = 0; i < std::ssize(next.start_offsets); ++i) {
+        if (next.start_offset(i) > topic.catalog.current.start_offset(i)) return true;
+    }
+    return false;
 }
 
 /// The checks of a topic's next name that do not depend on other topics.
@@ -214,6 +222,8 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
         DLOG_TRY(check_version(topic.get(), change.expected_version));
         TopicVersion next{.definition = {}, .configs = topic->configs};
         DLOG_TRY_ASSIGN(next.definition, next_definition(*topic, change));
+        if (!keeps_name(*topic, next.definition) || truncates(*topic, next.definition))
+            DLOG_TRY(check_unprotected(*topic));
         if (!change.settings.empty()) {
             DLOG_TRY_ASSIGN(next.configs, altered_settings(state, *topic, change.settings,
                                                            request.author, rules));
@@ -290,6 +300,7 @@ Decision<Rejection> decide(const State& state, const Purge& request) {
     for (const auto& [id, first_version] : request.histories) {
         const TopicPtr topic = state.topic(id);
         if (topic == nullptr || topic->catalog.history.empty()) continue;
+        if (const auto allowed = check_unprotected(*topic); !allowed) return {{}, allowed.error()};
         decision.records.emplace_back(expiry_record(id, first_version));
     }
     return decision;

@@ -12,6 +12,7 @@
 #include "metadata/catalog/history.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/mirror_source.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "schema/dropped_limits.h"
 
@@ -140,8 +141,10 @@ class CatalogSweep {
 
     void visit_history(const TopicState& topic) {
         const std::vector<TopicVersion>& history = topic.catalog.history;
+        constexpr std::int64_t kCenturyMs = std::int64_t{36'525} * 86'400'000;
         const std::int64_t period_ms =
-            std::max(history_period_ms(topic.configs, broker_), kHistoryPeriodMsMin);
+            std::max({history_period_ms(topic.configs, broker_), kHistoryPeriodMsMin,
+                      std::min(protected_age_ms(topic.configs), kCenturyMs)});
         for (std::size_t i = 0; i < history.size(); ++i) {
             const auto& [definition, configs] = history[i];
             const Definition& next =

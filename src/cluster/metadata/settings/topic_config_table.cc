@@ -161,6 +161,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "Whether the table's rows are leases, which only the node writes. Set by `dlog "
                     "lease create-table`, or by the first grant. Fixed at topic creation."},
      .synonyms = {}},
+    {.definition = {"legal.hold", kString, "",
+                    "The name of a legal matter. While it is set, nothing removes the topic or its "
+                    "records. It is released only through a node's owner socket."},
+     .synonyms = {}},
     {.definition =
          {"live.error", kString, "",
           "The error that stopped this live view from updating. Set and cleared by the node."},
@@ -334,6 +338,14 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "for no limit.",
                     -1},
      .synonyms = {{"log.retention.bytes"}}},
+    {.definition = {"retention.lock.ms", kLong, "-1",
+                    "The age from which retention and compaction may remove the records of a "
+                    "locked topic. -1 keeps all records."},
+     .synonyms = {}},
+    {.definition = {"retention.lock.until", kString, "",
+                    "A date such as 2035-01-01. No request removes the topic or its records while "
+                    "this is set, and before that date the lock can only be extended."},
+     .synonyms = {}},
     {.definition =
          {"retention.ms", kLong, "604800000",
           "How long records are retained before their segments are deleted; -1 for no limit.", -1},

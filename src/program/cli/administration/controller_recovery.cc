@@ -1,16 +1,16 @@
 /// `dlog cluster recover --data-dir`: makes a stopped node the only controller of its cluster
 /// (control/controller_recovery.h).
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <cstdio>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "atrest/encrypted_disk.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/administration/cluster_recovery.h"
+#include "cli/encryption_key.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/prompt.h"
@@ -121,16 +121,16 @@ int rescue_dir(const Invocation& invocation, RecoveryMode mode) {
         return tell(kUsage, "--data-dir recovers the whole cluster and takes no topics");
     }
     const std::string dir = invocation.option("data-dir");
-    // The node could not write to files that a different OS user created here.
-    struct stat meta = {};
-    if (::stat((dir + "/meta").c_str(), &meta) == 0 && meta.st_uid != ::geteuid()) {
-        return tell(kFailed, "the directory belongs to another user\n  run this with sudo -u '#" +
-                                 std::to_string(meta.st_uid) + "'");
-    }
+    if (const auto owned = check_same_owner(dir + "/meta"); !owned)
+        return tell(kFailed, owned.error());
+    const auto keys = unlock_directory(invocation, dir);
+    if (!keys) return tell(kFailed, keys.error());
     int exit_code = kFailed;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
+    atrest::EncryptedDisk disk(reactor.ports(CoreId(0)), dir, *keys);
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return run_directory_recovery(ports, dir, mode, &exit_code);
+        return run_directory_recovery(*keys == nullptr ? ports : disk.ports(), dir, mode,
+                                      &exit_code);
     });
     reactor.stop();
     return exit_code;

@@ -10,8 +10,10 @@
 
 #include "base/hybrid_conversions.h"
 #include "base/json.h"
+#include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "cli/encryption_key.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/session.h"
@@ -20,6 +22,7 @@
 #include "port/clock.h"
 #include "reactor/reactor.h"
 #include "server/cloud_launcher.h"
+#include "server/encryption.h"
 
 namespace dlog::cli {
 
@@ -75,14 +78,6 @@ class ProgressLine final : public backup::Observer {
     Instant drawn_;
 };
 
-int tell_error(const backup::Error& error) {
-    const std::string hint = error.hint.empty() ? "" : "\n  " + error.hint;
-    if (!error.of_cluster) return tell(kFailed, error.text + hint);
-    const int exit_code = tell(*error.of_cluster);
-    if (!hint.empty()) std::fprintf(stderr, "  %s\n", error.hint.c_str());
-    return exit_code;
-}
-
 /// Returns the first symbolic link under `top`. Skips unreadable directories, because the store
 /// cannot list them either.
 std::optional<std::filesystem::path> find_link(const std::filesystem::path& top) {
@@ -107,10 +102,29 @@ port::Task<void> run_backup_body(const port::Ports* ports, const Invocation* inv
 
 }  // namespace
 
+int tell_error(const backup::Error& error) {
+    const std::string hint = error.hint.empty() ? "" : "\n  " + error.hint;
+    if (!error.of_cluster) return tell(kFailed, error.text + hint);
+    const int exit_code = tell(*error.of_cluster);
+    if (!hint.empty()) std::fprintf(stderr, "  %s\n", error.hint.c_str());
+    return exit_code;
+}
+
+port::Task<objects::Result<objects::StorePtr>> open_destination(port::Ports ports, std::string url,
+                                                                std::string master_keys,
+                                                                objects::OpenOptions options) {
+    DLOG_CO_TRY_ASSIGN(const std::shared_ptr<objects::Store> store,
+                       co_await objects::open_store(ports, std::move(url),
+                                                    objects::process_environment(), options));
+    DLOG_CO_TRY_ASSIGN(const auto keys, server::open_key_store(ports, store, master_keys));
+    co_return server::with_encryption(ports, store, keys);
+}
+
 std::expected<void, std::string> check_no_links(const Invocation& invocation) {
     const auto location = objects::parse_location(invocation.arguments.front());
     if (!location || !location->scheme.empty()) return {};
-    for (const char* const name : {"backups", "unfinished", "data", "keyrings", ".lock~"}) {
+    for (const char* const name :
+         {"backups", "unfinished", "data", "keyrings", "encryption-keys", ".lock~"}) {
         const auto link = find_link(std::filesystem::path(location->text) / name);
         if (!link) continue;
         return unexpected(
@@ -124,8 +138,8 @@ std::expected<void, std::string> check_no_links(const Invocation& invocation) {
 port::Task<int> run_on_destination(const port::Ports* ports, const Invocation* invocation,
                                    BackupBody body) {
     objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
-    const auto store = co_await objects::open_store(
-        *ports, invocation->arguments.front(), objects::process_environment(), {.clouds = &clouds});
+    const auto store = co_await open_destination(*ports, invocation->arguments.front(),
+                                                 master_keys_of(*invocation), {.clouds = &clouds});
     if (!store) co_return tell_error(store.error());
     ProgressLine progress(ports->clock, ::isatty(STDERR_FILENO) == 1);
     const BackupResult output = co_await body({*ports, **store, progress});

@@ -11,6 +11,7 @@
 #include "backup/manifest.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "objects/open.h"
 #include "port/ports.h"
 #include "port/task.h"
 
@@ -24,6 +25,13 @@ struct BackupOutput {
 };
 using BackupResult = backup::Result<BackupOutput>;
 using BackupBody = std::function<port::Task<BackupResult>(backup::Destination)>;
+
+/// Prints the error with its hint, and returns the exit code.
+[[nodiscard]] int tell_error(const backup::Error& error);
+
+/// Opens a store, which must be encrypted exactly if there are master keys.
+[[nodiscard]] port::Task<objects::Result<objects::StorePtr>> open_destination(
+    port::Ports ports, std::string url, std::string master_keys, objects::OpenOptions options);
 
 /// Prints the result of `body` or its error, and returns the exit code.
 [[nodiscard]] port::Task<int> run_on_destination(const port::Ports* ports,

@@ -38,6 +38,7 @@ struct ScheduledBackup {
     std::string url;
     std::size_t keep = 0;
     std::int64_t retention_ms = 0;
+    std::string master_keys;
     std::string previous_id;
 };
 
@@ -117,9 +118,8 @@ port::Task<void> run_scheduled_backup(const port::Ports* ports, const port::Port
                                       const ScheduledBackup* job) {
     objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
     // With `state_dir`, a directory whose file system is not mounted is an error.
-    const auto store =
-        co_await objects::open_store(*ports, job->url, objects::process_environment(),
-                                     {.clouds = &clouds, .state_dir = job->data_dir});
+    const auto store = co_await open_destination(*ports, job->url, job->master_keys,
+                                                 {.clouds = &clouds, .state_dir = job->data_dir});
     if (!store) co_return report_backup_error("", store.error());
     client::ClusterConfig config{.bootstrap = {port::Endpoint{.host = "local", .port = 1}}};
     config.connection.client_id = transfer::kCopyClientId;
@@ -181,14 +181,15 @@ int backup_status(const Invocation& invocation) {
 
 int scheduled_backup(std::span<const std::string> words) {
     ScheduledBackup job;
-    if (words.size() != 6 || !parse_into(words[3], job.keep) || job.keep == 0 ||
+    if (words.size() != 7 || !parse_into(words[3], job.keep) || job.keep == 0 ||
         !parse_into(words[4], job.retention_ms)) {
         return tell(kUsage, "only a node runs this command: use `dlog backup create`");
     }
     job.relay = words[0];
     job.data_dir = words[1];
     job.url = words[2];
-    job.previous_id = words[5];
+    job.master_keys = words[5];
+    job.previous_id = words[6];
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (const auto checked = check_no_links({.arguments = {job.url}}); !checked) {
         report_to_node("error", checked.error().substr(0, checked.error().rfind('\n')));

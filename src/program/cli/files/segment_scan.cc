@@ -1,8 +1,6 @@
 #include "cli/files/segment_scan.h"
 
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -25,34 +23,11 @@ constexpr std::int64_t kOffsetMax = INT64_MAX;
 }  // namespace
 
 std::expected<InputFile, std::string> InputFile::open(const std::string& path) {
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return unexpected(file_error("open", path));
-    struct stat info{};
-    if (::fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        ::close(fd);
-        return unexpected(path + " is not a file");
-    }
-    return InputFile(path, fd, static_cast<std::uint64_t>(info.st_size));
-}
-
-InputFile::InputFile(InputFile&& other) noexcept
-    : path_(std::move(other.path_)), fd_(std::exchange(other.fd_, -1)), size_(other.size_) {}
-
-InputFile::~InputFile() {
-    if (fd_ >= 0) ::close(fd_);
-}
-
-std::optional<std::size_t> InputFile::read(std::uint64_t position, MutableBytes into) const {
-    std::size_t done = 0;
-    while (done < into.size()) {
-        const ssize_t count = ::pread(fd_, into.data() + done, into.size() - done,
-                                      static_cast<off_t>(position + done));
-        if (count < 0 && errno == EINTR) continue;
-        if (count < 0) return std::nullopt;
-        if (count == 0) break;
-        done += static_cast<std::size_t>(count);
-    }
-    return done;
+    auto file = std::make_unique<datafile::File>(path, O_RDONLY);
+    if (!file->is_open()) return unexpected(file_error("open", path));
+    const auto size = file->size();
+    if (!size) return unexpected(path + " is not a file");
+    return InputFile(path, std::move(file), *size);
 }
 
 std::expected<std::vector<std::uint8_t>, std::string> read_whole(const std::string& path,

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <memory>
 #include <optional>
 #include <string>
 #include <variant>
@@ -10,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "datafile/file.h"
 #include "record/batch.h"
 #include "storage/segment.h"
 
@@ -19,21 +21,20 @@ namespace dlog::cli {
 class InputFile {
   public:
     [[nodiscard]] static std::expected<InputFile, std::string> open(const std::string& path);
-    InputFile(InputFile&& other) noexcept;
-    InputFile& operator=(InputFile&& other) = delete;
-    ~InputFile();
 
     [[nodiscard]] const std::string& path() const { return path_; }
     [[nodiscard]] std::uint64_t size() const { return size_; }
     /// Reads up to into.size() bytes, fewer only at the end of the file. Returns nullopt on an I/O
     /// error.
-    [[nodiscard]] std::optional<std::size_t> read(std::uint64_t position, MutableBytes into) const;
+    [[nodiscard]] std::optional<std::size_t> read(std::uint64_t position, MutableBytes into) const {
+        return file_->read(position, into);
+    }
 
   private:
-    InputFile(std::string path, int fd, std::uint64_t size)
-        : path_(std::move(path)), fd_(fd), size_(size) {}
+    InputFile(std::string path, std::unique_ptr<datafile::File> file, std::uint64_t size)
+        : path_(std::move(path)), file_(std::move(file)), size_(size) {}
     std::string path_;
-    int fd_;
+    std::unique_ptr<datafile::File> file_;
     std::uint64_t size_;
 };
 

@@ -61,7 +61,7 @@ std::expected<Site, std::string> site_of(const Invocation& invocation, const std
     if (!endpoints) return unexpected("--" + option + ": " + endpoints.error());
     settings.erase("bootstrap.servers");
     DLOG_TRY(add_password(settings));
-    DLOG_TRY_ASSIGN(auto security, client::parse_security(settings));
+    DLOG_TRY_ASSIGN(auto security, security_of(settings));
     DLOG_TRY_ASSIGN(const std::int64_t timeout_ms,
                     whole_number("timeout-ms", invocation.option("timeout-ms"), 1, 86'400'000));
     client::ClusterConfig config{.bootstrap = *std::move(endpoints),

@@ -42,6 +42,8 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> profile_commands();
 /// The commands `whoami`, `user`, `acl`, `role`, `token` and `capability`.
 [[nodiscard]] std::vector<Command> access_commands();
+/// The commands `login`, `logout`, `encryption` and `compliance`.
+[[nodiscard]] std::vector<Command> governance_commands();
 /// The command `txn`.
 [[nodiscard]] std::vector<Command> transaction_commands();
 [[nodiscard]] std::vector<Command> view_commands();

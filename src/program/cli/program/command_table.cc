@@ -296,6 +296,21 @@ Command cluster_local_command() {
     };
 }
 
+/// The commands that open a data directory or an object store.
+constexpr std::string_view kFileCommands[] = {
+    "backup create", "backup list",       "backup verify",    "backup restore", "backup prune",
+    "tier verify",   "tier recover",      "log dump",         "log check",      "cluster recover",
+    "audit",         "encryption status", "encryption rotate"};
+
+Option encryption_key_option() {
+    return {.name = "encryption-key",
+            .value_name = "URI",
+            .documentation =
+                "The master key of encrypted files, such as file:master.key. "
+                "Repeatable; the first one encrypts. Default: DLOG_ENCRYPTION_KEY.",
+            .is_repeated = true};
+}
+
 Command completion_command() {
     return {
         .name = "completion",
@@ -319,29 +334,22 @@ const std::vector<Command>& commands() {
             cluster_secret_command(),  cluster_rotate_key_command(), cluster_local_command(),
             log_dump_command(),        log_check_command(),          alerts_check_command(),
             completion_command()};
-        for (const auto& family : {administration_commands(),
-                                   transaction_commands(),
-                                   access_commands(),
-                                   record_commands(),
-                                   sql_commands(),
-                                   view_commands(),
-                                   registry_commands(),
-                                   pipeline_commands(),
-                                   actor_commands(),
-                                   coordination_commands(),
-                                   graph_commands(),
-                                   key_value_commands(),
-                                   table_commands(),
-                                   proof_commands(),
-                                   federation_commands(),
-                                   backup_commands(),
-                                   mirror_commands(),
-                                   tier_commands(),
-                                   nodes,
+        for (const auto& family : {administration_commands(), transaction_commands(),
+                                   access_commands(),         governance_commands(),
+                                   record_commands(),         sql_commands(),
+                                   view_commands(),           registry_commands(),
+                                   pipeline_commands(),       actor_commands(),
+                                   coordination_commands(),   graph_commands(),
+                                   key_value_commands(),      table_commands(),
+                                   proof_commands(),          federation_commands(),
+                                   backup_commands(),         mirror_commands(),
+                                   tier_commands(),           nodes,
                                    autopilot_commands()}) {
             all.insert(all.end(), family.begin(), family.end());
         }
         for (Command& command : all) {
+            if (std::ranges::count(kFileCommands, command.name) > 0)
+                command.options.push_back(encryption_key_option());
             const bool has_broker = std::ranges::any_of(
                 command.options, [](const Option& option) { return option.name == "bootstrap"; });
             if (!has_broker) continue;

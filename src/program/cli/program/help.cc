@@ -26,9 +26,9 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
     {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
-    {"Disaster recovery", "backup, mirror, tier"},
+    {"Data protection", "backup, mirror, tier, encryption, compliance"},
     {"Monitoring", "top, alerts, bench"},
-    {"Client setup", "profile, completion"}};
+    {"Client setup", "login, logout, profile, completion"}};
 
 constexpr char kOverviewStart[] = R"(dlog: a log database for Kafka and PostgreSQL clients
 

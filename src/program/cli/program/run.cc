@@ -19,6 +19,7 @@
 #include "cli/administration/capability.h"
 #include "cli/administration/cluster.h"
 #include "cli/administration/cluster_recovery.h"
+#include "cli/administration/compliance.h"
 #include "cli/administration/config.h"
 #include "cli/administration/group.h"
 #include "cli/administration/quota.h"
@@ -34,12 +35,14 @@
 #include "cli/command.h"
 #include "cli/coordination/commands.h"
 #include "cli/demo/demo.h"
+#include "cli/encryption_key.h"
 #include "cli/exit_code.h"
 #include "cli/federation/commands.h"
 #include "cli/files/log_check.h"
 #include "cli/files/log_dump.h"
 #include "cli/graphs/cypher.h"
 #include "cli/graphs/import.h"
+#include "cli/login.h"
 #include "cli/mirror/automatic.h"
 #include "cli/mirror/commands.h"
 #include "cli/mirror/repartition.h"
@@ -122,6 +125,8 @@ int dump(const Invocation& invocation) {
         if (invocation.arguments.size() > 1 && !options.is_json) {
             std::printf("%s:\n", path.c_str());
         }
+        if (const auto keys = unlock_directory(invocation, path); !keys)
+            return tell(kFailed, keys.error());
         const auto is_intact = dump_file(path, options);
         if (!is_intact) {
             exit_code = tell(kFailed, is_intact.error());
@@ -140,6 +145,8 @@ int check(const Invocation& invocation) {
         return tell(kFailed, "a node (process " + owner + ") is using " + dir +
                                  ": stop it before checking its files");
     }
+    if (const auto keys = unlock_directory(invocation, dir); !keys)
+        return tell(kFailed, keys.error());
     const auto report = check_dir(dir);
     if (!report) return tell(kFailed, report.error());
     const bool is_quiet = invocation.is_on("quiet");
@@ -323,6 +330,11 @@ constexpr CommandHandler kHandlers[] = {
     {"backup restore", backup_restore},
     {"backup prune", backup_prune},
     {"backup status", backup_status},
+    {"login", login},
+    {"logout", logout},
+    {"compliance report", compliance_report},
+    {"encryption status", encryption_keys},
+    {"encryption rotate", encryption_keys},
     {"tier status", tier_status},
     {"tier verify", tier_verify},
     {"tier recover", tier_recover},

@@ -14,7 +14,9 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/encryption_key.h"
 #include "cli/exit_code.h"
+#include "cli/files/segment_scan.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/proofs/file_audit.h"
@@ -224,10 +226,10 @@ class DirectoryAudit {
         const std::string path = dir + "/" + ledger::kSignedFile;
         std::error_code error;
         if (!fs::exists(path, error) && !error) return {};
-        const auto text = read_text(path);
+        const auto text = read_whole(path, kSmallFileBytesMax);
         if (!text) return unclear(text.error());
         if (text->empty()) return {};
-        const auto file = ledger::parse_signed_file(*text);
+        const auto file = ledger::parse_signed_file(as_text(*text));
         if (!file) return tampered(printable(path) + " is corrupt: " + file.error());
         proof::Trust trust = trust_;
         if (trust.logs.empty()) {
@@ -316,7 +318,8 @@ int audit_dirs(const Invocation& invocation) {
     }
     int exit_code = kOk;
     for (const std::string& argument : invocation.arguments) {
-        const auto dirs = partitions_in(argument);
+        const auto keys = unlock_directory(invocation, argument);
+        const auto dirs = keys ? partitions_in(argument) : unexpected(keys.error());
         if (!dirs) {
             exit_code = tell(kFailed, dirs.error());
             continue;

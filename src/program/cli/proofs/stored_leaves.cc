@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "base/text.h"
+#include "datafile/file.h"
 #include "leaves/batch_leaves.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
@@ -102,7 +103,7 @@ std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& d
     for (const auto& [base_offset, name] : segments) {
         const std::string path = dir + "/" + name;
         std::error_code error;
-        leaves.total_bytes_ += fs::file_size(path, error);
+        leaves.total_bytes_ += datafile::content_size(fs::file_size(path, error));
         leaves.segments_.push_back({.base_offset = base_offset, .path = path});
     }
     return leaves;

@@ -113,9 +113,10 @@ port::Task<int> erase(Session& session, ErasePlan plan) {
         plan.record ? co_await erase_key(session, &plan)
                     : co_await client::delete_records(session.cluster, plan.topic, plan.partition,
                                                       plan.before, session.deadline());
-    if (!erased && !plan.record && plan.topic == schema::kPackedTopic &&
-        erased.error().code == protocol::ErrorCode::kPolicyViolation) {
-        erased.error().detail += "; if it has packed samples, delete dlog_metrics__packs first";
+    if (!erased && !plan.record && erased.error().code == protocol::ErrorCode::kPolicyViolation) {
+        erased.error().detail += "; check for a retention lock, a legal hold and cleanup.policy";
+        if (plan.topic == schema::kPackedTopic)
+            erased.error().detail += "; if it has packed samples, delete dlog_metrics__packs first";
     }
     std::vector<Outcome> outcomes;
     outcomes.emplace_back(client::partition_text(plan.topic, plan.partition), erased);

@@ -636,7 +636,8 @@ port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) 
         if (!done && done.error().code == protocol::ErrorCode::kPolicyViolation) {
             co_return contract::fail(sqlstate::kFeatureNotSupported,
                                      "the records of \"" + wanted.name + "\" cannot be deleted",
-                                     "The topic's cleanup.policy does not include delete.");
+                                     "The topic has a retention lock or a legal hold, or its "
+                                     "cleanup.policy does not include delete.");
         }
         DLOG_CO_TRY(engine_result(std::move(done), action, wanted.name));
     }

@@ -7,6 +7,7 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "kafka/packed_topic.h"
+#include "metadata/settings/retention_lock.h"
 #include "node/errors.h"
 #include "protocol/messages/delete_records.h"
 
@@ -70,7 +71,9 @@ port::Task<Response> handle_delete_records(Request request) {
         if (is_protected(topic, may_change_internal_topics(request))) {
             return ErrorCode::kInvalidTopicException;
         }
-        if (would_leave_packs(request, topic, asked.offset)) return ErrorCode::kPolicyViolation;
+        if (!metadata::check_unprotected(*topic.topic) ||
+            would_leave_packs(request, topic, asked.offset))
+            return ErrorCode::kPolicyViolation;
         return named.take(topic, asked.partition_index);
     };
     std::vector<DeletionPart> parts = resolve_partitions<DeletionPart>(

@@ -17,6 +17,7 @@
 #include "kafka/handlers/respond.h"
 #include "keyrings/keyrings.h"
 #include "metadata/catalog/history.h"
+#include "metadata/settings/retention_lock.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/site_lease.h"
@@ -36,6 +37,8 @@ using protocol::ForgetKeysResponse;
 
 /// Returns the reason why the request is invalid, or an empty string if it is valid.
 std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& asked) {
+    if (const auto allowed = metadata::check_unprotected(*topic.topic); !allowed)
+        return allowed.error().message;
     if (!topic.config.encrypts_values) {
         return "The topic's values are not encrypted: it was not created with encryption=per-key.";
     }

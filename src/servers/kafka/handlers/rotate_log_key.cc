@@ -33,7 +33,7 @@ port::Task<Rejection> rotate(node::Core* core, std::string* key) {
     if (Rejection rejection = co_await rotate_adopted(core); rejection.code != ErrorCode::kNone) {
         co_return rejection;
     }
-    const auto drawn = ledger::generate_log_key(*core);
+    const auto drawn = co_await ledger::generate_log_key(core);
     if (!drawn) co_return Rejection{ErrorCode::kInvalidRequest, drawn.error()};
     const Rejection rejection = co_await control::change(*core, *drawn);
     if (rejection.code != ErrorCode::kNone) co_return rejection;

@@ -13,6 +13,8 @@
 #include "backupplan/plan.h"
 #include "base/joined.h"
 #include "base/rank.h"
+#include "compliance/cluster_checks.h"
+#include "compliance/controls.h"
 #include "control/controller_calls.h"
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
@@ -404,9 +406,36 @@ void describe_backups(const node::Core& core, ConfigsResult& answer) {
     }
 }
 
-void describe_broker(const node::Core& core, const DescribeConfigsRequest& body,
+void describe_compliance(const Request& request, ConfigsResult& answer) {
+    const node::Core& core = *request.core;
+    if (privileges_of(request) == access::kPrivilegesByRules) {
+        return reject_resource(answer, ErrorCode::kClusterAuthorizationFailed,
+                               "Only a super user can request the compliance report.");
+    }
+    const metadata::State& state = core.view->state();
+    const Timestamp now = core.ports.clock.wall_now();
+    metadata::ConfigMap findings = compliance::check_cluster(
+        state, core.view->broker_effective(),
+        answer.resource_name.substr(compliance::kReportResource.size()), now);
+    findings.insert(core.config.findings.begin(), core.config.findings.end());
+    findings["backups"] = core.config.backups == nullptr
+                              ? "backup.url is not set"
+                              : backupplan::status_of(*core.config.backups, state, now).problem;
+    if (findings["backups"].empty() && backupplan::read_history(state).success_ms < 0)
+        findings["backups"] = "no scheduled backup has succeeded yet";
+    // Metadata responses omit the nodes that are down.
+    for (const auto& [id, node] : state.nodes())
+        findings["nodes"] += std::to_string(id.value) + ' ';
+    for (auto& [control, finding] : findings)
+        answer.configs.push_back({.name = control, .value = std::move(finding), .read_only = true});
+}
+
+void describe_broker(const Request& request, const DescribeConfigsRequest& body,
                      const DescribeConfigsRequest::DescribeConfigsResource& asked,
                      ConfigsResult& answer) {
+    const node::Core& core = *request.core;
+    if (asked.resource_name.starts_with(compliance::kReportResource))
+        return describe_compliance(request, answer);
     if (asked.resource_name.empty()) return describe_every_node(core, body, asked, answer);
     if (asked.resource_name == backupplan::kStatusResource) return describe_backups(core, answer);
     if (asked.resource_name != std::to_string(core.config.node_id.value)) {
@@ -468,7 +497,7 @@ port::Task<Response> handle_describe_configs(Request request) {
                 describe_topic(core, *body, asked, answer);
                 break;
             case kBrokerResource:
-                describe_broker(core, *body, asked, answer);
+                describe_broker(request, *body, asked, answer);
                 break;
             case kSubscriptionResource:
                 describe_subscription(core, *body, asked, answer);

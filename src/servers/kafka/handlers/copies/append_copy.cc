@@ -16,6 +16,7 @@
 #include "kafka/loop_budget.h"
 #include "kafka/topic_traffic.h"
 #include "metadata/mirror_source.h"
+#include "metadata/settings/retention_lock.h"
 #include "node/errors.h"
 #include "partition/commit_times.h"
 #include "port/clock.h"
@@ -51,6 +52,8 @@ struct CopyPart {
     /// The partition; set between the append and its commit. Used only on the core that owns it.
     partition::PartitionPtr log = {};
     partition::Admitted admitted = {};
+    /// A retention lock or a legal hold overrides the source's log start offset.
+    bool keeps_records = false;
 };
 
 void reject_copy(CopyPart& part, ErrorCode code, std::string_view message) {
@@ -229,6 +232,8 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
         co_return reject_copy(*part, ErrorCode::kInvalidRecord,
                               "The partition would have too many open transactions.");
     }
+    part->keeps_records = !metadata::check_unprotected(*topic->topic) &&
+                          log->log_start_offset() < log->log_end_offset();
     const auto admitted = log->append_copy(*run);
     if (!admitted) co_return reject_copy(*part, admitted.error());
     log->commit_times().inherit_compacted_end(
@@ -245,7 +250,8 @@ port::Task<partition::Result<void>> settle(partition::Partition* log, const Copy
     // Without a lease this node may have lost the partition to a leader whose log is longer.
     if (!log->may_serve_reads()) co_return unexpected(partition::Error::kNotLeader);
     const Offset wanted(part->asked->start);
-    if (!part->answer->is_appended || wanted <= log->log_start_offset()) co_return {};
+    if (!part->answer->is_appended || part->keeps_records || wanted <= log->log_start_offset())
+        co_return {};
     DLOG_CO_TRY_ASSIGN(const Offset start, co_await log->delete_records(wanted));
     co_return co_await log->start_committed(start, deadline);
 }
