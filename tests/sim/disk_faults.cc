@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "encrypted_hosts.h"
 #include "record/batch.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
@@ -33,12 +34,13 @@ std::vector<BatchAt> batches_of(const std::vector<std::uint8_t>& segment) {
 namespace {
 
 /// The batches of which a part lies on the page of `position`, as one.
-BatchAt on_page_of(std::uint64_t position, const std::vector<BatchAt>& batches) {
-    const std::uint64_t begin = position / sim::kPageBytes * sim::kPageBytes;
+BatchAt on_page_of(std::uint64_t position, const std::vector<BatchAt>& batches,
+                   std::uint64_t page_bytes) {
+    const std::uint64_t begin = position / page_bytes * page_bytes;
     BatchAt all;
     for (const BatchAt& batch : batches) {
         const std::uint64_t batch_end = batch.position + batch.size_bytes;
-        if (batch_end <= begin || batch.position >= begin + sim::kPageBytes) continue;
+        if (batch_end <= begin || batch.position >= begin + page_bytes) continue;
         if (all.size_bytes == 0) all = batch;
         all.size_bytes = batch_end - all.position;
         all.last_offset = batch.last_offset;
@@ -51,22 +53,24 @@ BatchAt on_page_of(std::uint64_t position, const std::vector<BatchAt>& batches) 
 BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view dir, Rot rot) {
     const std::string checkpoint =
         std::string(dir) + "/" + std::string(storage::kCheckpointFileName);
-    const auto image = storage::decode_checkpoint(host.disk().contents(checkpoint));
+    const auto image = storage::decode_checkpoint(plain_contents(host, checkpoint));
     if (!image || image->segments.size() < 2) return {};
     const Offset segment = image->segments[random.below(image->segments.size() - 1)].base_offset;
     const std::string path =
         std::string(dir) + "/" + storage::segment_file_name(segment, storage::FileKind::kLog);
-    const std::vector<BatchAt> batches = batches_of(host.disk().contents(path));
+    const std::vector<BatchAt> batches = batches_of(plain_contents(host, path));
     if (batches.empty() || batches.front().first_offset != segment.value) return {};
     const BatchAt& batch = batches[random.below(batches.size())];
     const std::uint64_t position = batch.position + random.below(batch.size_bytes);
     if (rot == Rot::kBadPage) {
-        const bool was_spoiled = host.disk().corrupt_page(path, position);
+        const bool was_spoiled = host.disk().corrupt_page(path, stored_position(host, position));
         DLOG_ASSERT(was_spoiled, path, position);
-        return on_page_of(position, batches);
+        return on_page_of(
+            position, batches,
+            data_keys_of(host) ? envelope::plain_size(sim::kPageBytes) : sim::kPageBytes);
     }
-    const bool was_flipped =
-        host.disk().flip_bit(path, position, static_cast<unsigned>(random.below(8)));
+    const bool was_flipped = host.disk().flip_bit(path, stored_position(host, position),
+                                                  static_cast<unsigned>(random.below(8)));
     DLOG_ASSERT(was_flipped, path, position);
     return batch;
 }

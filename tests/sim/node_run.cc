@@ -8,6 +8,7 @@
 
 #include "clients.h"
 #include "counters.h"
+#include "encrypted_hosts.h"
 #include "fault_run.h"
 #include "group_clients.h"
 #include "metadata/features.h"
@@ -123,6 +124,9 @@ class NodeLevel final : public Level {
         for (const port::Endpoint& endpoint : served) {
             nodes_.push_back(
                 &world.add_host(endpoint.host, static_cast<std::uint32_t>(random.between(1, 3))));
+        }
+        if (options.is_encrypted) {
+            for (sim::Host* const node : nodes_) encrypt_host(*node);
         }
         client_host_ = &world.add_host("clients");
         clients_ = std::make_unique<Clients>(client_host_->ports(), history, std::move(served));

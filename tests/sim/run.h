@@ -26,6 +26,7 @@ struct RunOptions {
     std::uint64_t seed = 0;
     bool is_traced = false;
     Canary canary = Canary::kNone;
+    bool is_encrypted = false;
 };
 
 struct RunResult {

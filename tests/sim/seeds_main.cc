@@ -54,6 +54,11 @@ RunResult run_level(std::string_view level, const RunOptions& options) {
     if (level == "partitions") return run_partitions(options);
     if (level == "cluster") return run_cluster(options);
     if (level == "tiers") return run_tiers(options);
+    if (level == "encrypted") {
+        return run_level(
+            options.seed % 2 == 0 ? "node" : "brokers",
+            {.seed = options.seed, .is_traced = options.is_traced, .is_encrypted = true});
+    }
     return level == "brokers" ? run_brokers(options) : run_node(options);
 }
 
@@ -227,7 +232,7 @@ int run_all(const Arguments& arguments) {
 
 constexpr std::string_view kUsage =
     "usage: sim_seeds [--seed N | --seeds FIRST COUNT]\n"
-    "                 [--level node|partitions|cluster|brokers|tiers]\n"
+    "                 [--level node|partitions|cluster|brokers|tiers|encrypted]\n"
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
@@ -308,7 +313,8 @@ bool parse(int count, char** words, Arguments& arguments) {
             return false;
         }
     }
-    constexpr std::string_view kLevels[] = {"node", "partitions", "cluster", "brokers", "tiers"};
+    constexpr std::string_view kLevels[] = {"node",    "partitions", "cluster",
+                                            "brokers", "tiers",      "encrypted"};
     return arguments.jobs > 0 && std::ranges::find(kLevels, arguments.level) != std::end(kLevels);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "encrypted_hosts.h"
 #include "group_clients.h"
 #include "node/core.h"
 #include "node/data_directory.h"
@@ -24,6 +25,12 @@ BrokerProgram::BrokerProgram(sim::Host& host, node::NodeConfig config, Canary ca
     : host_(host), config_(std::move(config)), watchers_(std::move(watchers)) {
     for (std::uint32_t core = 0; core < host.core_count(); ++core) {
         port::Ports& real = host.ports(CoreId(core));
+        if (const auto keys = data_keys_of(host)) {
+            encrypted_.push_back(
+                std::make_unique<atrest::EncryptedDisk>(real, config_.data_dir, keys));
+            ports_.push_back(encrypted_.back()->ports());
+            continue;
+        }
         eager_.push_back(std::make_unique<EagerDisk>(real.disk, real.spawn));
         const bool is_eager = canary == Canary::kAcknowledgesBeforeFlush;
         ports_.push_back({.clock = real.clock,
@@ -92,10 +99,10 @@ node::NodeConfig random_node_config(Random& random, const std::string& host_name
 std::optional<Duration> wipe_disk(const std::vector<sim::Host*>& nodes, sim::Host& node,
                                   Timestamp now) {
     for (sim::Host* host : nodes) {
-        const auto meta = node::decode_node_meta(host->disk().contents("data/meta"));
+        const auto meta = node::decode_node_meta(plain_contents(*host, "data/meta"));
         if (!meta || meta->members.empty() || meta->is_refilling) return std::nullopt;
     }
-    const auto meta = node::decode_node_meta(node.disk().contents("data/meta"));
+    const auto meta = node::decode_node_meta(plain_contents(node, "data/meta"));
     node.disk().replace();
     return seconds(std::max(meta->epoch.value - node::first_epoch(now).value + 1, 0));
 }

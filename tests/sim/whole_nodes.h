@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "atrest/encrypted_disk.h"
 #include "broker/broker.h"
 #include "clients.h"
 #include "eager_disk.h"
@@ -40,6 +41,7 @@ class BrokerProgram final : public NodeProgram {
     node::NodeConfig config_;
     std::vector<CoreWatcher> watchers_;
     std::vector<std::unique_ptr<EagerDisk>> eager_;
+    std::vector<std::unique_ptr<atrest::EncryptedDisk>> encrypted_;
     std::vector<port::Ports> ports_;
     std::unique_ptr<broker::Broker> node_;
     bool is_stopping_ = false;

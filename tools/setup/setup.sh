@@ -227,13 +227,15 @@ if [ "$level" = full ]; then
     step "installing the wheels of applications-requirements.txt" \
         install_apart applications -r "$setup/applications-requirements.txt" ||
         die "pip could not install the wheels of tools/setup/applications-requirements.txt"
+    step "installing the wheels of moto-requirements.txt" install_apart moto -r "$setup/moto-requirements.txt" ||
+        die "pip could not install the wheels of tools/setup/moto-requirements.txt"
     step "building onetun and Rosenpass" "$setup/wireguard-peers.sh" "$root/.cache/wireguard-peers" ||
         die "cargo could not build onetun and Rosenpass"
 fi
 [[ ! $level =~ full$|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
 case $level in
 kubernetes) conda_lists=(kubernetes) ;;
-full) conda_lists=(gitea minio pgvector psqlodbc) ;;
+full) conda_lists=(gitea minio pgvector psqlodbc vault) ;;
 bench) conda_lists=(etcd mongodb pgvector) ;;
 *) conda_lists=() ;;
 esac

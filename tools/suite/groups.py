@@ -47,7 +47,8 @@ END_TO_END = {
     "docs": "the commands and links in README.md and docs/, and the MkDocs site",
 }
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
-SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28)}
+SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28),
+         "encrypted": (4, 24)}
 FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
 # A test that hangs then fails alone, and the others still report.
@@ -136,6 +137,8 @@ GROUPS = {
                         end_to_end("federation"), Tier.DEFAULT),
     "tiers": Group("tiered storage and external tables in a directory", 1, end_to_end("tiers", "external"),
                    Tier.DEFAULT),
+    "governance": Group("encryption at rest, key management, single sign-on and retention locks", 1,
+                        end_to_end("governance"), Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
     **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
     "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI),
@@ -205,6 +208,8 @@ GROUPS = {
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
                                                       python=ML_PYTHON), setup="ml"),
+    "more_governance": python_slice("Vault, moto's KMS, and single sign-on with Keycloak, OTP and SAML", 10,
+                                    "tests/governance", "-m", "full"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
                              "tests/identity"),
     "endurance_java": python_slice("exactly-once copies by Java and Kafka Streams while processes are killed", 10,
