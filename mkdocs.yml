@@ -41,6 +41,9 @@ nav:
           - dynamic-partitions.md
           - kubernetes.md
           - security.md
+          - single-sign-on.md
+          - encryption.md
+          - compliance.md
           - capabilities.md
           - tunnel.md
           - post-quantum.md
@@ -153,6 +156,7 @@ nav:
           - formats/actors.md
           - formats/coordination.md
           - formats/tunnel.md
+          - formats/encryption.md
           - formats/federation.md
       - Design decisions:
           - decisions/0001-coalesced-sync.md
@@ -235,4 +239,6 @@ nav:
           - decisions/0078-splits-and-merges.md
           - decisions/0079-scheduled-backups.md
           - decisions/0080-automatic-failover.md
+          - decisions/0081-encryption-at-rest.md
+          - decisions/0082-locks-and-sign-on.md
   - FAQ: faq.md
