@@ -47,6 +47,7 @@ cluster resume 3
 cluster rotate-key
 cluster status
 cluster upgrade
+compliance report
 config get --topic lost
 config set --topic lost retention.ms=1000
 config subscriptions
@@ -82,6 +83,7 @@ lease describe a --table lost
 lease release a 1 --table lost
 lease renew a 1 --table lost
 lock a --table lost
+login http://NODE
 mirror --from SITE --to SITE --once
 mirror arm --from SITE --to SITE --witness SITE
 mirror disarm --from SITE --to SITE

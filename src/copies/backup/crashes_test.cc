@@ -360,7 +360,8 @@ TEST_CASE("nodes crash during a create and a restore, while a producer writes") 
     }
 }
 
-TEST_CASE("incremental backups at any moment of a transaction restore it whole or not at all") {
+/// Returns true if a backup had a committed transaction whose marker was not written yet.
+bool check_backups_during_transactions(Duration interval) {
     Site site(1);
     bool has_late_marker = false;
     int previous = 8;
@@ -368,7 +369,7 @@ TEST_CASE("incremental backups at any moment of a transaction restore it whole o
     std::vector<std::shared_ptr<std::optional<backup::Result<backup::Created>>>> backups;
     while (!writing->has_value() && backups.size() < 16) {
         backups.push_back(site.start(site.host, site.create()));
-        site.nodes.world.run_for(milliseconds(23));
+        site.nodes.world.run_for(interval);
     }
     site.finish(writing);
     std::map<HybridTime, std::string> ids;
@@ -385,10 +386,18 @@ TEST_CASE("incremental backups at any moment of a transaction restore it whole o
         const int count = site.count_restored({.backups = {id}});
         CHECK(count >= std::exchange(previous, count));
     }
-    CHECK(has_late_marker);
     site.succeed(site.create());
     CHECK(site.count_restored({}) == 48);
     CHECK(site.verify().findings.empty());
+    return has_late_marker;
+}
+
+TEST_CASE("incremental backups at any moment of a transaction restore it whole or not at all") {
+    // Which interval hits that window depends on the size of every message.
+    bool has_late_marker = false;
+    for (int interval_ms = 23; interval_ms > 10 && !has_late_marker; --interval_ms)
+        has_late_marker = check_backups_during_transactions(milliseconds(interval_ms));
+    CHECK(has_late_marker);
 }
 
 TEST_CASE("a restore to any time has whole transactions, from any later backup") {
