@@ -20,6 +20,8 @@ template <class Value>
 class PrefixMap {
   public:
     [[nodiscard]] bool is_empty() const { return root_ == nullptr; }
+    /// True if one map is an unchanged copy of the other.
+    [[nodiscard]] bool is_copy_of(const PrefixMap& other) const { return root_ == other.root_; }
 
     /// Returns null if `name` is absent. The pointer is valid while any copy of the map has the
     /// value.

@@ -1,6 +1,7 @@
 /// The identity of a client, independent of protocol and authentication mechanism.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -45,6 +46,9 @@ struct Caller {
     /// The claims of the client's OAuth token, each as a JSON member: `"team":"pay"`. A caller with
     /// fewer claims never has more privileges (condition.h).
     std::vector<std::string> claims = {};
+    /// The `metadata::ScramCredentials::user_id` at authentication, or 0 if the cluster has no
+    /// password for the user. It is never stored or sent to another node.
+    std::int64_t user_id = 0;
 
     bool operator==(const Caller&) const = default;
 };

@@ -5,6 +5,7 @@
 
 #include "access/host.h"
 #include "access/principal.h"
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/text.h"
@@ -138,7 +139,8 @@ bool RuleFilter::matches(const Rule& rule) const {
            (is_any_pattern || pattern_type == rule.pattern_type) && matches_name(*this, rule) &&
            (!principal || *principal == rule.principal) && (!host || *host == rule.host) &&
            (operation == Operation::kAny || operation == rule.operation) &&
-           (permission == Permission::kAny || permission == rule.permission);
+           (permission == Permission::kAny || permission == rule.permission) &&
+           (tenant.empty() || tenant == tenant_of_rule(rule));
 }
 
 std::expected<void, std::string> check_rule(const Rule& rule) {

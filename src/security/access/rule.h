@@ -95,6 +95,8 @@ struct RuleFilter {
     std::optional<std::string> host = {};
     Operation operation = Operation::kAny;
     Permission permission = Permission::kAny;
+    /// If not empty, only the ACLs of this tenant match (tenant.h).
+    std::string tenant = {};
 
     [[nodiscard]] bool matches(const Rule& rule) const;
 };

@@ -9,6 +9,7 @@
 #include "access/any_group.h"
 #include "access/condition.h"
 #include "access/host.h"
+#include "access/tenant.h"
 #include "access/tunnel_topic.h"
 #include "base/assert.h"
 
@@ -187,6 +188,9 @@ void Rules::change(const Rule& rule, bool is_added) {
         by_principal.set(rule.principal, std::move(names));
     }
     size_ = is_added ? size_ + 1 : size_ - 1;
+    if (tenant_of_principal(rule.principal).empty() &&
+        tenant_of_resource(rule.resource_type, rule.resource_name).empty())
+        is_added ? ++size_outside_tenants_ : --size_outside_tenants_;
     if (rule.is_conditional() && is_added) count_claims(rule, true);
 }
 
@@ -332,6 +336,7 @@ std::vector<Rule> Rules::matching(const RuleFilter& filter) const {
         return true;
     };
     const auto add_names = [&](std::string_view principal, const ByName& names) {
+        if (!filter.tenant.empty() && tenant_of_principal(principal) != filter.tenant) return true;
         rule.principal = principal;
         return names.visit_all(add_patterns);
     };
@@ -366,6 +371,8 @@ void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visi
     const std::string own = principal_of(caller.principal.type, caller.principal.name);
     ask(own);
     if (own != kEveryUser) ask(kEveryUser);
+    if (const std::string_view tenant = tenant_of(caller); !tenant.empty())
+        ask(every_user_of(tenant));
     if (memberships_.is_empty()) return;
     ask_roles(own);
     for (const std::string& group : caller.groups) ask_roles(principal_of(kGroupType, group));
@@ -382,6 +389,12 @@ void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visi
 template <class Visit>
 void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_view name,
                          Visit visit) const {
+    if (const std::string_view tenant = tenant_of(caller); !tenant.empty()) {
+        const std::string_view owner = tenant_of_resource(type, name);
+        if (owner != tenant) return;
+        // A derived name has the ACLs of the part that is in the tenant's namespace.
+        name = {owner.begin(), name.end()};
+    }
     // An ACL allows access to a journal only if it names journals, or if it is for all topics and
     // the caller may read and write without an exception. A condition on the name may be one.
     const bool is_journal = type == ResourceType::kTopic && name.starts_with(kMirrorJournalPrefix);
@@ -462,10 +475,27 @@ std::optional<bool> may_use_reserved(Reason reason, Operation operation, Resourc
 
 Reason Rules::without_rules(const Policy& policy, const Caller& caller) const {
     if (caller.is_owner) return Reason::kOwner;
+    if (!tenant_of(caller).empty()) return Reason::kNoRule;
     if (std::ranges::find(policy.super_users, caller.principal) != policy.super_users.end()) {
         return Reason::kSuperUser;
     }
     return size_ == 0 && policy.is_open_without_rules ? Reason::kNoRulesAtAll : Reason::kNoRule;
+}
+
+bool Rules::is_unchanged_for(const Caller& caller, const Rules& other) const {
+    if ((size_ == 0) != (other.size_ == 0) || roles_of(caller) != other.roles_of(caller))
+        return false;
+    const auto applicable = [&](const Rules& rules) {
+        std::vector<ByName> all;
+        for (std::size_t place = 0; place < kTypes; ++place) {
+            const auto type =
+                static_cast<ResourceType>(place + std::to_underlying(ResourceType::kTopic));
+            rules.visit_principals(caller, type,
+                                   [&](auto, const ByName& names, bool) { all.push_back(names); });
+        }
+        return all;
+    };
+    return std::ranges::equal(applicable(*this), applicable(other), &ByName::is_copy_of);
 }
 
 Rules::Grant Rules::grant_on(const Caller& caller, ResourceType type, std::string_view name) const {

@@ -63,7 +63,7 @@ using NameSet = PrefixMap<std::monostate>;
 /// As in Kafka (KIP-11, KIP-290), DENY overrides ALLOW. Read, Write, Delete and Alter imply
 /// Describe, and AlterConfigs implies DescribeConfigs. The ACLs of a role (principal `Role:NAME`)
 /// also apply to its members. An ALLOW with a condition applies if that is true, and a DENY unless
-/// it is false.
+/// it is false. No ACL or policy lets a tenant's user leave its namespace (tenant.h).
 class Rules {
   public:
     /// `rule` must have passed `check_rule`. Does nothing if the ACL already exists.
@@ -71,6 +71,11 @@ class Rules {
     void remove(const Rule& rule);
     [[nodiscard]] bool contains(const Rule& rule) const;
     [[nodiscard]] std::size_t size() const { return size_; }
+    /// The number of ACLs that name neither a principal nor a resource of a tenant.
+    [[nodiscard]] std::size_t size_outside_tenants() const { return size_outside_tenants_; }
+    /// True only if the same ACLs apply to the caller under `other`. Its cost does not depend on
+    /// their number, and it may return false for equal ones.
+    [[nodiscard]] bool is_unchanged_for(const Caller& caller, const Rules& other) const;
     /// The result is ordered by resource type, principal, resource and host.
     [[nodiscard]] std::vector<Rule> matching(const RuleFilter& filter) const;
     /// Returns the caller with only the claims that some condition reads. Store a caller in this
@@ -184,6 +189,7 @@ class Rules {
     /// Indexed by resource type, then by principal.
     std::array<PrefixMap<ByName>, kTypes> by_type_;
     std::size_t size_ = 0;
+    std::size_t size_outside_tenants_ = 0;
     /// For each claim, by `claim_key`, the number of ACLs that read it.
     PrefixMap<std::size_t> claim_readers_;
     PrefixMap<NameSet> roles_;
