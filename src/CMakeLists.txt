@@ -105,6 +105,7 @@ dlog_module(definitions)
 dlog_module(splits COLD TEST_LIBRARIES dlog_client dlog_broker dlog_sim)
 dlog_module(snapshots TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(issuers TEST_LIBRARIES dlog_client dlog_broker dlog_sim)
+dlog_module(tenants COLD TEST_LIBRARIES dlog_broker dlog_sim)
 dlog_module(planner)
 dlog_module(autopilot COLD TEST_LIBRARIES dlog_broker dlog_sim)
 

@@ -24,6 +24,7 @@
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
+#include "metadata/tenants/limits.h"
 #include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
@@ -103,6 +104,8 @@ std::expected<Buffer, Rejection> encode_change(const metadata::State& state,
                                                const std::vector<Record>& records, Timestamp now,
                                                std::int64_t log_bytes, std::int64_t snapshot_max) {
     if (records.empty()) return Buffer();
+    if (auto fits = metadata::check_tenant_limits(state, records); !fits)
+        return metadata::reject(ErrorCode::kPolicyViolation, std::move(fits.error()));
     record::BatchBuilder builder(record::BatchSpec{});
     for (const Record& one : records) {
         const auto bytes = metadata::encode_record(one);

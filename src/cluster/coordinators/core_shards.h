@@ -43,6 +43,12 @@ class CoreShards {
     [[nodiscard]] std::vector<PartitionId> partitions() const;
     [[nodiscard]] std::uint64_t unreadable_records() const;
 
+    void measure_memory(const auto& accounts) const {
+        for (const auto& [partition, shard] : all())
+            if (const Machine* const machine = shard->serving())
+                machine->coordinator().measure_memory(accounts);
+    }
+
   private:
     [[nodiscard]] std::optional<LeaderEpoch> epoch_here(const node::TopicView& topic,
                                                         std::int32_t partition) const;

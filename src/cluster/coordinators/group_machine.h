@@ -36,6 +36,7 @@ class GroupMachine {
     [[nodiscard]] std::vector<coordination::GroupOverview> outlines() const {
         return coordinator_.outlines();
     }
+    [[nodiscard]] const coordination::Coordinator& coordinator() const { return coordinator_; }
 
   private:
     [[nodiscard]] coordination::GroupSettings settings() const;

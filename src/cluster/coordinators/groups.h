@@ -33,6 +33,9 @@ class Groups final : public node::Part {
     [[nodiscard]] port::Task<void> stop() override { return shards_.stop(); }
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
+    void measure_memory(const coordination::MemoryAccounts& accounts) const {
+        shards_.measure_memory(accounts);
+    }
 
     [[nodiscard]] port::Task<GroupResult> ask(PartitionId partition, coordination::Input input) {
         return shards_.ask(partition, std::move(input));

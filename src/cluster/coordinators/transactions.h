@@ -31,6 +31,9 @@ class Transactions final : public node::Part, private MarkerListener {
     [[nodiscard]] port::Task<void> stop() override;
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
+    void measure_memory(const coordination::MemoryAccounts& accounts) const {
+        shards_.measure_memory(accounts);
+    }
 
     [[nodiscard]] port::Task<TransactionResult> ask(PartitionId partition,
                                                     coordination::transaction::Input input) {

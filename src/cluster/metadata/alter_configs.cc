@@ -33,6 +33,7 @@
 #include "metadata/settings/sign_outs.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
+#include "metadata/tenants/changes.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
@@ -171,6 +172,7 @@ class ConfigAlteration {
     ConfigAlteration(const State& state, const AlterConfigs& request, const BrokerRules& rules)
         : state_(state),
           replaces_all_(request.replaces_all),
+          is_single_(request.resources.size() == 1),
           author_(request.author),
           now_(request.now),
           rules_(rules),
@@ -193,6 +195,12 @@ class ConfigAlteration {
                 if (resource.changes.size() != 1 || resource.changes[0].name != kSignOutSetting)
                     break;
                 return sign_out(state_, resource.name, rules_.now, records_);
+            case ConfigResource::kTenant:
+                // Other changes of the request would be decided on a state that lacks this one.
+                if (replaces_all_ || !is_single_)
+                    return reject(ErrorCode::kInvalidRequest,
+                                  "A tenant needs an IncrementalAlterConfigs request of its own.");
+                return alter_tenant(state_, resource, records_);
             case ConfigResource::kAutopilot:
                 break;
         }
@@ -546,6 +554,7 @@ class ConfigAlteration {
 
     const State& state_;
     const bool replaces_all_;
+    const bool is_single_;
     const Author& author_;
     const HybridTime now_;
     const BrokerRules& rules_;

@@ -32,6 +32,7 @@ enum class ConfigResource : std::int8_t {
     kCaller = 101,
     /// Its read-only settings are `planner::StatusEntries`. Its name is the number of decisions.
     kAutopilot = 102,
+    kTenant = 103,  ///< See tenants/changes.h.
 };
 
 struct ConfigChange {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <iterator>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "metadata/state.h"
 
@@ -75,6 +76,15 @@ std::optional<double> ClientQuotas::value(const QuotaEntity& entity, std::string
 std::optional<QuotaMatch> ClientQuotas::find(std::string_view key, const std::string& user,
                                              const std::string& client_id) const {
     using enum QuotaEntityType;
+    const std::string charged = access::charged_user(user);
+    // Only a quota that names a tenant's user separates that user from the tenant.
+    if (charged != user && !value({{kUser, user}}, key) &&
+        !value({{kUser, user}, {kClientId, client_id}}, key) &&
+        !value({{kUser, user}, {kClientId, std::nullopt}}, key)) {
+        std::optional<QuotaMatch> shared = find(key, charged, client_id);
+        if (shared) shared->is_per_tenant = true;
+        return shared;
+    }
     const QuotaEntity in_order[] = {
         {{kUser, user}, {kClientId, client_id}},
         {{kUser, user}, {kClientId, std::nullopt}},

@@ -48,6 +48,8 @@ struct QuotaMatch {
     bool is_per_user = false;
     /// The quota is tracked separately for each client id.
     bool is_per_client = false;
+    /// All users of the user's tenant count as one user (`access::charged_user`).
+    bool is_per_tenant = false;
 
     bool operator==(const QuotaMatch&) const = default;
 };

@@ -95,7 +95,7 @@ inline constexpr std::int16_t kCoordinationLevel = 24;
 /// Adds the autopilot, partitions that split and merge, scheduled backups and site leases.
 inline constexpr std::int16_t kAutopilotLevel = 25;
 
-/// Adds retention locks, legal holds, revoked console sessions and signing keys in an HSM.
+/// Adds tenants, retention locks, legal holds, revoked console sessions and signing keys in an HSM.
 inline constexpr std::int16_t kComplianceLevel = 26;
 
 /// The highest feature level that this version supports.

@@ -17,7 +17,7 @@ using Record = std::variant<
     ProducerIdsRecord, BrokerConfigRecord, ClientQuotaRecord, GroupConfigRecord, FeatureLevelRecord,
     SnapshotRecord, AclRecord, ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
     DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord, CatalogEntryRecord, NextVersionRecord,
-    PrepareRecord, FinishRecord, ExpireHistoryRecord, ClientMetricsRecord>;
+    PrepareRecord, FinishRecord, ExpireHistoryRecord, ClientMetricsRecord, TenantRecord>;
 
 /// Encodes a record value for the log: the record's id and version as unsigned varints, then its
 /// fields.

@@ -6,6 +6,7 @@
 #include <set>
 #include <string_view>
 
+#include "access/tenant.h"
 #include "base/bytes.h"
 #include "digest/hash.h"
 #include "metadata/features.h"
@@ -156,6 +157,10 @@ class Alterations {
         Decision<AlterUserScramCredentialsReply> decision;
         for (auto& [name, user] : all_) {
             if (user.rejection.code == ErrorCode::kNone) {
+                // Upsertions go first, so that a user who changes its mechanism keeps its id.
+                std::ranges::partition(user.records, [](const Record& record) {
+                    return !std::get<ScramCredentialRecord>(record).is_removed;
+                });
                 std::ranges::move(user.records, std::back_inserter(decision.records));
             }
             decision.reply.emplace_back(std::move(name), std::move(user.rejection));
@@ -190,6 +195,11 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             dual_record_of);
     }
     auto decision = std::move(alterations).decision();
+    if (!request.requester.empty() && user_id_of(state, request.requester) == 0) {
+        for (auto& [user, outcome] : decision.reply)
+            outcome = {ErrorCode::kClusterAuthorizationFailed, "Your user was deleted."};
+        decision.records.clear();
+    }
     if (!request.deletions.empty()) revoke_tokens_of_deleted_users(state, decision.records);
     return decision;
 }
@@ -204,11 +214,34 @@ ScramCredentialRecord credential_record(std::string user, ScramMechanism mechani
             .server_key = std::string(as_text(credential.server_key))};
 }
 
+std::int64_t user_id_of(const State& state, std::string_view user) {
+    const ScramCredentials* const credentials = state.scram_users().find(user);
+    return credentials == nullptr ? 0 : credentials->user_id;
+}
+
+bool is_deleted(const State& state, const access::Caller& caller) {
+    if (caller.is_owner) return false;
+    const std::string_view tenant = access::tenant_of(caller);
+    return (!tenant.empty() && !state.tenants().contains(tenant)) ||
+           (caller.user_id != 0 && caller.user_id != user_id_of(state, caller.principal.name));
+}
+
+bool may_change_own_password(const State& state, const access::Caller& caller) {
+    return !caller.has_token && caller.claims.empty() && !caller.principal.is_anonymous() &&
+           user_id_of(state, caller.principal.name) != 0 && !is_deleted(state, caller);
+}
+
 ScramUsers with_record(ScramUsers users, const ScramCredentialRecord& record) {
     const std::optional<ScramMechanism> mechanism = mechanism_of(record.mechanism);
     if (!mechanism) return users;
     const ScramCredentials* const known = users.find(record.user);
     ScramCredentials credentials = known == nullptr ? ScramCredentials() : *known;
+    if (known == nullptr) {
+        const digest::Bytes sum =
+            digest::hash_of(digest::Hash::kSha256, as_bytes(record.stored_key));
+        credentials.user_id =
+            record.user_id != 0 ? record.user_id : load_big_endian<std::int64_t>(sum.data()) | 1;
+    }
     if (record.is_removed) {
         credentials.erase(*mechanism);
     } else {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "access/prefix_map.h"
+#include "access/principal.h"
 #include "metadata/controller.h"
 #include "sasl/scram_credential.h"
 
@@ -19,8 +20,19 @@ inline constexpr std::size_t kUserNameBytesMax = 1'000;
 inline constexpr std::size_t kSaltBytesMax = 1'000;
 
 /// A user's credentials by mechanism; never empty.
-using ScramCredentials = std::map<sasl::ScramMechanism, sasl::ScramCredential>;
+struct ScramCredentials : std::map<sasl::ScramMechanism, sasl::ScramCredential> {
+    /// Survives a change of the password, but differs if the user is created again. Never 0.
+    std::int64_t user_id = 0;
+};
 using ScramUsers = access::PrefixMap<ScramCredentials>;
+
+/// Returns 0 if there is no such user.
+[[nodiscard]] std::int64_t user_id_of(const State& state, std::string_view user);
+/// True if the caller's user or tenant was deleted after it authenticated. Its sessions must end.
+[[nodiscard]] bool is_deleted(const State& state, const access::Caller& caller);
+/// True for a user with a password who has not authenticated with a token. A token expires, so it
+/// must not be exchanged for a password.
+[[nodiscard]] bool may_change_own_password(const State& state, const access::Caller& caller);
 
 struct ScramDeletion {
     std::string user;
@@ -39,6 +51,9 @@ struct ScramUpsertion {
 struct AlterUserScramCredentials {
     std::vector<ScramDeletion> deletions;
     std::vector<ScramUpsertion> upsertions;
+    /// If set, this user must still exist. Otherwise a queued change of its own password would undo
+    /// its deletion.
+    std::string requester = {};
 };
 
 /// One result per user, in order of first appearance. The changes to a user are atomic. Kafka's

@@ -17,6 +17,7 @@
 #include "metadata/imported_secrets.h"
 #include "metadata/nodes.h"
 #include "metadata/scram_users.h"
+#include "metadata/tenants/changes.h"
 #include "metadata/topic_name.h"
 
 namespace dlog::metadata {
@@ -81,6 +82,8 @@ void add_configs(std::vector<Record>& records, const State& state) {
             records.emplace_back(std::move(record));
         }
     }
+    for (const auto& [tenant, settings] : state.tenants())
+        records.emplace_back(tenant_record(tenant, settings));
     for (const auto& [subscription, configs] : state.client_metrics()) {
         for (const auto& [name, value] : configs) {
             records.emplace_back(
@@ -136,7 +139,10 @@ void add_access(std::vector<Record>& records, const State& state) {
     });
     state.scram_users().visit_all([&](std::string_view user, const ScramCredentials& credentials) {
         for (const auto& [mechanism, credential] : credentials) {
-            records.emplace_back(credential_record(std::string(user), mechanism, credential));
+            ScramCredentialRecord record =
+                credential_record(std::string(user), mechanism, credential);
+            record.user_id = credentials.user_id;
+            records.emplace_back(std::move(record));
         }
         return true;
     });

@@ -88,6 +88,14 @@ Image State::image() {
     return Image(new State(*this));
 }
 
+Image State::after(std::span<const Record> records) const {
+    const std::shared_ptr<State> next(new State(*this));
+    next->unshared_.clear();
+    next->has_shared_quotas_ = true;
+    for (const Record& record : records) next->apply(record);
+    return next;
+}
+
 TopicPtr State::topic(std::string_view name) const {
     const auto found = topics_.find(name);
     return found == topics_.end() ? nullptr : found->second;
@@ -284,6 +292,16 @@ void State::fold(const ClientMetricsRecord& record) {
         client_metrics_.erase(record.subscription);
     } else {
         client_metrics_.set(record.subscription, std::move(settings));
+    }
+}
+
+void State::fold(const TenantRecord& record) {
+    ConfigMap settings;
+    for (const auto& setting : record.settings) settings[setting.name] = setting.value;
+    if (record.is_removed) {
+        tenants_.erase(record.tenant);
+    } else {
+        tenants_.set(record.tenant, std::move(settings));
     }
 }
 

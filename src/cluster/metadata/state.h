@@ -18,69 +18,15 @@
 #include "metadata/client_quotas.h"
 #include "metadata/config_definition.h"
 #include "metadata/delegation_tokens.h"
+#include "metadata/node_state.h"
 #include "metadata/records.h"
 #include "metadata/scram_users.h"
 #include "metadata/signing_keys.h"
-#include "protocol/security_protocol.h"
 
 namespace dlog::metadata {
 
 /// The settings under this id apply to every node that has no value of its own.
 inline constexpr NodeId kEveryNode{-1};
-
-/// The values match the status field of NodeRecord.
-enum class NodeStatus : std::int8_t {
-    kActive = 0,    ///< Accepts new replicas.
-    kDraining = 1,  ///< Accepts no new replicas; existing ones are moved away.
-    kRemoved = 2,   ///< Occurs only in records: the state drops the node.
-};
-
-/// An address at which clients reach a node, and the security protocol there.
-struct NodeListener {
-    std::string name;  ///< For example "SSL".
-    protocol::SecurityProtocol protocol = protocol::SecurityProtocol::kPlaintext;
-    std::string host;
-    std::int32_t port = 0;
-
-    bool operator==(const NodeListener&) const = default;
-};
-
-struct NodeState {
-    /// The node's start counter: a later registration has a higher one.
-    LeaderEpoch epoch;
-    std::string host;
-    std::int32_t port = 0;
-    /// Nodes in the same rack can fail together. If empty, the node counts as its own rack.
-    std::string rack = {};
-    /// The address for other nodes. Empty and 0 for a standalone node.
-    std::string peer_host = {};
-    std::int32_t peer_port = 0;
-    NodeStatus status = NodeStatus::kActive;
-    /// The highest feature level that the node supports.
-    std::int16_t feature_level = 0;
-    /// The first listener is the one at `host` and `port`. Empty if the node reported none.
-    std::vector<NodeListener> listeners = {};
-
-    bool operator==(const NodeState&) const = default;
-};
-
-/// An event in which a node starts or stops accepting new replicas.
-struct MembershipChange {
-    NodeId node;
-    std::string rack;
-    bool joins = true;
-
-    bool operator==(const MembershipChange&) const = default;
-};
-
-/// The number of replicas that a node holds or will hold, and of partitions that prefer it as their
-/// leader.
-struct NodeLoad {
-    std::size_t replicas = 0;
-    std::size_t preferred_leads = 0;
-
-    bool operator==(const NodeLoad&) const = default;
-};
 
 /// The value of `first_quorum` once the partition's initial replicas have been replaced.
 inline constexpr std::int16_t kNoFirstQuorum = -1;
@@ -164,6 +110,8 @@ class State {
 
     /// Applies one record. A record about an object that does not exist is ignored.
     void apply(const Record& record);
+    /// Returns the state that would result from the records. It is valid until this one changes.
+    [[nodiscard]] Image after(std::span<const Record> records) const;
 
     [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
     /// Excludes removed nodes.
@@ -200,6 +148,8 @@ class State {
     [[nodiscard]] const SharedMap<std::string, ConfigMap>& client_metrics() const {
         return client_metrics_;
     }
+    /// The settings that were set on each tenant (tenants/settings.h), by its name.
+    [[nodiscard]] const SharedMap<std::string, ConfigMap>& tenants() const { return tenants_; }
     /// Null when no quota is set.
     [[nodiscard]] const ClientQuotasPtr& client_quotas() const { return client_quotas_; }
     /// The ACLs and roles.
@@ -237,6 +187,7 @@ class State {
     void fold(const ClientQuotaRecord& record);
     void fold(const GroupConfigRecord& record);
     void fold(const ClientMetricsRecord& record);
+    void fold(const TenantRecord& record);
     void fold(const FeatureLevelRecord& record);
     void fold(const AclRecord& record);
     void fold(const ScramCredentialRecord& record);
@@ -277,6 +228,7 @@ class State {
     std::map<NodeId, ConfigMap> broker_configs_;
     SharedMap<std::string, ConfigMap> group_configs_;
     SharedMap<std::string, ConfigMap> client_metrics_;
+    SharedMap<std::string, ConfigMap> tenants_;
     std::int64_t next_producer_id_ = 0;
     std::size_t partition_count_ = 0;
     /// Topics that no published copy of the state refers to, so they can be changed in place.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
@@ -56,7 +57,7 @@ storage::TierConfig tier_config_of(const metadata::TopicTiering& tiering) {
 }
 
 TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::ConfigMap& settings,
-                             const Viewer& viewer, bool has_rules) {
+                             const Viewer& viewer, const metadata::State& state) {
     auto view = std::make_shared<TopicView>();
     view->topic = topic;
     view->config = metadata::effective_topic_config(topic->configs, settings);
@@ -67,7 +68,9 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     // The settings were validated when they were set.
     view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
     view->is_validated = metadata::is_validated(topic->configs);
-    if (has_rules) view->rules = metadata::topic_rules_of(topic->configs);
+    const std::string_view tenant = access::tenant_of(topic->catalog.current.name);
+    if (state.tenants().contains(tenant)) view->tenant = tenant;
+    if (enforces_rules(state)) view->rules = metadata::topic_rules_of(topic->configs);
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
@@ -88,10 +91,14 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
       broker_(std::move(broker)),
       broker_effective_(broker_.effective()) {
     DLOG_ASSERT(viewer.core_count > 0);
-    const bool has_rules = enforces_rules(*image_);
-    if (!has_settings_of(previous) || has_rules != enforces_rules(previous->state())) {
+    const auto has_same_name = [](const auto& one, const auto& other) {
+        return one.first == other.first;
+    };
+    if (!has_settings_of(previous) ||
+        enforces_rules(*image_) != enforces_rules(previous->state()) ||
+        !std::ranges::equal(image_->tenants(), previous->state().tenants(), has_same_name)) {
         for (const auto& [name, topic] : image_->topics()) {
-            add(make_topic_view(topic, broker_effective_, viewer, has_rules));
+            add(make_topic_view(topic, broker_effective_, viewer, *image_));
         }
         return;
     }
@@ -106,8 +113,7 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
                                     if (before != nullptr) remove(before->second->id);
                                     if (after != nullptr) added.push_back(after->second);
                                 });
-    for (const auto& topic : added)
-        add(make_topic_view(topic, broker_effective_, viewer, has_rules));
+    for (const auto& topic : added) add(make_topic_view(topic, broker_effective_, viewer, *image_));
     DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
 }
 

@@ -56,6 +56,8 @@ struct TopicView {
     std::optional<NodeId> self;
     /// The nodes that share a partition of this topic with this node, including this node.
     std::vector<NodeId> neighbours = {};
+    /// Empty unless the topic is in the namespace of an existing tenant.
+    std::string tenant = {};
 
     [[nodiscard]] std::int32_t partition_count() const {
         return static_cast<std::int32_t>(topic->partitions.size());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/tenant.h"
 #include "access/tunnel_topic.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
@@ -97,7 +98,9 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
         is_cluster_administrator(state, policy, caller)) {
         return true;
     }
-    if (is_change) return false;
+    if (is_change)
+        return operation == Operation::kDelete &&
+               access::is_tenant_administrator(state.rules(), caller);
     if (operation == Operation::kDescribeConfigs) return !has_pipeline_secrets(*topic);
     // The log and the status quote input records.
     const auto pipeline = schema::parse_pipeline(setting_text(*topic, schema::kPipelineSetting));
@@ -125,6 +128,9 @@ bool may_use_packs(const metadata::State& state, const access::Policy& policy,
 
 bool acts_as(const metadata::State& state, const access::Caller& caller,
              std::string_view principal) {
+    if (access::tenant_of_principal(principal) == access::tenant_of(caller) &&
+        access::is_tenant_administrator(state.rules(), caller))
+        return true;
     const auto parsed = access::parse_principal(principal);
     if (!parsed || parsed->type != access::kRoleType) return parsed == caller.principal;
     return std::ranges::count(state.rules().roles_of(caller), parsed->name) > 0;

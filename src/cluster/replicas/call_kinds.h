@@ -39,13 +39,14 @@ enum CallKind : std::uint16_t {
     kTreeCall = 301,         ///< ledger/replica_trees
     kCountersignCall = 302,  ///< ledger/countersign
     kKeyringCall = 308,
-    kLookCall = 309,        ///< console/reporter
-    kAlertsCall = 310,      ///< alerts/service
-    kLocksCall = 311,       ///< lockmanager/lock_manager
-    kTierListCall = 320,    ///< tiercoordinator
-    kTierStatusCall = 321,  ///< tiermanager
-    kReadQuorumCall = 350,  ///< snapshots/read_quorum
-    kMeasureCall = 370,     ///< splits/measure
+    kLookCall = 309,         ///< console/reporter
+    kAlertsCall = 310,       ///< alerts/service
+    kLocksCall = 311,        ///< lockmanager/lock_manager
+    kTierListCall = 320,     ///< tiercoordinator
+    kTierStatusCall = 321,   ///< tiermanager
+    kReadQuorumCall = 350,   ///< snapshots/read_quorum
+    kMeasureCall = 370,      ///< splits/measure
+    kTenantUsageCall = 380,  ///< tenants/accounts
     // Handled by autopilot/autopilot.
     kLoadCall = 360,
     kDirectivesCall = 361,
@@ -94,6 +95,7 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kTierStatusCall:
         case kReadQuorumCall:
         case kMeasureCall:
+        case kTenantUsageCall:
             return true;
     }
     return false;

@@ -15,6 +15,7 @@
 #include "coordination/group/input.h"
 #include "coordination/group/offsets.h"
 #include "coordination/group/settings.h"
+#include "coordination/memory_accounts.h"
 
 namespace dlog::coordination {
 
@@ -60,6 +61,7 @@ class Coordinator {
     [[nodiscard]] GroupCounts counts() const;
     /// Returns all groups, in unspecified order.
     [[nodiscard]] std::vector<GroupOverview> outlines() const;
+    void measure_memory(const MemoryAccounts& accounts) const;
 
   private:
     struct State;

@@ -47,6 +47,7 @@ class PendingOffsets {
     [[nodiscard]] bool has(std::string_view group_id, std::string_view topic,
                            std::int32_t partition) const;
     [[nodiscard]] std::vector<std::string> group_ids() const;
+    [[nodiscard]] const auto& groups() const { return groups_; }
 
   private:
     using Groups = std::unordered_map<std::string, Producers, TextHash, std::equal_to<>>;

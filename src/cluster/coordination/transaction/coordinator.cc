@@ -102,6 +102,13 @@ Effects Coordinator::step(const Now& now, const Input& input) {
     return effects;
 }
 
+void Coordinator::measure_memory(const MemoryAccounts& accounts) const {
+    for (const auto& [id, transaction] : ids_) {
+        if (std::size_t* const sum = accounts(id))
+            *sum += kEntityBytes + id.size() + kItemBytes * transaction.partitions.size();
+    }
+}
+
 Counts Coordinator::counts() const {
     Counts counts = totals_;
     counts.ids = ids_.size();

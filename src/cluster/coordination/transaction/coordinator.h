@@ -31,6 +31,7 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
+#include "coordination/memory_accounts.h"
 #include "coordination/transaction/input.h"
 #include "coordination/transaction/settings.h"
 #include "coordination/transaction/transaction.h"
@@ -76,6 +77,7 @@ class Coordinator {
     [[nodiscard]] Effects step(const Now& now, const Input& input);
 
     [[nodiscard]] Counts counts() const;
+    void measure_memory(const MemoryAccounts& accounts) const;
     /// Returns the producer's transaction if it is ongoing or prepared, and else null.
     [[nodiscard]] const Transaction* find_unfinished(ProducerId producer) const;
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/time.h"
 #include "metadata/catalog/history.h"
@@ -46,7 +47,9 @@ std::vector<Retained> evict_over_budget(std::vector<Retained> items) {
     std::map<std::string_view, Account> accounts;
     double total = 0;
     for (const Retained& item : items) {
-        Account& account = accounts[item.topic->catalog.current.owner];
+        const std::string_view owner = item.topic->catalog.current.owner;
+        const std::string_view tenant = access::tenant_of_principal(owner);
+        Account& account = accounts[tenant.empty() ? owner : tenant];
         account.share += item.share;
         account.items.push_back(item);
         total += item.share;

@@ -35,4 +35,8 @@ inline constexpr std::string_view kLegalHoldSetting = "legal.hold";
                                                                      const ConfigMap& next,
                                                                      Timestamp now = {});
 
+/// Changes the settings `wanted` so that they protect at least what `present` protects. A copy
+/// follows its source in this way, because each cluster releases its own holds and locks.
+void keep_protection(const ConfigMap& present, ConfigMap& wanted);
+
 }  // namespace dlog::metadata

@@ -1,0 +1,83 @@
+/// The usage of each tenant at run time.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "node/core.h"
+#include "node/part.h"
+#include "port/sync.h"
+#include "tenants/messages/usage_calls.h"
+
+namespace dlog::tenants {
+
+using Usage = UsageReport::Usage;
+
+/// Counts as one connection of the tenant that it names. Any core may destroy it.
+using ConnectionSlot = std::shared_ptr<const std::string>;
+
+/// Only the instance of core 0 is used. Its own methods are thread-safe.
+///
+/// 1. Each second, a node measures the partitions that it leads. A partition counts with all its
+///    replicas, so a dead node changes nothing.
+/// 2. It requests the same figures from the other nodes.
+/// 3. Until the next measurement, it adds the batches that it admits. A tenant can therefore exceed
+///    `disk.bytes` by what the other nodes admit in one second.
+class Accounts final : public node::Part {
+  public:
+    explicit Accounts(node::Core& core) : core_(core) {}
+    [[nodiscard]] static Accounts& of(const node::Core& core) {
+        return core.other(node::kControllerCore).part<Accounts>();
+    }
+
+    /// Returns null if the tenant has `connections.max` connections to this node.
+    [[nodiscard]] ConnectionSlot admit_connection(const metadata::State& state,
+                                                  std::string_view tenant);
+    /// Charges an append to a tenant's topic. Returns false if `disk.bytes` is already reached.
+    [[nodiscard]] bool admit_write(const metadata::State& state, const node::TopicView& topic,
+                                   std::size_t size_bytes);
+    /// Charges a request that can enlarge a group or transactional id. Returns false if the id
+    /// belongs to a tenant that has reached `groups.bytes`.
+    [[nodiscard]] static bool admit_coordination(const node::Core& core, std::string_view id,
+                                                 std::size_t request_bytes);
+    void add_cpu_time(std::string_view tenant, Duration time);
+
+    [[nodiscard]] Usage node_usage(std::string_view tenant);
+    /// Adds the latest reports of the nodes that are up.
+    [[nodiscard]] Usage cluster_usage(std::string_view tenant);
+
+    [[nodiscard]] port::Task<std::expected<void, std::string>> start() override;
+    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
+    [[nodiscard]] std::vector<node::Call> calls() override;
+
+  private:
+    struct Account {
+        Usage own;
+        /// The part of `own.disk_bytes` that was admitted after the latest measurement began.
+        std::int64_t unmeasured_bytes = 0;
+        std::map<NodeId, Usage> others;
+        ConnectionSlot slot;
+    };
+
+    /// Requires the lock.
+    [[nodiscard]] Account& account_of(std::string_view tenant);
+    [[nodiscard]] port::Task<void> run();
+    [[nodiscard]] port::Task<void> measure_node();
+    [[nodiscard]] port::Task<void> request_report(NodeId node);
+
+    node::Core& core_;
+    bool has_started_ = false;
+    bool is_running_ = false;
+    std::set<NodeId> requested_;
+    std::map<NodeId, Instant> reported_at_;
+
+    std::mutex mutex_;
+    std::map<std::string, Account, std::less<>> accounts_;
+};
+
+}  // namespace dlog::tenants
