@@ -13,6 +13,7 @@ namespace dlog::promql {
 
 Result<void> PackedSamples::find_topics() {
     packs_ = nullptr;
+    if (!log_.database().empty()) return {};
     const Result<contract::TopicPtr> found = log_.find(schema::kPackTopic);
     if (!found && found.error().sqlstate == sqlstate::kSnapshotTooOld) {
         absence_ = found.error().message;

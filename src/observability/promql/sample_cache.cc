@@ -131,7 +131,7 @@ struct SampleCache::Partition {
 
 Result<std::optional<Cover>> SampleCache::cover(Request& request, std::int64_t first_ms,
                                                 std::int64_t last_ms) {
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request.log.find(kSampleTopic));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sample_topic(request.log));
     if (topic == nullptr || !can_be_cached(*topic)) {
         set_topic(nullptr, 0);
         return std::nullopt;
@@ -273,7 +273,7 @@ Result<void> SampleCache::pack(Request& request, Partition& partition, const Off
         request.packed_samples += count;
         // The statement found the topic by name. It may have read another one or a truncated one,
         // and the definition that the block claims could be restored later.
-        DLOG_TRY_ASSIGN(const contract::TopicPtr now, request.log.find(kSampleTopic));
+        DLOG_TRY_ASSIGN(const contract::TopicPtr now, find_sample_topic(request.log));
         if (now != nullptr && now->id == topic_->id && now->version == topic_->version) return {};
         return contract::fail(sqlstate::kSerializationFailure, "the topic was altered");
     };

@@ -10,6 +10,7 @@
 #include "base/joined.h"
 #include "base/result.h"
 #include "histograms/json.h"
+#include "names/names.h"
 
 namespace dlog::promql {
 namespace {
@@ -244,6 +245,10 @@ Result<void> SampleTable::read_earlier_deltas(const Selection& selection,
 
 std::string SampleTable::is_sample() const {
     return "(" + number() + " IS NOT NULL OR is_stale OR " + column("histogram") + " IS NOT NULL)";
+}
+
+contract::Result<contract::TopicPtr> find_sample_topic(contract::Log& log) {
+    return log.find(names::database_topic(log.database()).append(kSampleTopic));
 }
 
 }  // namespace dlog::promql

@@ -11,12 +11,16 @@
 #include <utility>
 
 #include "api/api.h"
+#include "contract/log.h"
 #include "contract/topic.h"
 #include "promql/storage.h"
 
 namespace dlog::promql {
 
 inline constexpr std::string_view kSampleTopic = "dlog_metrics";
+
+/// Returns the topic of the session's database, or null if there is none.
+[[nodiscard]] contract::Result<contract::TopicPtr> find_sample_topic(contract::Log& log);
 
 /// The offsets [`first`, `end`) of a partition.
 struct Offsets {

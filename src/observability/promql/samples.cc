@@ -24,7 +24,7 @@ Result<void> Samples::update_cover(const Selection& selection) {
 }
 
 Result<void> Samples::take_snapshot() {
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sample_topic(request_.log));
     return request_.snapshot.take(request_.log, topic);
 }
 
@@ -53,7 +53,7 @@ Result<void> Samples::each_source(const Selection& selection, const ReadBlock& r
             DLOG_TRY(read_or_discard(block, read_block));
         if (cover_->gaps.empty()) return {};
     }
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sample_topic(request_.log));
     DLOG_TRY(request_.snapshot.take(request_.log, topic));
     if (!cover_ || cover_->blocks.empty()) {
         SampleTable table(request_.source, topic);
@@ -80,7 +80,7 @@ Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
     DLOG_TRY(each_source(selection, read_block, read_table));
     into.remove_derived_buckets();
     if (selection.keeps_deltas || into.delta_series().empty()) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, request_.log.find(kSampleTopic));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sample_topic(request_.log));
     SampleTable table(request_.source, topic);
     DLOG_TRY_ASSIGN(std::string relation,
                     packs_.relation(packs::kHasDeltas, {INT64_MIN, selection.first_ms}));

@@ -11,7 +11,9 @@
 
 #include "access/entries.h"
 #include "access/host.h"
+#include "access/tenant.h"
 #include "base/assert.h"
+#include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "console/access_history.h"
@@ -19,6 +21,7 @@
 #include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "port/clock.h"
+#include "tenants/report.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -68,7 +71,8 @@ Task<client::Result<Changes>> read_changes(const Request* request, OffsetRange r
         if (*change != access::Change()) changes.known[record.offset] = *std::move(change);
         return true;
     };
-    RecordSearch search(request->context.turns, request->caller.principal.name, std::string(kAudit),
+    RecordSearch search(request->context.turns,
+                        access::charged_user(request->caller.principal.name), std::string(kAudit),
                         {range});
     while (!search.is_done()) DLOG_CO_TRY(co_await search.step(request->cluster, &visit));
     co_return changes;
@@ -207,7 +211,7 @@ Task<Response> get_access(const Request* request) {
     node::Core& core = request->core();
     std::string json;
     const ReadTurns::Turn turn =
-        co_await request->context.turns.take(request->caller.principal.name);
+        co_await request->context.turns.take(access::charged_user(request->caller.principal.name));
     co_await core.ports.spawn.offload([&] { json = access_json(*access, core.config.access); });
     co_return web::json_response(std::move(json));
 }
@@ -242,6 +246,19 @@ Task<Response> test_access(const Request* request) {
         {{"is_allowed", json_bool(verdict.is_allowed)},
          {"reason", json_string(is_reserved ? "own topic" : reason_name(verdict.reason))},
          {"rule", verdict.rule ? access::rule_json(*verdict.rule) : "null"}}));
+}
+
+Task<Response> get_tenants(const Request* request) {
+    const auto figure_json = [](const tenants::Figure& one) {
+        return json_string(one.name) + ':' +
+               json_object({{"amount", std::to_string(one.amount)},
+                            {"limit", one.limit < 0 ? "null" : std::to_string(one.limit)}});
+    };
+    std::vector<std::string> all;
+    for (const auto& [name, figures] : tenants::report_usage(request->core(), request->caller))
+        all.push_back(json_object({{"name", json_string(name)},
+                                   {"usage", '{' + joined(figures, ",", figure_json) + '}'}}));
+    co_return web::json_response(json_object({{"tenants", json_array(all)}}));
 }
 
 }  // namespace dlog::console

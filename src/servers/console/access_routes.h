@@ -13,5 +13,7 @@ namespace dlog::console {
 [[nodiscard]] port::Task<http::Response> get_access(const Request* request);
 /// `GET /v1/access/test?user=&operation=&topic=`: the same check as `dlog acl test`.
 [[nodiscard]] port::Task<http::Response> test_access(const Request* request);
+/// `GET /v1/tenants`: the usage and limits of the tenants that the user may see.
+[[nodiscard]] port::Task<http::Response> get_tenants(const Request* request);
 
 }  // namespace dlog::console

@@ -4,6 +4,7 @@
 #include <string>
 #include <string_view>
 
+#include "access/tenant.h"
 #include "actors/format.h"
 #include "actors/replay.h"
 #include "base/json.h"
@@ -21,7 +22,7 @@ namespace {
 port::Task<client::Result<actors::Replayed>> replay_as_user(const Request* request,
                                                             std::string type) {
     const ReadTurns::Turn turn =
-        co_await request->context.turns.take(request->caller.principal.name);
+        co_await request->context.turns.take(access::charged_user(request->caller.principal.name));
     // The request's own client stops when the browser leaves. Its open transaction would then block
     // the mailbox's hosts until it times out.
     port::StopSignal never;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "client/admin/overview.h"
@@ -70,7 +71,8 @@ Task<RouteResult<Offset>> first_committed_from(const Request* request, std::stri
     };
     // The first offset usually matches, and takes only a small fetch.
     for (const Offset end : {std::min(range.first + 1, range.end), range.end}) {
-        RecordSearch search(request->context.turns, request->caller.principal.name, topic,
+        RecordSearch search(request->context.turns,
+                            access::charged_user(request->caller.principal.name), topic,
                             {{range.partition, range.first, end}}, Direction::kForward);
         while (found == range.end && !search.is_done()) {
             if (request->core().ports.clock.now() > request->deadline) {
@@ -129,7 +131,8 @@ Task<RouteResult<void>> fill_part(const Request* request, const RecordQuery* que
                                           const record::Record& record) {
         return !query->filter.takes(record) || part->add(record);
     };
-    RecordSearch search(request->context.turns, request->caller.principal.name, query->topic->name,
+    RecordSearch search(request->context.turns,
+                        access::charged_user(request->caller.principal.name), query->topic->name,
                         {range}, direction);
     search.decode_on(request->core());
     const Offset start = search.boundary();

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "access/tenant.h"
 #include "autopilot/status.h"
 #include "http/accept.h"
 #include "monitor/series.h"
@@ -65,7 +66,8 @@ Task<Response> get_cluster(const Request* request) {
     if (shape == nullptr)
         co_return web::json_rejection(406, "Accept must be text/event-stream or application/json.");
     if (shape->is_stream && !request->at) {
-        OpenStreams::Place place = request->context.streams.enter(request->caller.principal.name);
+        OpenStreams::Place place =
+            request->context.streams.enter(access::charged_user(request->caller.principal.name));
         if (place == nullptr) co_return OpenStreams::rejection();
         co_return EventStream::respond(std::make_unique<ClusterStream>(*request, std::move(place)));
     }
@@ -114,7 +116,7 @@ Task<Response> get_history(const Request* request) {
     monitor::VisibleScope scope = scope_of(request->core(), request->caller);
     std::string json;
     const ReadTurns::Turn turn =
-        co_await request->context.turns.take(request->caller.principal.name);
+        co_await request->context.turns.take(access::charged_user(request->caller.principal.name));
     co_await request->core().ports.spawn.offload(
         [&] { json = monitor::series_json(monitor::make_series(history, wanted, scope)); });
     co_return web::json_response(std::move(json));

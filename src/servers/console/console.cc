@@ -58,6 +58,7 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/access", get_access},
     {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},
+    {"GET", "/v1/tenants", get_tenants},
 };
 
 Task<Response> serve_route(Context* context, const Entry* entry, http::Request message,

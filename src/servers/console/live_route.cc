@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
@@ -150,7 +151,8 @@ class LiveStream final : public EventStream {
     }
 
     RecordSearch search_in(const std::vector<OffsetRange>& ranges) {
-        RecordSearch search(turns_, caller_.principal.name, query_.topic->name, ranges);
+        RecordSearch search(turns_, access::charged_user(caller_.principal.name),
+                            query_.topic->name, ranges);
         search.decode_on(core());
         return search;
     }
@@ -208,7 +210,8 @@ Task<Response> reject_too_early(const Request* request, std::string name,
 
 Task<RouteResult<Response>> follow_topic(const Request* request, std::string name) {
     DLOG_CO_TRY_ASSIGN(RecordQuery query, co_await record_query(request, name, kRecordLimitMax));
-    OpenStreams::Place place = request->context.streams.enter(request->caller.principal.name);
+    OpenStreams::Place place =
+        request->context.streams.enter(access::charged_user(request->caller.principal.name));
     if (place == nullptr) co_return OpenStreams::rejection();
     const std::vector<OffsetRange> ranges = query.selected(
         co_await ranges_of(request->cluster, query.topic, request->at, request->deadline));

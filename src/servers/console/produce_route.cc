@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/result.h"
@@ -121,7 +122,7 @@ Task<RouteResult<RecordContent>> read_source(const Request* request, sasl::Json 
         return false;
     };
     RecordSearch search(
-        request->context.turns, request->caller.principal.name, *topic,
+        request->context.turns, access::charged_user(request->caller.principal.name), *topic,
         {{static_cast<std::int32_t>(*partition), Offset{*offset}, Offset{*offset + 1}}});
     const auto read = co_await search.step(request->cluster, &visit);
     if (read || read.error().code == protocol::ErrorCode::kOffsetOutOfRange ||

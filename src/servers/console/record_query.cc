@@ -4,6 +4,7 @@
 
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "guard/core_guard.h"
 #include "schema/external.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
@@ -26,8 +27,17 @@ port::Task<RouteResult<RecordQuery>> record_query(const Request* request, std::s
     }
     DLOG_CO_TRY_ASSIGN(const std::int64_t limit,
                        int_parameter(*request, "limit", default_limit, kRecordLimitMax));
-    DLOG_CO_TRY(as_route_result(
-        authorize(*request, access::Operation::kRead, access::ResourceType::kTopic, topic)));
+    const auto allowed =
+        authorize(*request, access::Operation::kRead, access::ResourceType::kTopic, topic);
+    if (!allowed) {
+        request->core().part<guard::CoreGuard>().audit.note({.event = "refusal",
+                                                             .caller = &request->caller,
+                                                             .client_id = "dlog-http",
+                                                             .action = "Fetch",
+                                                             .resources = "topic:" + topic,
+                                                             .outcome = "read is not allowed"});
+    }
+    DLOG_CO_TRY(as_route_result(allowed));
     if (const node::TopicView* const found = request->core().view->find(std::string_view(topic));
         found != nullptr && found->topic->configs.contains(schema::kExternalSetting)) {
         co_return unexpected(web::json_rejection(400, "An external table has no records.",

@@ -4,10 +4,13 @@
 #include <optional>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "control/internal_topic.h"
+#include "guard/core_guard.h"
+#include "metadata/tenants/settings.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -39,6 +42,25 @@ void append_field(std::string& json, std::string_view name, std::string_view val
     json += '"';
 }
 
+/// A large event counts as several changes, because it takes more space in the audit log.
+constexpr std::size_t kBytesPerChange = 2048;
+/// After a change, the client may hold locks, and must not time out.
+constexpr Duration kResponseDelayMax = seconds(5);
+
+/// Returns a tenant's throttle time. Changes cost the time of the controller and of all cores.
+Duration charge_changes(node::Core& core, const access::Caller& caller, std::size_t count) {
+    constexpr std::uint64_t kChangeMeter = 1004;
+    const std::string_view tenant = access::tenant_of(caller);
+    if (tenant.empty()) return {};
+    const std::int64_t rate =
+        metadata::tenant_limit(core.view->state(), tenant, "changes.per.second");
+
+    QuotaMeters& meters = *core.part<CoreGuard>().node.meters;
+    return meters.charge(meters.key_of(kChangeMeter, tenant, std::to_string(rate)),
+                         cost_of(static_cast<double>(count), static_cast<double>(rate)),
+                         core.ports.clock.now(), seconds(30));
+}
+
 }  // namespace
 
 bool Audit::is_on() const {
@@ -56,8 +78,13 @@ bool Audit::add_bounded(AuditEvent event) {
     if (now - second_began_ >= seconds(1)) {
         second_began_ = now;
         taken_ = 0;
+        taken_by_user_.clear();
     }
-    if (taken_ >= kNotedMax) {
+    // One user's flood must not hide another's denials. A failed sign-in can claim any name.
+    constexpr std::uint32_t kReservedPerUser = 10;
+    const bool is_reserved = event.event != "sign-in" && taken_ < 10 * kNotedMax &&
+                             ++taken_by_user_[share_of(*event.caller)] <= kReservedPerUser;
+    if (taken_ >= kNotedMax && !is_reserved) {
         ++passed_over_;
         return false;
     }
@@ -79,7 +106,19 @@ Task<void> Audit::write(AuditEvent event) {
         co_return;
     }
     const std::uint64_t number = next_added_ - 1;
+    const std::size_t count =
+        (event.is_throttled ? 0 : 1) + entries_.back().text.size() / kBytesPerChange;
+    const Duration delay =
+        event.is_rejected || count == 0 ? Duration() : charge_changes(core_, *event.caller, count);
     while (next_written_ <= number) co_await written_.wait();
+    if (delay.ns > 0)
+        (void)co_await core_.stopping.pause_for(core_.ports.clock,
+                                                std::min(delay, kResponseDelayMax));
+}
+
+Task<void> Audit::throttle(const access::Caller* caller) {
+    if (const Duration delay = charge_changes(core_, *caller, 1); delay.ns > 0)
+        (void)co_await core_.stopping.pause_for(core_.ports.clock, delay);
 }
 
 void Audit::add(const AuditEvent& event) {

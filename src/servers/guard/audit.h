@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 
@@ -31,6 +32,8 @@ struct AuditEvent {
     /// Set if the ACLs denied the whole request. Any client can cause such events, so they are
     /// rate-limited as in `Audit::note`.
     bool is_rejected = false;
+    /// Set if the request has passed `Audit::throttle`.
+    bool is_throttled = false;
 };
 
 /// Writes one core's events to the audit topic in batches, one JSON record per event. A cluster
@@ -47,7 +50,10 @@ class Audit {
     /// only counted, and the next written event reports the count.
     void note(const AuditEvent& event);
     /// Returns once the event is written. After kPatience it logs an error and returns anyway.
+    /// It returns later for a tenant that exceeds `changes.per.second`.
     [[nodiscard]] port::Task<void> write(AuditEvent event);
+    /// Delays a tenant's change until its `changes.per.second` admit it.
+    [[nodiscard]] port::Task<void> throttle(const access::Caller* caller);
 
   private:
     struct Entry {
@@ -74,6 +80,7 @@ class Audit {
     /// The start of the current one-second window, and the events accepted in it.
     Instant second_began_;
     std::uint32_t taken_ = 0;
+    std::map<std::string, std::uint32_t> taken_by_user_;
     std::uint64_t passed_over_ = 0;
 };
 

@@ -59,6 +59,9 @@ class Authenticator::KnownUsers final : public sasl::Users {
     [[nodiscard]] bool knows(std::string_view name) const {
         return view_->state().scram_users().find(name) != nullptr;
     }
+    [[nodiscard]] std::int64_t user_id(std::string_view name) const {
+        return metadata::user_id_of(view_->state(), name);
+    }
     /// See sasl::FindToken. A token expires, unlike a password.
     [[nodiscard]] std::optional<sasl::TokenHolder> find_token(sasl::ScramMechanism mechanism,
                                                               std::string_view id) const {
@@ -275,6 +278,13 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
                        .reason = "re-authentication as another user",
                        .claimed_name = identity.name});
     }
+    const std::int64_t user_id = users_->user_id(identity.name);
+    if (metadata::is_deleted(core.view->state(),
+                             {.principal = {.name = identity.name}, .user_id = user_id})) {
+        return reject({.answer = "The user or its tenant does not exist.",
+                       .reason = "the user or its tenant was deleted",
+                       .claimed_name = identity.name});
+    }
     ++core.metrics.sign_ins;
     exchange_.reset();
     Duration lifetime = core.config.sign_in.session_max;
@@ -294,7 +304,8 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
                      .groups = std::move(identity.groups),
                      .host = host_,
                      .has_token = has_token,
-                     .claims = std::move(identity.claims)};
+                     .claims = std::move(identity.claims),
+                     .user_id = user_id};
     answer.session = {.mechanism = *mechanism_,
                       .ends = lifetime.ns == 0 ? kNever : core.ports.clock.now() + lifetime,
                       .capability = capability_};

@@ -1,12 +1,28 @@
 #include "guard/connection_limits.h"
 
+#include "access/tenant.h"
 #include "base/assert.h"
+#include "metadata/tenants/settings.h"
 #include "node/node_config.h"
+#include "tenants/accounts.h"
 
 namespace dlog::guard {
 
 Admission::~Admission() {
     if (counts_ != nullptr) counts_->leave(address_);
+}
+
+std::expected<void, std::string> Admission::count_tenant(const node::Core& core,
+                                                         const access::Caller& caller) {
+    const std::string_view tenant = access::tenant_of(caller);
+    if (tenant_ != nullptr && *tenant_ != tenant) tenant_.reset();
+    if (tenant_ != nullptr || tenant.empty()) return {};
+    const metadata::State& state = core.view->state();
+    if (!state.tenants().contains(tenant))
+        return std::unexpected("The user's tenant does not exist.");
+    tenant_ = tenants::Accounts::of(core).admit_connection(state, tenant);
+    if (tenant_ != nullptr) return {};
+    return std::unexpected(metadata::tenant_limit_error(state, tenant, "connections.max"));
 }
 
 std::optional<Admission> ConnectionCounts::enter(std::uint32_t connections_max) {

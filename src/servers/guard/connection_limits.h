@@ -2,12 +2,20 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "access/principal.h"
+
+namespace dlog::node {
+struct Core;
+}
 
 namespace dlog::guard {
 
@@ -18,18 +26,27 @@ class Admission {
   public:
     Admission() = default;
     Admission(Admission&& other) noexcept
-        : counts_(std::exchange(other.counts_, nullptr)), address_(std::move(other.address_)) {}
+        : counts_(std::exchange(other.counts_, nullptr)),
+          address_(std::move(other.address_)),
+          tenant_(std::move(other.tenant_)) {}
     Admission& operator=(Admission&& other) noexcept {
         std::swap(counts_, other.counts_);
         std::swap(address_, other.address_);
+        std::swap(tenant_, other.tenant_);
         return *this;
     }
     ~Admission();
 
+    /// Counts the connection for the authenticated caller's tenant, if any, and for no other.
+    /// Returns an error message if the tenant has too many.
+    [[nodiscard]] std::expected<void, std::string> count_tenant(const node::Core& core,
+                                                                const access::Caller& caller);
+
   private:
     friend class ConnectionCounts;
     ConnectionCounts* counts_ = nullptr;
-    std::string address_;  // empty when its address is not counted
+    std::string address_;                        // empty when its address is not counted
+    std::shared_ptr<const std::string> tenant_;  // a `tenants::ConnectionSlot`
 };
 
 /// The connections that are open, node-wide; used by all cores.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "access/principal.h"
+#include "access/tenant.h"
 
 namespace dlog::guard {
 
@@ -18,7 +19,7 @@ bool fits(std::size_t bytes, std::size_t used, std::size_t most) {
 
 std::string share_of(const access::Caller& caller) {
     const access::Principal& user = caller.principal;
-    return user.is_anonymous() ? user.name + '@' + caller.host : user.name;
+    return user.is_anonymous() ? user.name + '@' + caller.host : access::charged_user(user.name);
 }
 
 bool MemoryBudget::has_room(std::size_t bytes, const std::optional<std::string>& user) const {

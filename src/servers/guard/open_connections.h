@@ -43,10 +43,14 @@ class OpenConnections {
         connections_.begin()->second->close();
     }
     void close_all() {
+        close_if([](const Connection&) { return true; });
+    }
+    template <class Predicate>
+    void close_if(Predicate is_selected) {
         // Closing a connection may immediately remove it, and others, from the list.
         for (auto at = connections_.begin(); at != connections_.end();) {
             const std::uint64_t number = at->first;
-            at->second->close();
+            if (is_selected(*at->second)) at->second->close();
             at = connections_.upper_bound(number);
         }
     }

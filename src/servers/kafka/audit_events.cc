@@ -94,6 +94,12 @@ void note_dry_run(const Request& request, bool is_dry_run) {
     if (request.trail != nullptr) request.trail->is_dry_run = is_dry_run;
 }
 
+port::Task<Response> handle_throttled(Request request, port::Task<Response> (*handler)(Request)) {
+    if (changes_something(*request.api))
+        co_await request.gateway->guard().audit.throttle(request.caller);
+    co_return co_await handler(std::move(request));
+}
+
 port::Task<Response> handle_audited(Request request) {
     const ApiEntry& api = *request.api;
     if (!changes_something(api)) co_return co_await api.handler(std::move(request));
@@ -123,7 +129,8 @@ port::Task<Response> handle_audited(Request request) {
                           .resources = resources,
                           .outcome = is_done ? "done" : protocol::error_code_name(trail.outcome),
                           .access = change ? &*change : nullptr,
-                          .is_rejected = is_rejected});
+                          .is_rejected = is_rejected,
+                          .is_throttled = true});
     co_return response;
 }
 

@@ -41,6 +41,9 @@ void note_dry_run(const Request& request, bool is_dry_run);
 /// Calls the request's handler. A change to topics, ACLs, groups or the cluster is in the audit log
 /// when this returns.
 [[nodiscard]] port::Task<Response> handle_audited(Request request);
+/// Delays a tenant's change on the node that receives it, where no RPC can time out.
+[[nodiscard]] port::Task<Response> handle_throttled(Request request,
+                                                    port::Task<Response> (*handler)(Request));
 
 template <class Part>
 [[nodiscard]] protocol::ErrorCode first_error_of(const Part& part);

@@ -4,6 +4,7 @@
 
 #include "access/principal.h"
 #include "access/rules.h"
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "coordination/transaction/owner.h"
 #include "kafka/api_table.h"
@@ -90,6 +91,9 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
 
 bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
     const node::Core& core = *request.core;
+    if (request.listener == &inner_listener() &&
+        metadata::is_deleted(core.view->state(), *request.caller))
+        return false;
     if (capability_of(request) != nullptr &&
         (has_lapsed(core, request.member->session) ||
          !is_within_capability(request.member, operation, type, name)))
@@ -151,6 +155,20 @@ bool may_use_cluster(const Request& request) {
     return demand(request, request.api->on_cluster, ResourceType::kCluster, access::kClusterName);
 }
 
+std::string_view administered_tenant(const Request& request) {
+    const access::Caller& caller = *request.caller;
+    const bool administers = !caller.is_owner && capability_of(request) == nullptr &&
+                             access::is_tenant_administrator(rules_of(request), caller) &&
+                             !metadata::is_deleted(request.core->view->state(), caller);
+    return administers ? access::tenant_of(caller) : "";
+}
+
+bool may_administer(const Request& request, std::string_view tenant) {
+    if (tenant.empty() || tenant != administered_tenant(request)) return may_use_cluster(request);
+    note_subject(request, "tenant:" + std::string(tenant));
+    return true;
+}
+
 bool is_topic_listed(const Request& request, std::string_view name) {
     return !metadata::is_hidden_name(name) &&
            may(request, request.api->on_topics, ResourceType::kTopic, name);
@@ -188,9 +206,19 @@ ErrorCode check_config_access(const Request& request, metadata::ConfigResource t
                 (name == request.caller->principal.name && !request.caller->has_token))
                 return ErrorCode::kNone;
             [[fallthrough]];
+        case metadata::ConfigResource::kTenant:
         case metadata::ConfigResource::kRole: {
             // Granting a role grants privileges, so it needs the same privilege as CreateAcls.
             const bool is_altered = request.api->on_cluster == Operation::kAlterConfigs;
+            const bool is_tenant = type == metadata::ConfigResource::kTenant;
+            if (is_tenant) note_subject(request, "tenant:" + std::string(name));
+            if (is_tenant && !is_altered)
+                return may_administer(request, name) ? ErrorCode::kNone
+                                                     : ErrorCode::kClusterAuthorizationFailed;
+            const std::string_view own = administered_tenant(request);
+            if (type == metadata::ConfigResource::kRole && !own.empty() &&
+                own == access::tenant_of(name))
+                return ErrorCode::kNone;
             return may(request, is_altered ? Operation::kAlter : Operation::kDescribe,
                        ResourceType::kCluster, access::kClusterName)
                        ? ErrorCode::kNone

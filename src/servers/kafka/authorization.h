@@ -26,6 +26,11 @@ namespace dlog::kafka {
 [[nodiscard]] bool may_use_group(const Request& request, std::string_view group_id);
 [[nodiscard]] bool may_use_cluster(const Request& request);
 
+/// Returns the tenant that the caller administers, or an empty string.
+[[nodiscard]] std::string_view administered_tenant(const Request& request);
+/// Like `may_use_cluster`, but a tenant's administrator also passes if `tenant` is its own.
+[[nodiscard]] bool may_administer(const Request& request, std::string_view tenant);
+
 // Like the `may_use_` functions, but a denial is not audited. For responses that list resources.
 // Hidden topics are never listed.
 [[nodiscard]] bool is_topic_listed(const Request& request, std::string_view name);

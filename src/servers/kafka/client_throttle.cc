@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "access/tenant.h"
 #include "autopilot/meters.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
@@ -51,9 +52,10 @@ RateLimit limit_of(const guard::QuotaMeters& meters, const metadata::ClientQuota
     const std::uint64_t shared_by =
         (kind << 2) | (match->is_per_user ? 2U : 0U) | (match->is_per_client ? 1U : 0U);
     const std::uint64_t rate = std::bit_cast<std::uint64_t>(match->value);
+    const std::string charged = match->is_per_tenant ? access::charged_user(user) : user;
     return {.meter = meters.key_of(
                 mix_bits(rate) ^ shared_by,
-                match->is_per_user ? std::string_view(user) : std::string_view{},
+                match->is_per_user ? std::string_view(charged) : std::string_view{},
                 match->is_per_client ? std::string_view(client_id) : std::string_view{}),
             .rate = match->value};
 }

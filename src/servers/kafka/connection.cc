@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "kafka/api_table.h"
@@ -84,9 +85,11 @@ std::size_t request_bytes_max_of(std::int16_t api_key) {
 }
 
 port::Task<Response> route_request(Request request) {
-    if (request.api->is_for_controller || is_unclean_election(request))
-        return handle_on_controller(std::move(request));
-    return handle_audited(std::move(request));
+    const auto handler = request.api->is_for_controller || is_unclean_election(request)
+                             ? handle_on_controller
+                             : handle_audited;
+    if (access::tenant_of(*request.caller).empty()) return handler(std::move(request));
+    return handle_throttled(std::move(request), handler);
 }
 
 port::Task<void> answer_apart(Request request, ReplyTo reply) {
@@ -201,6 +204,11 @@ Arrival ClientConnection::depart() {
             .software = std::move(software_)};
 }
 
+bool ClientConnection::has_deleted_user() const {
+    return listener_ != &inner_listener() && core_.view != nullptr &&
+           metadata::is_deleted(core_.view->state(), caller_);
+}
+
 void ClientConnection::close() {
     if (is_closing_) return;
     is_closing_ = true;
@@ -213,6 +221,9 @@ void ClientConnection::close() {
 }
 
 port::Task<void> ClientConnection::serve() {
+    if (has_deleted_user()) co_return;
+    // As at Kafka's own connection limits, the client gets no error, and retries.
+    if (listener_ != &inner_listener() && !admission_.count_tenant(core_, caller_)) co_return;
     while (!is_closing_) {
         const bool is_signing_in = member_ && member_->again.is_under_way();
         const bool may_move = !is_signing_in && listener_ != &inner_listener();

@@ -102,6 +102,8 @@ class ClientConnection {
     }
     /// Makes `run` return promptly.
     void close();
+    /// False for an internal client, which would only reconnect. `may` denies its requests.
+    [[nodiscard]] bool has_deleted_user() const;
     [[nodiscard]] std::string_view peer() const { return connection_->peer(); }
 
   private:

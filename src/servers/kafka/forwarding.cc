@@ -26,6 +26,7 @@ control::ClientCall call_of(const Request& request) {
     call.body = request.body;
     control::put_caller(call, *request.caller);
     call.has_token = request.caller->has_token;
+    call.has_user_id = request.caller->user_id != 0;
     return call;
 }
 

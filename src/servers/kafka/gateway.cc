@@ -16,6 +16,7 @@
 #include "kafka/internal_net.h"
 #include "kafka/internal_produce.h"
 #include "kafka/share/share_service.h"
+#include "metadata/scram_users.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -63,6 +64,10 @@ Task<void> Gateway::meet(Gateway* self, Arrival arrival) {
     arrival.unread = std::move(client->unread);
     arrival.software = std::move(client->software);
     co_await serve(self, std::move(arrival));
+}
+
+void Gateway::view_changed(const std::vector<coordination::DeletedTopic>& /*deleted_topics*/) {
+    connections_.close_if([](const ClientConnection& one) { return one.has_deleted_user(); });
 }
 
 void Gateway::close() {
@@ -174,6 +179,11 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
         call, access::parse_principal(call.principal).value_or(access::Principal()));
     caller.is_owner |= call.is_for_node;
     caller.has_token = call.has_token;
+    // The sender may not know yet that the user was deleted. No user has an even id.
+    if (call.has_user_id) {
+        const std::int64_t id = metadata::user_id_of(here.view->state(), caller.principal.name);
+        caller.user_id = id != 0 ? id : 2;
+    }
     ClientThrottle throttle(guard_, {});
     RequestQuota quota = throttle.begin(caller.principal.name, call.client_id);
     Affinity affinity(here.id(), here.ports.spawn.core_count());

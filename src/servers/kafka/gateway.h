@@ -25,6 +25,8 @@ class Gateway final : public node::Part {
     explicit Gateway(node::Core& core);
 
     void close() override;
+    /// Closes the connections of deleted users.
+    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
     void release() override { acceptor_.reset(); }
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;

@@ -93,7 +93,7 @@ port::Task<http::Response> Receiver::answer(Entry entry, http::Request request,
 port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     const telemetry::Request* request, const access::Caller* caller, const port::StopSignal* gone) {
     const port::Gate::Hold work = core_.work.enter();
-    const std::string topic(topic_of(request->signal));
+    const std::string topic = topic_for(*caller, request->signal);
     if (!store_.may_write(*caller, request->signal)) {
         core_.part<guard::CoreGuard>().audit.note({.event = "refusal",
                                                    .caller = caller,
@@ -107,8 +107,9 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     }
     const Instant deadline = core_.ports.clock.now() + kQueueMax;
     const auto turn = co_await requests_.take(1, guard::share_of(*caller));
-    client::Result<bool> is_detailed = false;
-    if (request->signal == Table::kMetrics) is_detailed = co_await store_.upgrade_metrics();
+    client::Result<bool> is_detailed = !access::tenant_of(*caller).empty();
+    if (request->signal == Table::kMetrics && !*is_detailed)
+        is_detailed = co_await store_.upgrade_metrics();
     if (!is_detailed) co_return reject_write(topic, is_detailed.error());
     guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, guard::share_of(*caller));
     // The previous request resumed this one. Yield so that a long queue does not grow the stack.
@@ -121,7 +122,7 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
         co_return reject(Rejected::kThrottled,
                          http::retry_later(429, "The producer_byte_rate quota is exceeded.", wait));
     }
-    auto outcome = co_await decode(request, *is_detailed);
+    auto outcome = co_await decode(request, caller, *is_detailed);
     decoder = {};
     if (!outcome) {
         auto& [is_too_large, sentence] = outcome.error();
@@ -141,9 +142,17 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     co_return *std::move(outcome);
 }
 
-telemetry::Rules Receiver::rules_for(Table signal) {
+Receiver::KnownMetrics& Receiver::known_metrics(const access::Caller& caller) {
+    const std::string tenant(access::tenant_of(caller));
+    if (!known_metrics_.contains(tenant))
+        known_metrics_.emplace(
+            tenant, KnownMetrics{.series = {config_.series, core_.ports.entropy.next()}});
+    return known_metrics_.at(tenant);
+}
+
+telemetry::Rules Receiver::rules_for(Table signal, const access::Caller& caller) {
     const metadata::TopicConfig defaults;
-    const node::TopicView* const topic = core_.view->find(topic_of(signal));
+    const node::TopicView* const topic = core_.view->find(topic_for(caller, signal));
     const metadata::TopicConfig& config = topic == nullptr ? defaults : topic->config;
     const std::int64_t retention_ms =
         topic == nullptr ? retention_of(signal).ms() : topic->log_config.retention_ms;
@@ -157,33 +166,41 @@ telemetry::Rules Receiver::rules_for(Table signal) {
     telemetry::Rules rules{.now = now,
                            .earliest = {std::max<std::int64_t>(now.ms - age_ms, 1)},
                            .latest = {now.ms + lead_ms}};
-    if (config_.sampling.keep_percent < 100) rules.slow_span = config_.sampling.slow_span;
+    // The sampler copies spans to the default database, so those of tenants bypass it.
+    if (config_.sampling.keep_percent < 100 && access::tenant_of(caller).empty())
+        rules.slow_span = config_.sampling.slow_span;
     if (signal != Table::kMetrics) return rules;
-    if (!series_) series_.emplace(config_.series, core_.ports.entropy.next());
-    rules.series = &*series_;
+    rules.series = &known_metrics(caller).series;
     rules.adds_classic_histograms = config_.adds_classic_histograms;
     rules.identifies_resources = core_.view->state().feature_level() >= metadata::kNamespacesLevel;
     return rules;
 }
 
 port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::decode(
-    const telemetry::Request* request, bool is_detailed) {
+    const telemetry::Request* request, const access::Caller* caller, bool is_detailed) {
     guard::MemoryBudget::Hold series_turn;
-    if (request->signal == Table::kMetrics) series_turn = co_await series_turn_.take(1);
-    telemetry::Rules rules = rules_for(request->signal);
+    if (request->signal == Table::kMetrics) {
+        series_turn = co_await series_turn_.take(1);
+        std::erase_if(known_metrics_, [&](const auto& one) {
+            return !one.first.empty() && !core_.view->state().tenants().contains(one.first);
+        });
+    }
+    telemetry::Rules rules = rules_for(request->signal, *caller);
     rules.is_detailed = is_detailed;
     std::expected<telemetry::Outcome, telemetry::Rejection> outcome;
     co_await core_.ports.spawn.offload([&] { outcome = telemetry::decode(*request, rules); });
-    if (rules.series != nullptr) counts_.series = rules.series->series_count();
+    if (rules.series != nullptr && access::tenant_of(*caller).empty())
+        counts_.series = rules.series->series_count();
     co_return outcome;
 }
 
 port::Task<void> Receiver::write_metadata(access::Caller caller,
                                           std::vector<telemetry::MetricInfo> metadata) {
     if (metadata.empty() || !store_.may_write(caller, Table::kMetadata)) co_return;
-    if (const Instant now = core_.ports.clock.now(); now >= described_until_) {
-        described_.clear();
-        described_until_ = now + kDescribedFor;
+    KnownMetrics& known = known_metrics(caller);
+    if (const Instant now = core_.ports.clock.now(); now >= known.described_until) {
+        known.described.clear();
+        known.described_until = now + kDescribedFor;
     }
     // Write at most kDescribedMax changed entries. Senders resend the rest later.
     std::vector<telemetry::MetricInfo> changed;
@@ -192,9 +209,11 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
         if (changed.size() == kDescribedMax) break;
         co_await slice.yield_if_due(core_.ports);
         telemetry::MetricInfo info = std::move(received);
-        if (described_.size() == kDescribedMax && !described_.contains(info.name)) continue;
+        // The tenant's entry may have been erased during the yield.
+        auto& described = known_metrics(caller).described;
+        if (described.size() == kDescribedMax && !described.contains(info.name)) continue;
         const std::size_t hash = hash_of(info);
-        if (std::exchange(described_[info.name], hash) != hash) changed.push_back(std::move(info));
+        if (std::exchange(described[info.name], hash) != hash) changed.push_back(std::move(info));
     }
     metadata = std::move(changed);
     if (metadata.empty()) co_return;
@@ -204,9 +223,10 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
         for (const telemetry::MetricInfo& info : metadata) rows.add(info);
         batches = rows.finish();
     });
-    if (co_await store_.write(std::move(caller), Table::kMetadata, std::move(batches))) co_return;
+    if (co_await store_.write(caller, Table::kMetadata, std::move(batches))) co_return;
     // The samples were written, so the request succeeds. Senders resend their metadata.
-    for (const telemetry::MetricInfo& info : metadata) described_.erase(info.name);
+    for (const telemetry::MetricInfo& info : metadata)
+        known_metrics(caller).described.erase(info.name);
 }
 
 void Receiver::note_drops(Table signal, const access::Caller& caller,

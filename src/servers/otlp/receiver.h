@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -53,6 +54,16 @@ class Receiver {
     [[nodiscard]] std::vector<web::Route> grpc_routes();
 
   private:
+    /// What the receiver remembers about the metrics of one tenant, or of all other users.
+    struct KnownMetrics {
+        /// Used on the thread pool by the holder of `series_turn_`.
+        telemetry::SeriesLimit series;
+        /// Maps each metric name to a hash of its recently written metadata.
+        std::unordered_map<std::string, std::size_t> described = {};
+        Instant described_until = {};
+    };
+
+    [[nodiscard]] KnownMetrics& known_metrics(const access::Caller& caller);
     [[nodiscard]] web::Route route(std::string path, Entry entry);
     [[nodiscard]] port::Task<http::Response> answer(Entry entry, http::Request request,
                                                     access::Caller caller);
@@ -61,8 +72,8 @@ class Receiver {
         const telemetry::Request* request, const access::Caller* caller,
         const port::StopSignal* gone);
     [[nodiscard]] port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> decode(
-        const telemetry::Request* request, bool is_detailed);
-    [[nodiscard]] telemetry::Rules rules_for(telemetry::Table signal);
+        const telemetry::Request* request, const access::Caller* caller, bool is_detailed);
+    [[nodiscard]] telemetry::Rules rules_for(telemetry::Table signal, const access::Caller& caller);
     /// Writes the metric metadata that has changed, if the caller is authorized to.
     [[nodiscard]] port::Task<void> write_metadata(access::Caller caller,
                                                   std::vector<telemetry::MetricInfo> metadata);
@@ -81,12 +92,8 @@ class Receiver {
     guard::MemoryBudget requests_{kRequestsMax};
     guard::MemoryBudget decoders_;
     guard::MemoryBudget series_turn_{1};
-    /// Created for the first metrics request. Used on the thread pool by the holder of
-    /// `series_turn_`.
-    std::optional<telemetry::SeriesLimit> series_;
-    /// Maps each metric name to a hash of its recently written metadata.
-    std::unordered_map<std::string, std::size_t> described_;
-    Instant described_until_;
+    /// By tenant. An entry is created by the first metrics request.
+    std::map<std::string, KnownMetrics> known_metrics_;
     std::array<Instant, Counts::kSignalCount> silent_until_ = {};
 };
 

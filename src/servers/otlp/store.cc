@@ -115,14 +115,17 @@ std::expected<std::vector<client::SettingChange>, std::string> metrics_changes(
 }  // namespace
 
 bool Store::may_write(const access::Caller& caller, Table table) const {
-    return core_.view != nullptr && web::may(core_, caller, access::Operation::kWrite,
-                                             access::ResourceType::kTopic, topic_of(table));
+    return core_.view != nullptr &&
+           web::may(core_, caller, access::Operation::kWrite, access::ResourceType::kTopic,
+                    topic_for(caller, table));
 }
 
-port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified) {
-    if (core_.view->find(topic_of(table)) != nullptr) co_return {};
+port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified,
+                                                   std::string tenant) {
+    const std::string topic_name = access::in_tenant(tenant, topic_of(table));
+    if (core_.view->find(topic_name) != nullptr) co_return {};
     metadata::NewTopic topic;
-    topic.name = topic_of(table);
+    topic.name = topic_name;
     topic.partition_count = 1;
     if (is_verified) topic.configs.emplace_back("verification", "true");
     for (auto& [name, value] : settings_of(table)) {
@@ -131,7 +134,8 @@ port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified
     if (co_await control::ensure_topic(core_, std::move(topic))) co_return {};
     co_return unexpected(client::broker_error(
         ErrorCode::kLeaderNotAvailable,
-        "the topic " + std::string(topic_of(table)) + " cannot be created; see the node's log"));
+        "the topic " + topic_name + " cannot be created; see " +
+            (tenant.empty() ? "the node's log" : "the limits in `dlog tenant describe`")));
 }
 
 port::Task<client::Result<bool>> Store::upgrade_metrics() {
@@ -167,15 +171,15 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
     if (core_.stopping.is_raised()) co_return unexpected(client::Error());
     const port::Gate::Hold hold = core_.work.enter();
     // Pending spans always use partition 0, because the sampler reads only that partition.
-    Delivery delivery{.topic = std::string(topic_of(table)),
+    Delivery delivery{.topic = topic_for(caller, table),
                       .turn = table == Table::kPending ? 0 : write_count_++,
                       .deadline = core_.ports.clock.now() + kPatience};
     if (!may_write(caller, table)) {
         co_return unexpected(
             client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + delivery.topic));
     }
-    DLOG_CO_TRY(co_await make_topic(table));
-    const std::string user = caller.principal.name;
+    DLOG_CO_TRY(co_await make_topic(table, false, std::string(access::tenant_of(caller))));
+    const std::string user = access::charged_user(caller.principal.name);
     port::StopSignal never_gone;
     web::UserClient client(core_, std::move(caller), never_gone);
     client::Result<Duration> throttle;
@@ -195,7 +199,7 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
 Duration Store::throttle_of(const access::Caller& caller) {
     const Instant now = core_.ports.clock.now();
     std::erase_if(throttled_until_, [now](const auto& user) { return user.second <= now; });
-    const auto found = throttled_until_.find(caller.principal.name);
+    const auto found = throttled_until_.find(access::charged_user(caller.principal.name));
     return found == throttled_until_.end() ? Duration() : found->second - now;
 }
 

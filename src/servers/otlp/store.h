@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "access/principal.h"
+#include "access/tenant.h"
 #include "base/buffer.h"
 #include "base/time.h"
 #include "client/error.h"
@@ -19,6 +20,11 @@ namespace dlog::otlp {
 /// Whether the sender should retry after this error.
 [[nodiscard]] inline bool is_temporary(const client::Error& error) {
     return error.is_retriable() || error.kind == client::ErrorKind::kClosed;
+}
+
+/// A tenant's telemetry goes to the tables of its own database.
+[[nodiscard]] inline std::string topic_for(const access::Caller& caller, telemetry::Table table) {
+    return access::in_tenant(access::tenant_of(caller), topic_of(table));
 }
 
 /// Confined to one core. Use it only once the node is serving.
@@ -44,7 +50,8 @@ class Store {
 
     /// Creates the topic. Also succeeds if it already exists, with or without verification.
     [[nodiscard]] port::Task<client::Result<void>> make_topic(telemetry::Table table,
-                                                              bool is_verified = false);
+                                                              bool is_verified = false,
+                                                              std::string tenant = {});
 
     /// Adds the columns of feature level 21 to a `dlog_metrics` that an earlier version created.
     /// Returns false if the level is lower, or if the topic cannot get them. Errors are temporary.

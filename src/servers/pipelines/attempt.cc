@@ -4,6 +4,7 @@
 #include <numeric>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -202,7 +203,7 @@ Task<Outcome> Attempt::check_definition() {
 
 /// An owner never holds more slots than were free, so that one user cannot lock out all others.
 Outcome Attempt::take_slots() {
-    const std::string owner = plan_.owner.principal.text();
+    const std::string owner = access::charged_principal(plan_.owner);
     const std::size_t wanted = 1 + (plan_.pipeline.module.bytes - 1) / kModuleBytesPerSlot;
     std::size_t own = 0;
     std::size_t free = context_.settings.function_slots;
@@ -221,14 +222,14 @@ Outcome Attempt::take_slots() {
 
 void Attempt::return_slots() {
     if (slots_ == 0) return;
-    const auto found = context_.usage.find(plan_.owner.principal.text());
+    const auto found = context_.usage.find(access::charged_principal(plan_.owner));
     found->second.slots -= std::exchange(slots_, 0);
     if (found->second.slots == 0) context_.usage.erase(found);
 }
 
 Task<Outcome> Attempt::open_function() {
     DLOG_CO_TRY(take_slots());
-    std::size_t& loading = context_.usage.at(plan_.owner.principal.text()).loading;
+    std::size_t& loading = context_.usage.at(access::charged_principal(plan_.owner)).loading;
     while (loading >= kLoadsPerOwnerMax && !closing_.is_raised())
         (void)co_await closing_.pause_for(clock_, kLoadTurnInterval);
     ++loading;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/sqlstate.h"
 #include "node/core.h"
 #include "port/entropy.h"
 #include "port/proxied_connection.h"
@@ -43,14 +44,21 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
     client->ends = std::min(client->ends, accepted_client.ends);
     const wire::CancelRequest cancel_key =
         self->keys_.add(core.config.node_id, core.ports.entropy.next());
-    auto session = co_await self->service_.connect(
-        core.ports.spawn, client->caller,
-        wire::PostgresClient{.parameters = std::move(client->parameters),
-                             .cancel_key = cancel_key,
-                             .database = std::move(client->database)});
+    const auto counted = accepted_client.admission.count_tenant(core, client->caller);
+    wire::Result<std::unique_ptr<supervisor::Session>> session;
+    if (counted) {
+        session = co_await self->service_.connect(
+            core.ports.spawn, client->caller,
+            wire::PostgresClient{.parameters = std::move(client->parameters),
+                                 .cancel_key = cancel_key,
+                                 .database = std::move(client->database)});
+    } else {
+        session = std::unexpected(
+            wire::Error{.sqlstate = sqlstate::kTooManyConnections, .message = counted.error()});
+    }
     if (!session) {
         self->keys_.remove(cancel_key);
-        if (!self->service_.is_compiling()) {
+        if (counted && !self->service_.is_compiling()) {
             core.ports.log.warn(
                 "could not open an SQL session",
                 {{"peer", client->connection->peer()}, {"reason", session.error().message}});

@@ -70,6 +70,9 @@ port::Task<std::optional<Response>> ConnectionHandler::admit(const http::Request
         const bool is_script = head->header("x-requested-with") != nullptr;
         co_return is_script ? suppress_auth_dialog(*std::move(refused)) : *std::move(refused);
     }
+    if (auto counted = shared_->client.admission.count_tenant(gateway_.guard().core, caller_);
+        !counted)
+        co_return retry_later(429, std::move(counted).error(), seconds(1));
     co_await make_room(head);
     co_return std::nullopt;
 }
@@ -191,7 +194,8 @@ std::optional<Response> ConnectionHandler::take_cookie(std::string_view value) {
 port::Task<std::optional<Response>> ConnectionHandler::take_header(std::string authorization) {
     port::Clock& clock = gateway_.guard().core.ports.clock;
     digest::Bytes hash = digest::hash_of(digest::Hash::kSha256, as_bytes(authorization));
-    if (hash == shared_->known_by && clock.now() < shared_->known_until) {
+    if (hash == shared_->known_by && clock.now() < shared_->known_until &&
+        !metadata::is_deleted(gateway_.guard().core.view->state(), shared_->known)) {
         caller_ = shared_->known;
         co_return std::nullopt;
     }

@@ -75,7 +75,10 @@ std::optional<std::string_view> find_cookie(std::string_view header, std::string
 std::optional<std::string> make_cookie(const metadata::State& state, access::Caller caller,
                                        Timestamp end) {
     if (state.secret().empty()) return std::nullopt;
+    const bool has_claims = !caller.claims.empty();
     caller = state.rules().without_unused_claims(std::move(caller));
+    // The session must remain recognizable as that of a token (metadata::may_change_own_password).
+    if (has_claims && caller.claims.empty()) caller.claims.emplace_back(R"("":true)");
     std::string value = signed_value(state, caller, end);
     if (value.size() <= kValueBytesMax) return value;
     // Some LDAP users have hundreds of groups. Only conditions need those without a role.
@@ -112,6 +115,7 @@ std::optional<access::Caller> read_cookie(const metadata::State& state, std::str
     if (!token_claims) caller.groups.emplace_back(access::kUnknownGroups);
     for (const std::string& claim : token_claims.value_or(std::vector<std::string>()))
         caller.claims.push_back(name_in(claim));
+    caller.user_id = metadata::user_id_of(state, caller.principal.name);
     return caller;
 }
 

@@ -4,6 +4,7 @@
 
 #include "http/response.h"
 #include "node/cross_core.h"
+#include "tenants/report.h"
 #include "web/api_route.h"
 #include "web/authentication.h"
 #include "web/iceberg_route.h"
@@ -21,21 +22,23 @@ port::Task<http::Response> tell_metrics(port::Task<std::string> text) {
                              .body = co_await std::move(text)};
 }
 
-port::Task<std::string> metrics_for(Status status, http::Request request, access::Caller caller) {
+port::Task<std::string> metrics_for(node::Core* home, Status status, http::Request request,
+                                    access::Caller caller) {
     const std::string* const topics = request.head.parameter("topics");
-    std::string named;
-    if (topics == nullptr || *topics != "off") named = co_await status.topic_metrics(caller);
+    std::string named = tenants::metrics_text(*home, caller);
+    if (topics == nullptr || *topics != "off") named += co_await status.topic_metrics(caller);
     co_return co_await status.metrics() + named;
 }
 
-Route metrics_route(const Status& status) {
+Route metrics_route(node::Core& home, const Status& status) {
     return {.method = "GET",
             .path = "/metrics",
             .is_open = true,
             .answer = [status](const auto&, const auto&) { return tell_metrics(status.metrics()); },
             .answer_user =
-                [status](http::Request request, access::Caller caller) {
-                    return tell_metrics(metrics_for(status, std::move(request), std::move(caller)));
+                [&home, status](http::Request request, access::Caller caller) {
+                    return tell_metrics(
+                        metrics_for(&home, status, std::move(request), std::move(caller)));
                 }};
 }
 
@@ -55,7 +58,7 @@ port::Task<http::Response> text_response(int status, std::string text) {
 
 std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
                           const std::string& iceberg_dir, Status status) {
-    return {metrics_route(status),
+    return {metrics_route(home, status),
             {.method = "GET",
              .path = "/healthz",
              .is_open = true,

@@ -1,12 +1,14 @@
 /// DescribeAcls, CreateAcls and DeleteAcls.
 #include "metadata/acls.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
 
+#include "access/tenant.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -84,11 +86,13 @@ port::Task<Response> handle_describe_acls(Request request) {
     const node::Core& core = *request.core;
     auto body = decode_request<protocol::DescribeAclsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    if (!may_use_cluster(request)) {
+    const std::string_view tenant = administered_tenant(request);
+    if (!may_administer(request, tenant)) {
         co_return reject_all<protocol::DescribeAclsResponse>(request, kNoRight);
     }
     protocol::DescribeAclsResponse response;
     metadata::DeleteAcls::Filter asked = filter_in(*body);
+    asked.names.tenant = tenant;
     auto filter = access::make_filter(std::move(asked.names), asked.numbers);
     if (!filter) {
         response.error_code = ErrorCode::kInvalidRequest;
@@ -117,8 +121,20 @@ port::Task<Response> handle_create_acls(Request request) {
     auto body = decode_request<protocol::CreateAclsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     protocol::CreateAclsResponse response;
-    if (!may_use_cluster(request)) {
+    const std::string_view tenant = administered_tenant(request);
+    const bool is_within_tenant = std::ranges::all_of(body->creations, [&](const auto& one) {
+        return access::tenant_of_rule(
+                   {.resource_type = static_cast<access::ResourceType>(one.resource_type),
+                    .resource_name = one.resource_name,
+                    .principal = one.principal}) == tenant;
+    });
+    if (!may_administer(request, is_within_tenant ? tenant : "")) {
         response.results.resize(body->creations.size(), {.error_code = kNoRight});
+        if (!tenant.empty()) {
+            response.results.front().error_message =
+                "The names of an ACL's principal and resource must begin with '" +
+                access::in_tenant(tenant) + "'.";
+        }
         co_return respond(request, response);
     }
     metadata::CreateAcls wanted;
@@ -155,12 +171,14 @@ port::Task<Response> handle_delete_acls(Request request) {
     auto body = decode_request<protocol::DeleteAclsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     protocol::DeleteAclsResponse response;
-    if (!may_use_cluster(request)) {
+    const std::string_view tenant = administered_tenant(request);
+    if (!may_administer(request, tenant)) {
         response.filter_results.resize(body->filters.size(), {.error_code = kNoRight});
         co_return respond(request, response);
     }
     metadata::DeleteAcls wanted;
-    for (auto& asked : body->filters) wanted.filters.push_back(filter_in(asked));
+    for (auto& asked : body->filters)
+        wanted.filters.emplace_back(filter_in(asked)).names.tenant = tenant;
     const bool was_open = is_open(core);
     auto reply = co_await control::change(core, std::move(wanted));
     const bool is_last = !was_open && is_open(core);

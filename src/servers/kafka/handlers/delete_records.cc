@@ -6,6 +6,7 @@
 #include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
+#include "kafka/latest_holds.h"
 #include "kafka/packed_topic.h"
 #include "metadata/settings/retention_lock.h"
 #include "node/errors.h"
@@ -67,6 +68,7 @@ port::Task<Response> handle_delete_records(Request request) {
     if (!body) co_return undecodable(request, body.error());
     DeleteRecordsResponse response;
     NamedPartitions named;
+    const bool knows_holds = co_await learn_latest_holds(&core);
     const auto check = [&](const node::TopicView& topic, const auto& asked) {
         if (is_protected(topic, may_change_internal_topics(request))) {
             return ErrorCode::kInvalidTopicException;
@@ -74,6 +76,7 @@ port::Task<Response> handle_delete_records(Request request) {
         if (!metadata::check_unprotected(*topic.topic) ||
             would_leave_packs(request, topic, asked.offset))
             return ErrorCode::kPolicyViolation;
+        if (!knows_holds && !topic.is_internal) return ErrorCode::kRequestTimedOut;
         return named.take(topic, asked.partition_index);
     };
     std::vector<DeletionPart> parts = resolve_partitions<DeletionPart>(

@@ -15,6 +15,7 @@
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
+#include "kafka/latest_holds.h"
 #include "keyrings/keyrings.h"
 #include "metadata/catalog/history.h"
 #include "metadata/settings/retention_lock.h"
@@ -180,6 +181,8 @@ port::Task<Response> handle_forget_keys(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<ForgetKeysRequest>(request);
     if (!body) co_return undecodable(request, body.error());
+    if (!co_await learn_latest_holds(&core))
+        co_return reject_all<ForgetKeysResponse>(request, ErrorCode::kRequestTimedOut);
     const node::MetadataPtr view = core.view;
     ForgetKeysResponse response;
     const NamedTopic named = find_topic(request, *view, body->topic);

@@ -16,6 +16,7 @@
 #include "kafka/transactional_id.h"
 #include "metadata/features.h"
 #include "node/core.h"
+#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 
@@ -63,6 +64,8 @@ port::Task<transaction::Outcome> start_transactional(const Request* request,
     if (!may_use_transactional_id(*request, id)) {
         co_return transaction::Outcome{ErrorCode::kTransactionalIdAuthorizationFailed};
     }
+    if (!tenants::Accounts::admit_coordination(*request->core, id, id.size()))
+        co_return transaction::Outcome{ErrorCode::kPolicyViolation};
     const transaction::Producer expected{.id = ProducerId(body->producer_id),
                                          .epoch = ProducerEpoch(body->producer_epoch)};
     const bool has_id = expected.id != kNoProducer;

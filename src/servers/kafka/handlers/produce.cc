@@ -31,6 +31,7 @@
 #include "kafka/transactional_id.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
+#include "metadata/tenants/settings.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "node/log_start.h"
@@ -46,6 +47,7 @@
 #include "schema/external.h"
 #include "schema/object.h"
 #include "splits/write_check.h"
+#include "tenants/accounts.h"
 #include "tiermanager/status.h"
 
 namespace dlog::kafka {
@@ -195,6 +197,19 @@ bool meets_transaction_limit(ProducePart& part, const partition::Partition& part
     return false;
 }
 
+/// Returns false if the topic's tenant has no disk space left.
+bool meets_disk_limit(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
+    const metadata::State& state = owner.view->state();
+    if (part.topic->tenant.empty() ||
+        tenants::Accounts::of(owner).admit_write(state, *part.topic, part.batch.size()))
+        return true;
+    // A retry of a stored batch must not report a failure. It appends nothing.
+    if (partition.is_duplicate(part.batch.view())) return true;
+    reject_produce(*part.answer, ErrorCode::kPolicyViolation,
+                   metadata::tenant_limit_error(state, part.topic->tenant, "disk.bytes"));
+    return false;
+}
+
 /// Returns false if a split or merge keeps the batch out of its partition.
 bool meets_hash_ranges(node::Core& owner, ProducePart& part, partition::Partition& partition) {
     if (part.topic->ranges == nullptr) return true;
@@ -227,7 +242,7 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     owner.metrics.produced_bytes += part.batch.size();
     if (!meets_definition(owner, part, *partition) || !meets_hash_ranges(owner, part, *partition) ||
         !meets_transaction_limit(part, *partition) || !meets_expectations(owner, part, partition) ||
-        !seal(owner, part, *partition)) {
+        !seal(owner, part, *partition) || !meets_disk_limit(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
     }

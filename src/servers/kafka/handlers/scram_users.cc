@@ -1,12 +1,14 @@
 /// DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554).
 #include "metadata/scram_users.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/bytes.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
@@ -47,16 +49,32 @@ DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult credent
 
 /// Returns one authorization error for each distinct user in the request.
 metadata::AlterUserScramCredentialsReply credentials_rejection(
-    const metadata::AlterUserScramCredentials& wanted) {
+    const metadata::AlterUserScramCredentials& wanted, std::string_view tenant) {
+    std::string message = "Authorization failed.";
+    if (!tenant.empty())
+        message += " A user's name must begin with '" + access::in_tenant(tenant) + "'.";
     std::set<std::string> users;
     for (const auto& deletion : wanted.deletions) users.insert(deletion.user);
     for (const auto& upsertion : wanted.upsertions) users.insert(upsertion.user);
     metadata::AlterUserScramCredentialsReply reply;
     for (const std::string& user : users) {
-        reply.emplace_back(user, metadata::Rejection{ErrorCode::kClusterAuthorizationFailed,
-                                                     "Authorization failed."});
+        reply.emplace_back(user,
+                           metadata::Rejection{ErrorCode::kClusterAuthorizationFailed, message});
     }
     return reply;
+}
+
+bool may_alter_users(const Request& request, const metadata::AlterUserScramCredentials& wanted) {
+    const auto is_own = [&](const auto& one) { return one.user == request.caller->principal.name; };
+    if (wanted.deletions.empty() && !wanted.upsertions.empty() &&
+        std::ranges::all_of(wanted.upsertions, is_own) &&
+        metadata::may_change_own_password(request.core->view->state(), *request.caller))
+        return true;
+    const std::string_view tenant = administered_tenant(request);
+    const auto is_member = [&](const auto& one) { return access::tenant_of(one.user) == tenant; };
+    const bool are_members = std::ranges::all_of(wanted.deletions, is_member) &&
+                             std::ranges::all_of(wanted.upsertions, is_member);
+    return may_administer(request, are_members ? tenant : "");
 }
 
 }  // namespace
@@ -65,7 +83,11 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     const node::Core& core = *request.core;
     const auto body = decode_request<protocol::DescribeUserScramCredentialsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    if (!may_use_cluster(request)) {
+    const std::string_view tenant = administered_tenant(request);
+    const auto is_visible = [&](std::string_view user) {
+        return tenant.empty() || access::tenant_of(user) == tenant;
+    };
+    if (!may_administer(request, tenant)) {
         co_return reject_all<DescribeUserScramCredentialsResponse>(
             request, ErrorCode::kClusterAuthorizationFailed);
     }
@@ -74,7 +96,8 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     const metadata::ScramUsers& users = core.view->state().scram_users();
     if (!body->users || body->users->empty()) {
         users.visit_all([&](std::string_view user, const metadata::ScramCredentials& credentials) {
-            response.results.push_back(credentials_description(user, credentials));
+            if (is_visible(user))
+                response.results.push_back(credentials_description(user, credentials));
             return true;
         });
         co_return respond(request, response);
@@ -82,7 +105,8 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     std::map<std::string_view, int> times_named;
     for (const auto& user : *body->users) ++times_named[user.name];
     for (const auto& [user, times] : times_named) {
-        const metadata::ScramCredentials* const found = users.find(user);
+        const metadata::ScramCredentials* const found =
+            is_visible(user) ? users.find(user) : nullptr;
         if (times > 1) {
             response.results.push_back(credentials_rejection(
                 user, ErrorCode::kDuplicateResource,
@@ -118,9 +142,12 @@ port::Task<Response> handle_alter_user_scram_credentials(Request request) {
     }
     for (const auto& deletion : wanted.deletions) note_user(request, deletion.user);
     for (const auto& upsertion : wanted.upsertions) note_user(request, upsertion.user);
+    if (!request.caller->is_owner && request.caller->user_id != 0)
+        wanted.requester = request.caller->principal.name;
     metadata::AlterUserScramCredentialsReply reply =
-        may_use_cluster(request) ? co_await control::change(core, std::move(wanted))
-                                 : credentials_rejection(wanted);
+        may_alter_users(request, wanted)
+            ? co_await control::change(core, std::move(wanted))
+            : credentials_rejection(wanted, administered_tenant(request));
     protocol::AlterUserScramCredentialsResponse response;
     for (auto& [user, rejection] : reply) {
         auto& result = response.results.emplace_back();

@@ -12,6 +12,7 @@
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
+#include "kafka/handlers/configs/alter_tenant.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/key_formats.h"
@@ -101,6 +102,10 @@ bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& r
 
 port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
                                                         metadata::AlterConfigs alteration) {
+    if (alteration.resources.size() == 1 &&
+        alteration.resources[0].type == metadata::ConfigResource::kTenant)
+        co_return metadata::AlterConfigsReply(
+            1, co_await alter_tenant(request, std::move(alteration)));
     std::vector<metadata::AlteredResource> resources = std::exchange(alteration.resources, {});
     // The controller rejects a resource that is named twice.
     std::map<std::pair<metadata::ConfigResource, std::string>, int> times_named;
@@ -109,6 +114,8 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
     std::vector<std::size_t> others;
     for (std::size_t i = 0; i < resources.size(); ++i) {
         co_await share_loop(request);
+        reply[i] = check_tenant_role(*request, resources[i]);
+        if (reply[i].code != protocol::ErrorCode::kNone) continue;
         if (replaces_live_query(*request->core, alteration, resources[i])) {
             reply[i] = {protocol::ErrorCode::kInvalidConfig,
                         "Configurations live.query and live.inputs can only be changed by CREATE "

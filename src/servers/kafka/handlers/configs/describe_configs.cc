@@ -30,11 +30,13 @@
 #include "metadata/mirror_source.h"
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
+#include "metadata/tenants/settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "protocol/messages/describe_configs.h"
+#include "tenants/report.h"
 
 namespace dlog::kafka {
 
@@ -243,6 +245,32 @@ port::Task<void> describe_autopilot(const Request* request, ConfigsResult* answe
         answer->configs.push_back({.name = section, .value = std::move(json), .read_only = true});
 }
 
+/// The usage figures are read-only settings that begin with `usage.`.
+void describe_tenant(const Request& request, const DescribeConfigsRequest& body,
+                     ConfigsResult& answer) {
+    const auto& all = request.core->view->state().tenants();
+    const auto found = all.find(answer.resource_name);
+    if (found == all.end())
+        return reject_resource(answer, ErrorCode::kResourceNotFound,
+                               "There is no such tenant. See `dlog tenant list`.");
+    const auto& [tenant, own] = *found;
+    for (const metadata::ConfigDefinition& definition : metadata::tenant_config_table()) {
+        if (!own.contains(definition.name))
+            answer.configs.push_back(
+                broker_line({.definition = definition, .is_dynamic = true}, {}, body));
+    }
+    for (const auto& [name, value] : own)
+        answer.configs.push_back(
+            {.name = name,
+             .value = value,
+             .config_source = std::to_underlying(ConfigSource::kDynamicDefaultBroker)});
+    auto usage = tenants::report_usage(*request.core, *request.caller, tenant);
+    for (const tenants::Figure& figure : usage[tenant])
+        answer.configs.push_back({.name = "usage." + std::string(figure.name),
+                                  .value = std::to_string(figure.amount),
+                                  .read_only = true});
+}
+
 /// Describes a role, which DLog exposes as a config resource (metadata/roles.h).
 void describe_role(const node::Core& core, const std::string& role, ConfigsResult& answer) {
     const access::NameSet* const members = core.view->state().rules().roles().find(role);
@@ -448,6 +476,32 @@ void describe_broker(const Request& request, const DescribeConfigsRequest& body,
     describe_settings(configs, body, asked, answer);
 }
 
+void describe_resource(const Request& request, const DescribeConfigsRequest& body,
+                       const DescribeConfigsRequest::DescribeConfigsResource& asked,
+                       ConfigsResult& answer) {
+    const node::Core& core = *request.core;
+    switch (asked.resource_type) {
+        case kTopicResource:
+            return describe_topic(core, body, asked, answer);
+        case kBrokerResource:
+            return describe_broker(request, body, asked, answer);
+        case kSubscriptionResource:
+            return describe_subscription(core, body, asked, answer);
+        case kGroupResource:
+            return describe_group(core, body, asked, answer);
+        case kRoleResource:
+            return describe_role(core, asked.resource_name, answer);
+        case kCallerResource:
+            return describe_caller(request, asked.resource_name, answer);
+        case std::to_underlying(metadata::ConfigResource::kTenant):
+            return describe_tenant(request, body, answer);
+        default:
+            reject_resource(answer, ErrorCode::kInvalidRequest,
+                            "Only topics (2), brokers (4), client metrics (16) and groups (32) "
+                            "can be described.");
+    }
+}
+
 }  // namespace
 
 port::Task<Response> handle_describe_configs(Request request) {
@@ -492,30 +546,7 @@ port::Task<Response> handle_describe_configs(Request request) {
             reject_resource(answer, denied, "Authorization failed.");
             continue;
         }
-        switch (asked.resource_type) {
-            case kTopicResource:
-                describe_topic(core, *body, asked, answer);
-                break;
-            case kBrokerResource:
-                describe_broker(request, *body, asked, answer);
-                break;
-            case kSubscriptionResource:
-                describe_subscription(core, *body, asked, answer);
-                break;
-            case kGroupResource:
-                describe_group(core, *body, asked, answer);
-                break;
-            case kRoleResource:
-                describe_role(core, asked.resource_name, answer);
-                break;
-            case kCallerResource:
-                describe_caller(request, asked.resource_name, answer);
-                break;
-            default:
-                reject_resource(answer, ErrorCode::kInvalidRequest,
-                                "Only topics (2), brokers (4), client metrics (16) and groups (32) "
-                                "can be described.");
-        }
+        describe_resource(request, *body, asked, answer);
     }
     co_return co_await respond_with_settings(&request, std::move(response), body->resources.size());
 }

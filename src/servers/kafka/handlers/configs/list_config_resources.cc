@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "access/tenant.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -25,8 +26,9 @@ constexpr std::int8_t kClientMetrics = 16;
 constexpr std::int8_t kGroups = 32;
 /// A DLog extension. Kafka clients do not know this type, so it is listed only on explicit request.
 constexpr auto kRoles = static_cast<std::int8_t>(metadata::ConfigResource::kRole);
-constexpr std::int8_t kKnownTypes[] = {kTopics,        kBrokers, kBrokerLoggers,
-                                       kClientMetrics, kGroups,  kRoles};
+constexpr auto kTenants = static_cast<std::int8_t>(metadata::ConfigResource::kTenant);
+constexpr std::int8_t kKnownTypes[] = {kTopics, kBrokers, kBrokerLoggers, kClientMetrics,
+                                       kGroups, kRoles,   kTenants};
 /// The first version with resource types. Version 0 lists only client metrics resources.
 constexpr std::int16_t kFirstTypedVersion = 1;
 
@@ -56,7 +58,10 @@ port::Task<Response> handle_list_config_resources(Request request) {
         auto dropped = dropped_topics_response(request);
         co_return respond(request, dropped);
     }
-    if (!may_use_cluster(request)) {
+    const bool is_for_tenant = body->resource_types == std::vector{kRoles} ||
+                               body->resource_types == std::vector{kTenants};
+    const std::string_view tenant = is_for_tenant ? administered_tenant(request) : "";
+    if (!may_administer(request, tenant)) {
         co_return reject_all<protocol::ListConfigResourcesResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
@@ -80,9 +85,13 @@ port::Task<Response> handle_list_config_resources(Request request) {
     const metadata::State& state = core.view->state();
     if (!types.empty() && is_asked(kRoles)) {
         state.rules().roles().visit_all([&](std::string_view role, const access::NameSet&) {
-            add(std::string(role), kRoles);
+            if (tenant.empty() || access::tenant_of(role) == tenant) add(std::string(role), kRoles);
             return true;
         });
+    }
+    if (!types.empty() && is_asked(kTenants)) {
+        for (const auto& [name, settings] : state.tenants())
+            if (tenant.empty() || name == tenant) add(name, kTenants);
     }
     if (request.version < kFirstTypedVersion || is_asked(kClientMetrics)) {
         for (const auto& [name, configs] : state.client_metrics()) add(name, kClientMetrics);

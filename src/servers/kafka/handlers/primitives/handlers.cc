@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "access/tenant.h"
 #include "control/controller.h"
 #include "issuers/generators.h"
 #include "issuers/leases.h"
@@ -96,7 +97,7 @@ port::Task<Response> handle_generate_ids(Request request) {
         {.series = series,
          .count = body->count,
          .after_ns = series == primitives::Series::kTimestamp ? body->after : 0,
-         .user = request.caller->principal.text()});
+         .user = access::charged_principal(*request.caller)});
     GenerateIdsResponse response;
     if (unpack_outcome(first, response)) response.first = **first;
     co_return respond(request, response);
