@@ -213,6 +213,14 @@ contract::Error error_from(const duckdb::ErrorData& thrown, std::string_view sta
         error.sqlstate = state_of(thrown);
         take_apart(error);
     }
+    // DuckDB's advice names a setting that no session may change.
+    if (thrown.Type() == ExceptionType::OUT_OF_MEMORY &&
+        thrown.RawMessage().contains("max_temp_directory_size")) {
+        error.message = "the statement needs too much space for spill files";
+        error.detail =
+            "They may use half of the free disk space, and at most a tenant's sql.spill.bytes.";
+        error.hint = "Process fewer rows at a time.";
+    }
     if (error.sqlstate == sqlstate::kQueryCanceled && error.message.starts_with("Interrupted"))
         error.message = "canceling statement due to user request";
     return error;

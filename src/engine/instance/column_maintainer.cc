@@ -133,6 +133,7 @@ class Refresher final : public contract::ColumnMaintainer {
     Refresher(const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect)
         : sizes_{.group = options.column_group_rows},
           serves_always_(options.serves_always),
+          publishes_iceberg_(options.serves_always && options.publishes_iceberg),
           store_(std::move(store)),
           connect_(std::move(connect)),
           builder_(options, connect_),
@@ -191,7 +192,7 @@ class Refresher final : public contract::ColumnMaintainer {
         }
         topics_ = std::move(topics);
         // Other programs could not read encrypted files, and a table's metadata contains values.
-        if (serves_always_ && !datafile::is_encrypted()) iceberg_.set_topics(listed);
+        if (publishes_iceberg_ && !datafile::is_encrypted()) iceberg_.set_topics(listed);
         for (const std::string& id : stored)
             if (!is_kept(id)) store_->remove_topic(id);
         return {};
@@ -415,6 +416,7 @@ class Refresher final : public contract::ColumnMaintainer {
 
     const columnar::Sizes sizes_;
     const bool serves_always_;
+    const bool publishes_iceberg_;
     const std::shared_ptr<ColumnStore> store_;
     const Connect connect_;
     const ColumnBuilder builder_;

@@ -149,7 +149,8 @@ class DuckEngine : public contract::Engine {
                                                std::string_view user) override {
         std::lock_guard lock(mutex_);
         open_again_if_invalid();
-        limit_spill_space(*database_->instance, options_.spill_dir);
+        limit_spill_space(*database_->instance, options_.spill_dir,
+                          static_cast<std::uint64_t>(options_.spill_bytes));
         auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
                                                      std::move(log), user);
         if (column_maintainer_) session->state().columns = columns_;

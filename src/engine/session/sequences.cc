@@ -8,6 +8,9 @@
 #include <span>
 #include <utility>
 
+#include <duckdb/catalog/duck_catalog.hpp>
+#include <duckdb/main/attached_database.hpp>
+#include <duckdb/main/client_data.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
@@ -21,6 +24,7 @@
 #include "namespaces/session_scope.h"
 #include "schema/sequence_record.h"
 #include "session/conflict_retries.h"
+#include "session/session.h"
 #include "tables/catalog.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
@@ -397,6 +401,31 @@ void note_write(ClientContext& context, duckdb::FunctionModifiedDatabasesInput& 
 }
 
 }  // namespace
+
+// The value of lastval has the empty key.
+std::optional<std::vector<contract::SavedValue>> DuckSession::save() {
+    using enum duckdb::CatalogType;
+    bool has_temporary = !state().temporary_sequences.empty();
+    duckdb::Catalog& catalog = duckdb::ClientData::Get(context()).temporary_objects->GetCatalog();
+    catalog.Cast<duckdb::DuckCatalog>().ScanSchemas([&](duckdb::SchemaCatalogEntry& schema) {
+        for (const auto type :
+             {TABLE_ENTRY, MACRO_ENTRY, TABLE_MACRO_ENTRY, SEQUENCE_ENTRY, TYPE_ENTRY})
+            schema.Scan(type,
+                        [&](duckdb::CatalogEntry& entry) { has_temporary |= !entry.internal; });
+    });
+    if (has_temporary) return std::nullopt;
+    const SessionSequences& sequences = SessionSequences::of(context());
+    std::vector<contract::SavedValue> saved;
+    for (const auto& [key, value] : sequences.current) saved.push_back({key, value});
+    if (sequences.last) saved.push_back({"", *sequences.last});
+    return saved;
+}
+
+void DuckSession::restore(std::span<const contract::SavedValue> saved) {
+    SessionSequences& sequences = SessionSequences::of(context());
+    for (const auto& [key, value] : saved)
+        (key.empty() ? sequences.last.emplace() : sequences.current[key]) = value;
+}
 
 void add_sequence_functions(duckdb::DatabaseInstance& database) {
     const auto shared = duckdb::make_shared_ptr<Reservations>();

@@ -51,6 +51,9 @@ class DuckSession : public contract::Session {
     /// Defined in client_functions.cc.
     void set_client(contract::Client* client) override;
     contract::Node* node() override { return state_->log->node(); }
+    /// These two are defined in sequences.cc.
+    std::optional<std::vector<contract::SavedValue>> save() override;
+    void restore(std::span<const contract::SavedValue> saved) override;
 
     /// Opens a session for a statement's internal queries, with its own settings and transactions.
     /// Interrupting this session also interrupts the inner one.

@@ -243,10 +243,10 @@ Value notify(ClientContext& context, NodeArguments arguments) {
     contract::Node& node = node_of(context);
     auto& transaction =
         LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase));
-    const std::string name(contract::kNotificationsTopic);
-    contract::TopicPtr topic = transaction.find(name);
+    std::string& name = session->notifications_topic;
+    contract::TopicPtr topic = name.empty() ? nullptr : transaction.find(name);
     if (topic == nullptr || topic->name != name) {
-        value_or_raise(node.prepare_to_notify());
+        name = value_or_raise(node.prepare_to_notify());
         topic = transaction.find(name);
     }
     if (topic == nullptr || topic->name != name)

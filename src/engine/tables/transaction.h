@@ -137,6 +137,8 @@ struct SessionState : ClientState {
     CatalogCache tables;
     /// Keyed by name. The sequence functions guard it with their own mutex.
     TemporarySequences temporary_sequences;
+    /// Empty before the session's first NOTIFY.
+    std::string notifications_topic;
 
     /// Returns null for DuckDB's internal connections.
     static duckdb::shared_ptr<SessionState> of(duckdb::ClientContext& context) {

@@ -33,7 +33,7 @@ struct CheckingLog final : TestingLog, Node {
     Result<std::vector<SessionInfo>> sessions() override { return {}; }
     Result<SessionInfo> own_session() override { return {}; }
     Result<bool> signal(std::int32_t, bool) override { return false; }
-    Result<void> prepare_to_notify() override { return {}; }
+    Result<std::string> prepare_to_notify() override { return {}; }
     Result<void> set_listening(const std::string&, bool) override { return {}; }
     bool is_listening(const std::string&) override { return false; }
     std::vector<std::string> channels() override { return {}; }

@@ -404,12 +404,8 @@ Backend::Done Backend::handle_parse(Turn& turn, ByteView body) {
 
 Backend::Done Backend::handle_bind(Turn& turn, ByteView body) {
     DLOG_TRY_ASSIGN(const wire::Bind bind, checked(from_client::kBind, wire::parse_bind(body)));
-    const auto found = statements_.find(bind.statement);
-    if (found == statements_.end()) {
-        return unexpected(
-            missing(sqlstate::kInvalidStatementName, "prepared statement", bind.statement));
-    }
-    const Prepared& prepared = *found->second;
+    DLOG_TRY_ASSIGN(const PreparedPtr found, find_statement(turn, bind.statement));
+    const Prepared& prepared = *found;
     const std::size_t count = prepared.parameters.size();
     if (bind.values.size() != count || !has_format_for_each(bind.parameter_formats, count)) {
         return contract::fail(sqlstate::kProtocolViolation,
@@ -426,7 +422,7 @@ Backend::Done Backend::handle_bind(Turn& turn, ByteView body) {
     if (bind.portal.empty()) portals_.erase("");
     DLOG_TRY(check_new_portal(bind.portal, body.size()));
     auto portal = std::make_shared<Portal>();
-    portal->prepared = found->second;
+    portal->prepared = found;
     portal->formats = bind.result_formats;
     portal->values.reserve(count);
     const pgtypes::Encoding encoding = client_.style().encoding;
@@ -458,12 +454,8 @@ Backend::Done Backend::handle_describe(Turn& turn, ByteView body) {
         prepared = found->second->prepared.get();
         formats = found->second->formats;
     } else {
-        const auto found = statements_.find(target.name);
-        if (found == statements_.end()) {
-            return unexpected(
-                missing(sqlstate::kInvalidStatementName, "prepared statement", target.name));
-        }
-        prepared = found->second.get();
+        DLOG_TRY_ASSIGN(const PreparedPtr found, find_statement(turn, target.name));
+        prepared = found.get();
         write_parameter_description(turn.output, prepared->parameters);
     }
     if (prepared->columns().empty()) {

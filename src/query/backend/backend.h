@@ -44,6 +44,11 @@ class Backend {
     [[nodiscard]] wire::Next greet(contract::Session& session, const wire::PostgresClient& client,
                                    wire::Output& output);
 
+    /// See `Conversation::save`. The last response must have ended with ReadyForQuery.
+    [[nodiscard]] Buffer save(contract::Session& session);
+    /// Follows `greet`. Returns false unless `state` is a result of `save`.
+    [[nodiscard]] bool restore(contract::Session& session, ByteView state);
+
     /// The approximate output limit of one `advance` call.
     static constexpr std::size_t kOutputBytesMax = 256 << 10;
     /// Limits on the number of prepared statements and portals, and on their size with parameters.
@@ -94,6 +99,9 @@ class Backend {
         bool has_binary_rows = false;  ///< It fetches from a BINARY cursor.
         bool is_from_sql = false;      ///< It was created by SQL PREPARE.
         std::int64_t made_us = 0;      ///< creation time, since the Unix epoch
+        std::vector<std::int32_t> declared_types;
+        /// Set in a restored session until `find_statement` has prepared the statement again.
+        std::optional<std::string> saved_description;
 
         /// Returns the columns of its DataRow messages.
         [[nodiscard]] std::span<const contract::Column> columns() const {
@@ -200,6 +208,9 @@ class Backend {
     [[nodiscard]] Done reset_settings();
     [[nodiscard]] Done drop_temporary();
 
+    // In suspension.cc.
+    [[nodiscard]] contract::Result<PreparedPtr> find_statement(Turn& turn, std::string_view name);
+
     // In statements.cc: classifying and preparing statement text.
     [[nodiscard]] contract::Result<PreparedPtr> prepare(Turn& turn, std::string_view text,
                                                         std::span<const std::int32_t> types);
@@ -222,6 +233,8 @@ class Backend {
     bool may_have_temporary_ = false;
     /// Never cleared, because a prepared SET can run again.
     bool may_have_as_of_ = false;
+    /// A statement may have changed something that only the engine knows, so `save` is impossible.
+    bool has_engine_settings_ = false;
     /// The session of the current `advance` call.
     contract::Session* session_ = nullptr;
     std::map<std::string, PreparedPtr, std::less<>> statements_;

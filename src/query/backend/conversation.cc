@@ -31,6 +31,7 @@ class PostgresConversation final : public Conversation {
 
     wire::Response advance(contract::Session& session, Buffer input) override {
         backend_.set_timed_out(false);
+        const Buffer saved = is_greeted_ ? Buffer() : std::exchange(input, {});
         if (!input.empty()) {
             DLOG_ASSERT(is_greeted_ && unread_.empty(), unread_.size());
             input_ = std::move(input);
@@ -40,20 +41,24 @@ class PostgresConversation final : public Conversation {
         const wire::Next next = std::exchange(is_greeted_, true)
                                     ? backend_.advance(session, unread_, output)
                                     : backend_.greet(session, client_, output);
+        if (!saved.empty() && !backend_.restore(session, saved.view())) return {};
         // Free the buffer so that an idle session does not retain a large message.
         if (unread_.empty()) input_ = {};
         const bool is_in_transaction = session.transaction() != contract::TransactionState::kNone;
-        const bool is_idle = next == wire::Next::kInput && wire::ends_ready(output.view());
+        is_idle_ = next == wire::Next::kInput && wire::ends_ready(output.view());
         return {.bytes = output.take(),
                 .next = next,
                 .is_in_transaction = is_in_transaction,
                 .statement_timeout = backend_.next_time_limit(),
-                .idle_timeout = is_idle ? backend_.idle_timeout(is_in_transaction) : Duration(),
+                .idle_timeout = is_idle_ ? backend_.idle_timeout(is_in_transaction) : Duration(),
                 .pause = next == wire::Next::kOutput ? backend_.take_pause() : std::nullopt};
     }
     void interrupted(wire::Interrupt reason) override {
         if (reason == wire::Interrupt::kTimedOut) backend_.set_timed_out(true);
         if (reason == wire::Interrupt::kUnwanted) backend_.stop();
+    }
+    Buffer save(contract::Session& session) override {
+        return is_idle_ ? backend_.save(session) : Buffer();
     }
     void close(contract::Session& session) override { backend_.close(session); }
     std::vector<std::string> take_denials() override { return backend_.take_denials(); }
@@ -62,6 +67,7 @@ class PostgresConversation final : public Conversation {
     const wire::PostgresClient client_;
     Backend backend_;
     bool is_greeted_ = false;
+    bool is_idle_ = false;
     Buffer input_;
     ByteView unread_;  ///< the unconsumed suffix of `input_`
 };

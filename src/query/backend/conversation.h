@@ -20,8 +20,11 @@ class Conversation {
     virtual ~Conversation() = default;
 
     /// Returns the next response chunk. `input` holds the client data that the previous response
-    /// requested, and is empty on the first call.
+    /// requested. On the first call it is empty, or a result of `save`.
     [[nodiscard]] virtual wire::Response advance(contract::Session& session, Buffer input) = 0;
+    /// Returns the state with which a new conversation of the same client can continue this one.
+    /// The result is empty unless the session is idle, and all its state can move.
+    [[nodiscard]] virtual Buffer save(contract::Session& /*session*/) { return {}; }
     /// Called from any thread, just before the running statement is interrupted.
     virtual void interrupted(wire::Interrupt reason) = 0;
     /// Releases all engine resources. Must be the last call.

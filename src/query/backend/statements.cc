@@ -1,5 +1,6 @@
 // Routes statements to the engine or handles them locally. Local statements concern the connection,
 // its settings, prepared statements and cursors.
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -111,6 +112,13 @@ class ExecuteStatement final : public contract::Statement {
     const std::unique_ptr<contract::Statement> values_;
 };
 
+/// A false positive only keeps the session from being suspended.
+bool may_change_engine_settings(const SqlToken& first, std::string_view text) {
+    if (first.is("set") || first.is("use") || first.is("pragma") || first.is("attach")) return true;
+    const auto is_same_letter = [](char one, char small) { return (one | ' ') == small; };
+    return !std::ranges::search(text, std::string_view("setseed"), is_same_letter).empty();
+}
+
 /// Matches CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP.
 bool creates_temporary(SqlLexer lexer) {
     if (!lexer.next().is("create")) return false;
@@ -140,6 +148,7 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
     auto prepared = std::make_shared<Prepared>();
     prepared->text = text;
     text = prepared->text;
+    prepared->declared_types.assign(types.begin(), types.end());
     prepared->made_us =
         std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
@@ -159,6 +168,7 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
         DLOG_TRY_ASSIGN(prepared->is_local, prepare_locally(turn, *prepared));
     }
     if (prepared->statement == nullptr) {
+        has_engine_settings_ = has_engine_settings_ || may_change_engine_settings(first, text);
         detach_rows();
         DLOG_TRY_ASSIGN(prepared->statement, prepare_client_sql(turn.session, text, types));
     }
@@ -301,12 +311,8 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::execute_statemen
         return unexpected(no_syntax("EXECUTE requires a name and values in parentheses",
                                     "EXECUTE name (1, 'text')"));
     }
-    const auto found = statements_.find(name);
-    if (found == statements_.end()) {
-        return contract::fail(sqlstate::kInvalidStatementName,
-                              "prepared statement \"" + name + "\" does not exist");
-    }
-    const Prepared& prepared = *found->second;
+    DLOG_TRY_ASSIGN(const PreparedPtr found, find_statement(turn, name));
+    const Prepared& prepared = *found;
     // Nested EXECUTE could recurse without limit.
     const bool is_execute = dynamic_cast<ExecuteStatement*>(prepared.statement.get()) != nullptr;
     if (prepared.statement == nullptr || prepared.copy || prepared.fetch || is_execute) {

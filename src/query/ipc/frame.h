@@ -26,7 +26,7 @@ using ToEngine =
                  Failed, Done, Truth, TopicList, RangeList, OffsetList, Batches, CopyPiece, Recall,
                  Appended, LockList, SessionList, RoleList, PrivilegeList, WarningList,
                  ActivityRequest, OpenRequest, LockGrants, WatchedList, RefreshedViews, SchemaList,
-                 CommitTimeList, ObjectList, ObjectBytes, Number>;
+                 CommitTimeList, ObjectList, ObjectBytes, Number, NotificationsTopic>;
 /// The messages from the engine to the node.
 using ToNode = std::variant<
     Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow, FindRanges,

@@ -22,6 +22,8 @@ void visit_all(Options& options, Visit visit) {
     visit("serves-always", options.engine.serves_always);
     visit("uses-builder", options.engine.uses_builder);
     visit("is-builder", options.engine.is_builder);
+    visit("publishes-iceberg", options.engine.publishes_iceberg);
+    visit("spill-bytes", options.engine.spill_bytes);
     visit("column-group-rows", options.engine.column_group_rows);
     visit("columns-cpu-percent", options.columns_cpu_percent);
     visit("process-bytes", options.process_bytes);

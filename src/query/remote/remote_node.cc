@@ -120,9 +120,9 @@ Result<bool> RemoteNode::signal(std::int32_t process, bool is_termination) {
     return told.is_true;
 }
 
-Result<void> RemoteNode::prepare_to_notify() {
-    DLOG_TRY(call_node<ipc::Done>(ipc::PrepareToNotify()));
-    return {};
+Result<std::string> RemoteNode::prepare_to_notify() {
+    DLOG_TRY_ASSIGN(auto topic, call_node<ipc::NotificationsTopic>(ipc::PrepareToNotify()));
+    return std::move(topic.name);
 }
 
 Result<void> RemoteNode::set_listening(const std::string& channel, bool is_on) {

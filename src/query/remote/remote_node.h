@@ -44,7 +44,7 @@ class RemoteNode final : public contract::Node {
     contract::Result<std::vector<contract::SessionInfo>> sessions() override;
     contract::Result<contract::SessionInfo> own_session() override;
     contract::Result<bool> signal(std::int32_t process, bool is_termination) override;
-    contract::Result<void> prepare_to_notify() override;
+    contract::Result<std::string> prepare_to_notify() override;
     contract::Result<void> set_listening(const std::string& channel, bool is_on) override;
     bool is_listening(const std::string& channel) override;
     std::vector<std::string> channels() override;

@@ -11,11 +11,14 @@
 #include "supervisor/engine_session.h"
 #include "supervisor/privileges.h"
 #include "supervisor/service.h"
+#include "supervisor/suspended_session.h"
 #include "wire/frames.h"
 
 namespace dlog::supervisor {
 
-/// If the engine exits before sending the startup response, the session moves to a new engine.
+/// If the engine exits before sending the startup response, the session moves to a new engine. An
+/// idle session is suspended when its engine is to stop, and resumes with the client's next
+/// message.
 class ClientSession final : public Session {
   public:
     using FindLane = std::function<port::Task<wire::Result<std::shared_ptr<EngineLane>>>()>;
@@ -25,10 +28,7 @@ class ClientSession final : public Session {
                   Privileges privileges, wire::SessionKind kind);
 
     [[nodiscard]] port::Task<wire::Response> advance(Buffer input) override;
-    [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input) override {
-        opening_.reset();
-        return held_->session->lend(connection, input);
-    }
+    [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input) override;
     [[nodiscard]] port::Task<wire::Returned> take_back(Instant latest) override {
         return held_->session->take_back(latest);
     }
@@ -38,30 +38,43 @@ class ClientSession final : public Session {
     [[nodiscard]] bool has_ended() const override;
     void set_addresses(const port::Endpoint& client, const port::Endpoint& server) override;
     [[nodiscard]] Buffer take_notifications() override {
-        return held_->session->take_notifications();
+        return suspended_ ? Buffer() : held_->session->take_notifications();
     }
-    [[nodiscard]] bool may_rest() const override { return held_->session->may_rest(); }
+    [[nodiscard]] bool may_rest() const override {
+        return !suspended_ && held_->session->may_rest();
+    }
 
   private:
     /// The session pointer, shared with in-flight interrupts so that they can outlive this object.
     /// Accessed only on the owning core.
     struct Held {
         std::shared_ptr<EngineSession> session;
+        /// An interrupt that arrives while the session resumes is meant for its next statement.
+        bool is_resuming = false;
+        std::optional<wire::Interrupt> deferred;
     };
 
     static port::Task<void> interrupt_at_home(port::Spawn* home, std::shared_ptr<Held> held,
                                               wire::Interrupt reason);
 
+    /// Opens an engine session, and returns the previous one.
+    std::shared_ptr<EngineSession> open(const std::shared_ptr<EngineLane>& lane,
+                                        const Privileges& privileges,
+                                        const wire::SessionKind& kind);
+    [[nodiscard]] port::Task<void> suspend(port::Gate::Hold hold);
+    /// Returns the session's last response if it cannot continue.
+    [[nodiscard]] port::Task<std::optional<wire::Response>> resume();
+
     port::Spawn& home_;
+    SharedServices& services_;
     const FindLane find_lane_;
     const std::shared_ptr<Held> held_ = std::make_shared<Held>();
-    /// The arguments that opened the session, kept until the startup response is sent so that
-    /// opening can be retried. Statements are never retried.
-    struct Opening {
-        Privileges privileges;
-        wire::SessionKind kind;
-    };
-    std::optional<Opening> opening_;
+    std::optional<wire::PostgresClient> client_;
+    /// Only the startup is retried, and never a statement.
+    bool has_started_ = false;
+    /// While this is set, there is no engine session.
+    std::shared_ptr<SuspendedSession> suspended_;
+    port::Gate suspending_;
     port::Notifier* watcher_ = nullptr;
 };
 

@@ -29,6 +29,8 @@ contract::ColumnPolicy column_policy_of(const node::TopicView& view) {
 }
 
 bool always_has_columns(const node::TopicView& view) {
+    // A tenant's own engines build its files, while they run.
+    if (!view.tenant.empty()) return false;
     const contract::ColumnPolicy policy = column_policy_of(view);
     if (policy != contract::ColumnPolicy::kAuto) return policy == contract::ColumnPolicy::kAlways;
     return !is_table(view) && (!trim(setting_of(view, schema::kIndexesSetting)).empty() ||
@@ -36,7 +38,7 @@ bool always_has_columns(const node::TopicView& view) {
 }
 
 bool is_iceberg_table(const node::TopicView& view) {
-    return column_policy_of(view) == contract::ColumnPolicy::kAlways &&
+    return column_policy_of(view) == contract::ColumnPolicy::kAlways && view.tenant.empty() &&
            setting_of(view, kViewSetting).empty();
 }
 

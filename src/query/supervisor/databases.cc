@@ -29,8 +29,8 @@ contract::Result<std::string> select_known_database(const node::Core& core,
         if (Privileges(core, caller).may(access::Operation::kDescribe, names::database_topic(name)))
             return std::string(name);
     } else {
-        if (name == user) return std::string();
-        bool has_any = false;
+        if (name == user && access::tenant_of(caller).empty()) return std::string();
+        bool has_any = !access::tenant_of(caller).empty();
         for (const auto& [id, view] : core.view->topics()) has_any = has_any || is_database(*view);
         if (!has_any) return std::string();
     }
@@ -53,6 +53,10 @@ bool has_database(const node::Core& core, std::string_view name) {
 port::Task<contract::Result<std::string>> select_database(node::Core* core, access::Caller caller,
                                                           std::string name, std::string user) {
     constexpr Duration kWait = seconds(5);
+    if (const std::string_view tenant = access::tenant_of(caller);
+        !tenant.empty() && !caller.is_owner) {
+        if (name.empty() || name == user || names::is_default_database(name)) name = tenant;
+    }
     if (name.empty() || names::is_default_database(name)) co_return std::string();
     if (core->view == nullptr)
         co_return contract::fail(sqlstate::kCannotConnectNow, "the node is starting");

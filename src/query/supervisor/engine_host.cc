@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/sqlstate.h"
 #include "columnar/build_request.h"
+#include "metadata/tenants/settings.h"
 #include "port/spawn.h"
 #include "supervisor/privileges.h"
 
@@ -72,9 +73,7 @@ port::Task<wire::Result<void>> EngineHost::start(std::string privileges, std::st
     }
     is_changing_ = true;
     is_ready_ = false;
-    const EngineRunner& runner = settings_.runner;
-    auto started =
-        runner.start(privileges_, std::min(count_sets_of_privileges(first()), runner.engines_max));
+    auto started = settings_.runner.start(privileges_, share());
     wire::Result<void> result;
     if (started) {
         co_await open_lanes(*std::move(started));
@@ -90,6 +89,23 @@ port::Task<wire::Result<void>> EngineHost::start(std::string privileges, std::st
     // The process may already have exited.
     if (ended_ > 0) co_await reap();
     co_return result;
+}
+
+EngineShare EngineHost::share() const {
+    if (tenant().empty())
+        return {.sharer_count =
+                    std::min(count_sets_of_privileges(first()), settings_.runner.engines_max)};
+    const auto limit = [this](std::string_view name) {
+        return metadata::tenant_limit(first().view->state(), tenant(), name);
+    };
+    return {.memory_bytes = limit("sql.memory.bytes"),
+            .spill_bytes = limit("sql.spill.bytes"),
+            .columns_bytes = limit("disk.bytes"),
+            .cpu_percent = limit("sql.cpu.percent")};
+}
+
+Duration EngineHost::idle_max() const {
+    return Duration{settings_.runner.idle_max.ns / (tenant().empty() ? 1 : 10)};
 }
 
 port::Task<void> EngineHost::open_lanes(port::StartedProcess started) {
@@ -114,7 +130,7 @@ port::Task<void> EngineHost::open_lanes(port::StartedProcess started) {
 
 Duration EngineHost::pause_before_start() {
     const Instant now = first().ports.clock.now();
-    while (!failures_.empty() && now - failures_.front() > kFailureMemory) failures_.pop_front();
+    std::erase_if(failures_, [now](Instant time) { return now - time > kFailureMemory; });
     if (failures_.size() < kFailuresMax) return {};
     const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMax, 5);
     const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kCrashBackoffMax);
@@ -193,14 +209,13 @@ port::Task<void> EngineHost::end_process(Duration patience) {
 void EngineHost::IdleWatch::fired() {
     if (host_.is_stopping_ || !host_.process_.is_there()) return;
     const port::Ports& ports = host_.first().ports;
-    ports.clock.arm(*this,
-                    ports.clock.now() + Duration{host_.settings_.runner.idle_max.ns / kIdleChecks});
+    ports.clock.arm(*this, ports.clock.now() + Duration{host_.idle_max().ns / kIdleChecks});
     ports.spawn.spawn(watch(&host_));
 }
 
 port::Task<void> EngineHost::watch(EngineHost* self) {
     if (self->is_standing_ && self->privileges_.empty()) co_return;
-    (void)co_await self->end_if_idle(self->settings_.runner.idle_max);
+    (void)co_await self->end_if_idle(self->idle_max());
 }
 
 port::Task<bool> EngineHost::end_if_idle(Duration idle_min) {
@@ -213,16 +228,26 @@ port::Task<bool> EngineHost::end_if_idle(Duration idle_min) {
     for (node::Core* const core : settings_.cores) {
         co_await port::hop(first().ports.spawn, core->id());
         EngineLane* const lane = lanes_[core->id().value].get();
-        const Instant used_at = lane == nullptr ? Instant{} : lane->used_at();
-        is_used = is_used || (lane != nullptr && lane->session_count() > 0);
+        const std::optional<Instant> idle_since = lane == nullptr ? Instant{} : lane->idle_since();
+        is_used = is_used || !idle_since;
         if (lane != nullptr) lane->set_paused(true);
+        // Otherwise, one set of privileges too many would restart engines between any two
+        // statements.
+        if (lane != nullptr && lane->session_count() > 0) idle_min = std::max(idle_min, seconds(2));
         co_await port::hop(core->ports.spawn, first().id());
-        used_at_ = std::max(used_at_, used_at);
+        used_at_ = std::max(used_at_, idle_since.value_or(used_at_));
     }
     const Instant now = first().ports.clock.now();
     if (is_used) used_at_ = now;
     // Clamp to zero, because the clocks of two cores differ slightly.
-    const bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_min;
+    bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_min;
+    for (node::Core* const core : settings_.cores) {
+        if (!is_to_end) break;
+        co_await port::hop(first().ports.spawn, core->id());
+        if (const LanePtr lane = lanes_[core->id().value])
+            is_to_end = co_await lane->suspend_sessions();
+        co_await port::hop(core->ports.spawn, first().id());
+    }
     for (node::Core* const core : settings_.cores) {
         co_await port::hop(first().ports.spawn, core->id());
         // Closing can run the lane to its end, so keep it alive.

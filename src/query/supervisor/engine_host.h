@@ -4,13 +4,15 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/time.h"
 #include "gateway/settings.h"
 #include "node/core.h"
@@ -31,16 +33,32 @@ namespace dlog::supervisor {
 /// log requests.
 constexpr std::size_t kStreamsOfCore = 2;
 
+/// The resources of one engine. INT64_MAX means that only the node's settings apply.
+struct EngineShare {
+    /// The number of engines among which the node's SQL memory is divided.
+    std::size_t sharer_count = 1;
+    std::int64_t memory_bytes = INT64_MAX;
+    std::int64_t spill_bytes = INT64_MAX;
+    std::int64_t columns_bytes = INT64_MAX;
+    std::int64_t cpu_percent = INT64_MAX;
+};
+
 /// Callbacks and limits for starting engines and cleaning up after them.
 struct EngineRunner {
-    /// Starts an engine for callers with these privileges (`Privileges::name`). The SQL memory
-    /// budget is divided among `sharer_count` engines. For each core, the result has kStreamsOfCore
-    /// streams, an optional handoff socket, and shared memory (ipc/shm/layout.h). Called on the
-    /// first core.
-    std::function<port::StartResult(const std::string& privileges, std::size_t sharer_count)> start;
+    /// Starts an engine for callers with these privileges (`Privileges::name`). For each core, the
+    /// result has kStreamsOfCore streams, an optional handoff socket, and shared memory
+    /// (ipc/shm/layout.h). Called on the first core.
+    std::function<port::StartResult(const std::string& privileges, const EngineShare& share)> start;
     /// Removes the temporary files of the engine with these privileges, or of all engines for
     /// nullopt. The caller ensures that these engines are not running. May block.
     std::function<void(const std::optional<std::string>& privileges)> clean_up = [](const auto&) {};
+    struct KeptDirs {
+        std::set<std::string> running;  ///< by `Privileges::name`
+        /// The number of other directories, by tenant. A missing tenant keeps none.
+        std::map<std::string, std::int64_t> counts;
+    };
+    /// Removes the least recently used directories of tenants' engines. May block.
+    std::function<void(KeptDirs kept)> trim_tenants = [](const auto&) {};
     /// Returns true while the engine binary is still being built; see `Service::is_compiling`.
     std::function<bool()> is_compiling = [] { return false; };
     /// Starts `dlog-functions`, without which SQL cannot call WebAssembly functions.
@@ -48,7 +66,9 @@ struct EngineRunner {
     gateway::Settings objects = {};
     /// The maximum number of concurrent engine processes.
     std::size_t engines_max = 1;
-    /// An engine without sessions is stopped after this time.
+    /// The number of further processes for tenants.
+    std::size_t tenant_engines_max = 0;
+    /// An idle engine is stopped after this time, and a tenant's after a tenth of it.
     Duration idle_max = seconds(300);
     /// Whether engines build column files.
     bool has_columns = true;
@@ -85,7 +105,9 @@ class EngineHost {
     /// The privileges of the current or last process (`Privileges::name`).
     [[nodiscard]] const std::string& privileges() const { return privileges_; }
     [[nodiscard]] bool has_process() const { return is_changing_ || process_.is_there(); }
-    /// When the process last had a session.
+    [[nodiscard]] std::string_view tenant() const { return access::tenant_of(privileges_); }
+    [[nodiscard]] EngineProcess& process() { return process_; }
+    /// When the process last had an active session.
     [[nodiscard]] Instant used_at() const { return used_at_; }
     /// The number of unexpected process exits.
     [[nodiscard]] std::uint64_t loss_count() const { return loss_count_; }
@@ -98,7 +120,8 @@ class EngineHost {
     [[nodiscard]] port::Task<wire::Result<void>> start(std::string privileges, std::string user);
     /// Waits until the process is neither starting nor stopping.
     [[nodiscard]] port::Task<void> settle();
-    /// Stops the process if it has been idle for `idle_min`. Returns true if no process remains.
+    /// Stops the process if it has been idle for `idle_min`, and its sessions can be suspended.
+    /// Returns true if no process remains.
     [[nodiscard]] port::Task<bool> end_if_idle(Duration idle_min);
     /// Kills the process and all its statements, and prevents restarts.
     void interrupt();
@@ -118,6 +141,8 @@ class EngineHost {
 
     [[nodiscard]] node::Core& first() const { return *settings_.cores.front(); }
     [[nodiscard]] Duration pause_before_start();
+    [[nodiscard]] EngineShare share() const;
+    [[nodiscard]] Duration idle_max() const;
     [[nodiscard]] port::Task<void> open_lanes(port::StartedProcess started);
     /// Starts on the first core, and returns there after the process and `core`'s sessions have
     /// ended.
@@ -146,7 +171,7 @@ class EngineHost {
     /// Connections (lanes) opened to the process; `ended_` counts the closed ones.
     std::size_t opened_ = 0;
     std::size_t ended_ = 0;
-    std::deque<Instant> failures_;  ///< times of recent exits during startup
+    std::vector<Instant> failures_;  ///< times of recent exits during startup
     std::uint64_t loss_count_ = 0;
     Instant used_at_;
     IdleWatch idle_watch_{*this};

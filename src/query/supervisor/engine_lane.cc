@@ -18,6 +18,7 @@
 #include "supervisor/erasure_restart.h"
 #include "supervisor/privileges.h"
 #include "supervisor/requests/topic_identity.h"
+#include "supervisor/revocations.h"
 #include "supervisor/shared_services.h"
 
 namespace dlog::supervisor {
@@ -187,17 +188,36 @@ void EngineLane::SecretWatch::fired() {
     clock.arm(*this, clock.now() + kSecretInterval);
 }
 
-void EngineLane::view_changed() {
+void EngineLane::view_changed(Revocations& revocations) {
     page_.show_version();
-    // Compute privileges once per caller, because many sessions share one.
-    std::vector<Privileges> known;
     const auto sessions = sessions_;
     for (const auto& [number, session] : sessions) {
-        const access::Caller& caller = session->caller();
-        auto now = std::ranges::find(known, caller, &Privileges::caller);
-        if (now == known.end()) now = known.emplace(now, core_, caller);
-        session->check_privileges(*now);
+        if (auto reason = revocations.find(session->privileges(), session->info().database))
+            session->end(*std::move(reason));
     }
+}
+
+std::optional<Instant> EngineLane::idle_since() {
+    // The fully privileged engine has a slot of its own, so its sessions keep nobody out.
+    bool is_needed = privileges_.empty() && !sessions_.empty();
+    for (const auto& [number, session] : sessions_) {
+        const std::optional<Instant> since = session->idle_since();
+        is_needed = is_needed || !since;
+        used_at_ = std::max(used_at_, since.value_or(used_at_));
+    }
+    return is_needed ? std::nullopt : std::optional(used_at_);
+}
+
+port::Task<bool> EngineLane::suspend_sessions() {
+    constexpr Duration kSuspensionMax = milliseconds(200);
+    const port::Gate::Hold hold = work_.enter();
+    for (const auto sessions = sessions_; const auto& [number, session] : sessions) {
+        if (const auto suspend = session->suspend; session->idle_since()) suspend();
+    }
+    const Instant deadline = core_.ports.clock.now() + kSuspensionMax;
+    while (!sessions_.empty() && co_await changed_.wait_until(core_.ports.clock, deadline)) {
+    }
+    co_return sessions_.empty();
 }
 
 void EngineLane::show_range(const std::string& topic, std::int32_t partition) {
@@ -257,9 +277,10 @@ void EngineLane::add(std::int64_t number, std::shared_ptr<EngineSession> session
     sessions_.emplace(number, std::move(session));
 }
 
-void EngineLane::forget(std::int64_t number) {
+void EngineLane::forget(std::int64_t number, bool counts_as_use) {
     sessions_.erase(number);
-    used_at_ = core_.ports.clock.now();
+    if (counts_as_use) used_at_ = core_.ports.clock.now();
+    if (sessions_.empty()) changed_.notify_all();
 }
 
 }  // namespace dlog::supervisor

@@ -34,6 +34,7 @@ namespace dlog::supervisor {
 
 class EngineLane;
 class EngineSession;
+class Revocations;
 class SharedServices;
 
 /// The state shared by all cores' connections (lanes) to one engine process. It outlives them.
@@ -87,7 +88,10 @@ class EngineLane {
     void kill(std::string reason) const { home_.process.kill(std::move(reason)); }
 
     /// Called on a new metadata snapshot. Terminates sessions whose users have lost a privilege.
-    void view_changed();
+    void view_changed(Revocations& revocations);
+    /// Suspends the idle sessions, and waits briefly for that. Returns true if no session remains.
+    [[nodiscard]] port::Task<bool> suspend_sessions();
+    [[nodiscard]] bool is_throttled() const { return home_.process.is_paused(); }
 
     /// Forwards another node's request for a table file to this engine, and returns the response.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);
@@ -108,9 +112,9 @@ class EngineLane {
     /// Whether the process keeps running without sessions to build column files.
     [[nodiscard]] bool is_standing() const { return home_.is_standing && privileges_.empty(); }
     [[nodiscard]] bool is_builder() const { return privileges_ == columnar::kBuilderName; }
-    /// The latest of these times: the lane was opened, its last session ended, or the column
-    /// builder was called.
-    [[nodiscard]] Instant used_at() const { return used_at_; }
+    /// The latest of these times: the lane was opened, a session ended or became idle, or the
+    /// column builder was called. Returns nullopt while a session needs the engine.
+    [[nodiscard]] std::optional<Instant> idle_since();
     /// Whether the process has exited or has been killed.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }
     [[nodiscard]] bool is_stopping() const { return home_.is_stopping; }
@@ -131,7 +135,7 @@ class EngineLane {
     [[nodiscard]] port::Gate::Hold enter() { return work_.enter(); }
     [[nodiscard]] std::int64_t next_number() { return ++last_number_; }
     void add(std::int64_t number, std::shared_ptr<EngineSession> session);
-    void forget(std::int64_t number);
+    void forget(std::int64_t number, bool counts_as_use);
 
     /// Set while a session's `ipc::CheckModule` request runs.
     bool is_checking_module = false;

@@ -1,6 +1,7 @@
 /// A handle to the SQL engine process, which any core may kill.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <memory>
 #include <mutex>
@@ -20,6 +21,8 @@ class EngineProcess {
     void set(std::unique_ptr<port::Process> process) {
         const std::lock_guard lock(mutex_);
         process_ = std::move(process);
+        is_paused_ = false;
+        cpu_time_ = {};
         is_killed_ = false;
     }
     /// Thread-safe. A killed process may take a while to exit.
@@ -37,6 +40,16 @@ class EngineProcess {
         const std::lock_guard lock(mutex_);
         return reason_;
     }
+    /// Returns the CPU time that the process has used since the previous call.
+    [[nodiscard]] Duration take_cpu_time() {
+        const Duration total = std::max(process_->cpu_time(), cpu_time_);
+        return total - std::exchange(cpu_time_, total);
+    }
+    void set_throttled(bool is_paused) {
+        if (is_paused_.exchange(is_paused) != is_paused) process_->set_paused(is_paused);
+    }
+    /// Thread-safe.
+    [[nodiscard]] bool is_paused() const { return is_paused_; }
     /// See `port::Process::ended`.
     [[nodiscard]] port::Task<std::string> ended(Duration patience) {
         return process_->ended(patience);
@@ -54,6 +67,8 @@ class EngineProcess {
     std::unique_ptr<port::Process> process_;
     std::string reason_;
     std::atomic<bool> is_killed_ = false;
+    std::atomic<bool> is_paused_ = false;
+    Duration cpu_time_;
 };
 
 }  // namespace dlog::supervisor

@@ -9,6 +9,7 @@
 #include "base/sqlstate.h"
 #include "columnar/build_request.h"
 #include "ipc/messages/copies.h"
+#include "metadata/tenants/settings.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -17,6 +18,8 @@
 #include "supervisor/column_policy.h"
 #include "supervisor/databases.h"
 #include "supervisor/privileges.h"
+#include "supervisor/revocations.h"
+#include "tenants/accounts.h"
 
 namespace dlog::supervisor {
 
@@ -31,10 +34,15 @@ constexpr Duration kStandingInterval = seconds(1);
 constexpr Duration kRestartPauseMin = milliseconds(500);
 constexpr Duration kRestartPauseMax = seconds(60);
 
-wire::Error no_room() {
+wire::Error no_room(std::string_view tenant) {
     return {.sqlstate = sqlstate::kTooManyConnections,
-            .message = "all SQL engines of this node are in use by users with other privileges",
-            .hint = "Try again later, or raise sql.engines.max."};
+            .message = "all SQL engines of this " +
+                       std::string(tenant.empty() ? "node" : "tenant") +
+                       " are in use by users with other privileges",
+            .hint = tenant.empty()
+                        ? "Try again later, or raise sql.engines.max."
+                        : "Grant privileges to roles instead of users. An operator can raise the "
+                          "tenant's sql.engines.max, or the node's sql.tenant.engines.max."};
 }
 
 }  // namespace
@@ -46,10 +54,15 @@ EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess acce
                 .services = services_,
                 .runner = std::move(runner),
                 .ended_counts = ended_counts_,
-                .on_end = [this] { sweeper_.wake(); }},
+                .on_end =
+                    [this] {
+                        sweeper_.wake();
+                        if (!cpu_budgets_.empty()) first().ports.spawn.spawn(trim_tenant_dirs());
+                    }},
       services_(
           settings_.cores, settings_.access, *this, [this](CoreId core) { return lanes_of(core); },
           settings_.runner.objects),
+      checked_rules_(settings_.cores.size()),
       sweeper_(
           first(), settings_.access,
           {.is_running =
@@ -58,7 +71,8 @@ EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess acce
            .have_columns = settings_.runner.has_columns}),
       views_(first(), settings_.access, *this) {
     services_.launcher = settings_.runner.launcher;
-    for (std::size_t i = 0; i <= settings_.runner.engines_max; ++i) {
+    for (std::size_t i = 0; i <= settings_.runner.engines_max + settings_.runner.tenant_engines_max;
+         ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }
 }
@@ -74,9 +88,12 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
                                                                           access::Caller caller,
                                                                           wire::SessionKind kind) {
     node::Core& core = *settings_.cores.at(home.core().value);
-    if (auto* const statement = std::get_if<wire::HttpStatement>(&kind)) {
+    if (auto* const statement = std::get_if<wire::HttpStatement>(&kind);
+        statement != nullptr && !statement->names_topics) {
         DLOG_CO_TRY_ASSIGN(statement->database,
                            co_await select_database(&core, caller, statement->database));
+    } else if (auto* const request = std::get_if<wire::ApiRequest>(&kind)) {
+        DLOG_CO_TRY_ASSIGN(request->database, co_await select_database(&core, caller, ""));
     }
     Privileges privileges(core, std::move(caller));
     ClientSession::FindLane find = [this, core = &core, name = privileges.name(),
@@ -126,6 +143,8 @@ port::Task<wire::Result<void>> EngineService::provide(std::string privileges, st
     const port::Gate::Hold hold = work_.enter();
     for (;;) {
         co_await clean_dirs();
+        while (trimming_dirs_.held() > 0 && !access::tenant_of(privileges).empty())
+            co_await trimming_dirs_.left().wait();
         if (is_stopping_) {
             co_return std::unexpected(wire::Error{.sqlstate = sqlstate::kAdminShutdown,
                                                   .message = "the node is stopping"});
@@ -142,9 +161,15 @@ port::Task<wire::Result<void>> EngineService::provide(std::string privileges, st
         }
         const std::vector<EngineHost*> hosts = hosts_for(privileges);
         const auto free = std::ranges::find(hosts, false, &EngineHost::has_process);
-        if (free != hosts.end()) co_return co_await (*free)->start(privileges, user);
+        if (free != hosts.end()) {
+            const wire::Result<void> started = co_await (*free)->start(privileges, user);
+            if (!access::tenant_of(privileges).empty() && !std::exchange(is_limiting_cpu_, true))
+                first().ports.spawn.spawn(limit_cpu());
+            co_return started;
+        }
         if (co_await make_room(hosts)) continue;
-        if (first().ports.clock.now() >= deadline) co_return std::unexpected(no_room());
+        if (first().ports.clock.now() >= deadline)
+            co_return std::unexpected(no_room(access::tenant_of(privileges)));
         co_await port::sleep_for(first().ports.clock, kRoomInterval);
     }
 }
@@ -159,6 +184,19 @@ EngineHost* EngineService::find_host(const std::string& privileges) const {
 std::vector<EngineHost*> EngineService::hosts_for(const std::string& privileges) const {
     if (privileges == columnar::kBuilderName) return {hosts_.back().get()};
     const std::size_t count = settings_.runner.engines_max;
+    if (const std::string_view tenant = access::tenant_of(privileges); !tenant.empty()) {
+        std::vector<EngineHost*> all;
+        std::vector<EngineHost*> own;
+        for (std::size_t i = count; i + 1 < hosts_.size(); ++i) {
+            all.push_back(hosts_[i].get());
+            if (hosts_[i]->has_process() && hosts_[i]->tenant() == tenant)
+                own.push_back(all.back());
+        }
+        return std::ssize(own) <
+                       metadata::tenant_limit(first().view->state(), tenant, "sql.engines.max")
+                   ? all
+                   : own;
+    }
     // The first `EngineHost` is reserved for fully privileged users, so that other users cannot
     // lock the node's owner out of SQL.
     if (privileges.empty() || count == 1) return {hosts_.front().get()};
@@ -191,7 +229,8 @@ port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffe
     LanePtr lane = find_lane(home.core(), wrapped->privileges);
     // Fall back to the fully privileged engine. Its files can be trusted, because its users could
     // modify the topic itself anyway.
-    if (lane == nullptr) lane = find_lane(home.core(), {});
+    if (lane == nullptr && access::tenant_of(wrapped->privileges).empty())
+        lane = find_lane(home.core(), {});
     if (lane == nullptr) co_return std::nullopt;
     co_return co_await lane->ask_copies(question.slice_of(wrapped->call));
 }
@@ -209,8 +248,16 @@ port::Task<std::optional<Buffer>> EngineService::call_builder(node::Core* core, 
 }
 
 void EngineService::view_changed(CoreId core) {
-    for (const auto& host : hosts_) {
-        if (const LanePtr lane = host->lane(core); lane != nullptr) lane->view_changed();
+    const node::Core& here = *settings_.cores[core.value];
+    std::optional<access::Rules> checked;
+    if (here.view != nullptr) checked = here.view->state().rules();
+    std::swap(checked, checked_rules_[core.value]);
+    Revocations revocations(here, checked ? &*checked : nullptr);
+    for (const LanePtr& lane : lanes_of(core)) lane->view_changed(revocations);
+    for (const auto suspended = services_.suspended(core);
+         const auto& [process, session] : suspended) {
+        if (auto reason = revocations.find(session->privileges, session->info.database))
+            session->end(*std::move(reason));
     }
     if (core == first().id() && seen_ != nullptr) follow_topics();
 }
@@ -235,9 +282,70 @@ void EngineService::follow_topics() {
                             views_.note_change(before, after);
                         });
     DLOG_ASSERT(always_count_ >= 0, always_count_);
+    end_deleted_tenants(previous.get());
     hosts_.front()->set_standing(always_count_ > 0 && settings_.runner.has_columns);
     views_.wake();
     changed_.notify_all();
+}
+
+void EngineService::end_deleted_tenants(const node::MetadataSnapshot* previous) {
+    const auto exists = [this](std::string_view tenant) {
+        return seen_->state().tenants().contains(tenant);
+    };
+    if (previous != nullptr &&
+        std::ranges::all_of(previous->state().tenants(),
+                            [&](const auto& one) { return exists(one.first); }))
+        return;
+    for (const auto& host : hosts_)
+        if (!host->tenant().empty() && !exists(host->tenant()))
+            host->process().kill("its tenant was deleted");
+    first().ports.spawn.spawn(trim_tenant_dirs());
+}
+
+port::Task<void> EngineService::trim_tenant_dirs() {
+    const port::Gate::Hold hold = work_.enter();
+    co_await clean_dirs();
+    while (trimming_dirs_.held() > 0) co_await trimming_dirs_.left().wait();
+    if (is_stopping_) co_return;
+    const port::Gate::Hold trimming = trimming_dirs_.enter();
+    const node::MetadataPtr view = first().view;
+    EngineRunner::KeptDirs kept;
+    for (const auto& [tenant, settings] : view->state().tenants())
+        kept.counts[tenant] = metadata::tenant_limit(view->state(), tenant, "sql.engines.max");
+    for (const auto& host : hosts_)
+        if (host->process().is_there()) kept.running.insert(host->privileges());
+    co_await first().ports.spawn.offload([&] { settings_.runner.trim_tenants(kept); });
+}
+
+port::Task<void> EngineService::limit_cpu() {
+    const port::Gate::Hold hold = work_.enter();
+    port::Clock& clock = first().ports.clock;
+    while (!is_stopping_) {
+        std::map<std::string_view, std::vector<EngineProcess*>> running;
+        for (const auto& host : hosts_)
+            if (host->process().is_there() && !host->tenant().empty())
+                running[host->tenant()].push_back(&host->process());
+        if (running.empty()) break;
+        Instant next = kNever;
+        for (const auto& [tenant, processes] : running) {
+            // The budget outlives the engines, so that a restart does not refill it.
+            tenants::CpuBudget& budget = cpu_budgets_[std::string(tenant)];
+            if (budget.next_check() <= clock.now()) {
+                Duration used;
+                for (EngineProcess* const process : processes)
+                    used = used + process->take_cpu_time();
+                budget.charge(
+                    clock.now(), used,
+                    metadata::tenant_limit(first().view->state(), tenant, "sql.cpu.percent"));
+                tenants::Accounts::of(first()).add_cpu_time(tenant, used);
+                for (EngineProcess* const process : processes)
+                    process->set_throttled(budget.is_exhausted());
+            }
+            next = std::min(next, budget.next_check());
+        }
+        (void)co_await changed_.wait_until(clock, next);
+    }
+    is_limiting_cpu_ = false;
 }
 
 port::Task<void> EngineService::keep_standing() {
@@ -300,6 +408,8 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
     sums.counter("dlog_sql_engines_lost_total",
                  "SQL engine processes that were killed or exited unexpectedly.", losses);
     sums.gauge("dlog_sql_sessions", "Open SQL sessions.", sessions);
+    sums.gauge("dlog_sql_sessions_suspended", "Idle SQL sessions that need no engine.",
+               services_.suspended_count(core));
     sums.gauge("dlog_sql_connections_lent", "Client sockets handed off to an SQL engine.", lent);
     sums.gauge("dlog_sql_index_bytes", "Memory used by indexes. Statements may reclaim it.",
                index_bytes);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +18,7 @@
 #include "supervisor/service.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_refresher.h"
+#include "tenants/cpu_budget.h"
 
 namespace dlog::supervisor {
 
@@ -74,7 +76,7 @@ class EngineService final : public Service {
                                                          Instant deadline);
     /// Returns the hosts that may run an engine with these privileges.
     [[nodiscard]] std::vector<EngineHost*> hosts_for(const std::string& privileges) const;
-    /// Stops the engine that has been idle longest. Returns false if all have sessions.
+    /// Stops the engine that has been idle longest. Returns false if all are in use.
     [[nodiscard]] static port::Task<bool> make_room(std::vector<EngineHost*> hosts);
     /// Cleans up once, before the first engine starts, and waits for any cleanup in progress.
     [[nodiscard]] port::Task<void> clean_dirs();
@@ -87,23 +89,34 @@ class EngineService final : public Service {
     [[nodiscard]] port::Task<void> keep_standing();
     [[nodiscard]] port::Task<void> sweep_columns();
     [[nodiscard]] port::Task<void> keep_views();
+    /// While any tenant has an engine, pauses those of tenants that exceed `sql.cpu.percent`.
+    [[nodiscard]] port::Task<void> limit_cpu();
+    /// Removes the files of deleted tenants, and those of a tenant's former privilege sets.
+    [[nodiscard]] port::Task<void> trim_tenant_dirs();
+    void end_deleted_tenants(const node::MetadataSnapshot* previous);
 
     ColumnCounts ended_counts_;
     const EngineSettings settings_;
     SharedServices services_;
-    /// One host for each SQL engine process, followed by one for the process that builds column
+    /// By core: the ACLs under which its sessions were last checked.
+    std::vector<std::optional<access::Rules>> checked_rules_;
+    /// `engines_max` hosts, then those of tenants, then one for the process that builds column
     /// files.
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
     // These belong to the first core.
     port::Gate work_;
     port::Gate cleaning_dirs_;
+    /// Only the engines of tenants wait for it.
+    port::Gate trimming_dirs_;
     ColumnSweeper sweeper_;
     ViewRefresher views_;
     node::MetadataPtr seen_;  ///< null before `keep_topics`
     /// The number of topics that get column files even if no statement reads them.
     std::int64_t always_count_ = 0;
     port::Notifier changed_;
+    std::map<std::string, tenants::CpuBudget> cpu_budgets_;
+    bool is_limiting_cpu_ = false;
     bool has_cleaned_dirs_ = false;
     bool is_stopping_ = false;
 };

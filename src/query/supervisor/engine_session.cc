@@ -14,8 +14,8 @@
 #include "ipc/session_messages.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "supervisor/databases.h"
 #include "supervisor/idle_waits.h"
+#include "supervisor/revocations.h"
 #include "supervisor/shared_services.h"
 #include "wire/messages.h"
 #include "wire/output.h"
@@ -98,12 +98,15 @@ wire::Response EngineSession::last_answer() const {
     return {.bytes = output.take()};
 }
 
-void EngineSession::begin(Buffer input) {
+void EngineSession::begin(Buffer input, bool saves_state) {
     DLOG_ASSERT(!is_advancing_ && !answer_);
     interrupt_.reset();
     is_advancing_ = true;
     log_.set_interrupted(false);
+    idle_since_.reset();
+    responses_seen_ = 0;
     ipc::Advance message;
+    message.saves_state = saves_state;
     message.topics_version = log_.topics_version();
     message.note = loan_.value_or(-1);
     (void)lane_->link().send({.session = number_}, message, payload_of(std::move(input)));
@@ -122,10 +125,33 @@ port::Task<wire::Response> EngineSession::advance(Buffer input) {
         }
         pause_.reset();
         wire::Response answer = co_await next_piece(std::exchange(input, {}));
+        if (answer.next == wire::Next::kInput && !answer.is_in_transaction)
+            idle_since_ = lane_->core().ports.clock.now();
         const bool is_paused = answer.pause.has_value();
         if (!interrupt_) pause_ = std::move(answer.pause);
         if (!is_paused || !answer.bytes.empty()) co_return answer;
     }
+}
+
+std::optional<Instant> EngineSession::idle_since() {
+    if (loan_) {
+        const std::uint32_t count = lane_->loans().note(*loan_).answer_count();
+        if (std::exchange(responses_seen_, count) != count)
+            idle_since_ = lane_->core().ports.clock.now();
+    }
+    return suspend && !loss_ && !may_rest() ? idle_since_ : std::nullopt;
+}
+
+port::Task<Buffer> EngineSession::save() {
+    const std::shared_ptr<EngineSession> self = shared_from_this();
+    if (loan_) (void)lane_->link().send({.session = number_}, ipc::Recall());
+    while (loan_) (void)co_await changed_.wait();
+    if (is_advancing_ || !idle_since()) co_return Buffer();
+    begin({}, true);
+    const wire::Response saved = co_await next_piece({});
+    is_saved_ = !loss_ && !saved.bytes.empty() && saved.bytes.size() <= wire::kSavedSessionBytesMax;
+    // The chunk shares a larger buffer.
+    co_return is_saved_ ? Buffer::copy_of(saved.bytes.view()) : Buffer();
 }
 
 port::Task<wire::Response> EngineSession::next_piece(Buffer input) {
@@ -207,6 +233,7 @@ port::Task<wire::Returned> EngineSession::take_back(Instant latest) {
 void EngineSession::end_handoff(wire::Returned returned) {
     const shm::Note& note = lane_->loans().note(*loan_);
     is_half_written_ = note.is_writing();
+    idle_since_ = returned.is_answering ? std::nullopt : idle_since();
     if (note.answer_count() != answers_before_commit_) has_unreported_commit_ = false;
     lane_->loans().end(*std::exchange(loan_, std::nullopt));
     is_advancing_ = returned.is_answering;
@@ -274,17 +301,6 @@ void EngineSession::lose_engine() {
     if (watcher_ != nullptr) watcher_->notify_all();
 }
 
-void EngineSession::check_privileges(const Privileges& now) {
-    if (!info_.database.empty() && !has_database(lane_->core(), info_.database)) {
-        return end({.sqlstate = sqlstate::kAdminShutdown,
-                    .message = "terminating session: its database was dropped"});
-    }
-    if (loss_ || now.includes(log_.privileges())) return;
-    end({.sqlstate = sqlstate::kAdminShutdown,
-         .message = "terminating session: its user has lost a privilege",
-         .hint = "Reconnect to continue with the remaining privileges."});
-}
-
 void EngineSession::end(wire::Error reason) {
     if (loss_) return;
     loss_ = std::move(reason);
@@ -338,9 +354,11 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
         if (!goes_on()) break;
         // A commit cannot be cancelled and has its own timeouts, so do not kill the engine for it.
-        // The same holds for a lock request that is waiting for an RPC.
+        // The same holds for a lock request that is waiting for an RPC, and for a paused engine.
         if (self->log_.is_committing() || self->node_.is_committing() || self->locks_.is_busy())
             self->interrupted_at_ = core.ports.clock.now();
+        else if (self->lane_->is_throttled())
+            self->interrupted_at_ = self->interrupted_at_ + kInterruptAgain;
         if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMax) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
@@ -355,7 +373,8 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
 
 port::Task<void> EngineSession::close() {
     const std::shared_ptr<EngineSession> self = shared_from_this();
-    lane_->forget(number_);
+    suspend = nullptr;
+    lane_->forget(number_, !is_saved_);
     (void)lane_->link().send({.session = number_}, ipc::CloseSession());
     co_await release(self);
     if (!has_cancel_key_) lane_->services().give_back(info_.process);
@@ -373,7 +392,9 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
     if (client != nullptr) {
         (void)link.send(address, ipc::to_message(user, *client));
     } else if (asked != nullptr) {
-        (void)link.send(address, ipc::to_message(user, asked->request));
+        ipc::OpenRequest message = ipc::to_message(user, asked->request);
+        message.database = asked->database;
+        (void)link.send(address, message);
     } else {
         const auto& statement = std::get<wire::HttpStatement>(kind);
         (void)link.send(address, ipc::to_message(user, statement),
@@ -385,7 +406,8 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
     lane->add(number, session);
     lane->keeper().offer(privileges);
     // The ACLs may have changed while the engine was starting.
-    session->check_privileges(Privileges(lane->core(), privileges.caller()));
+    if (auto reason = Revocations(lane->core()).find(privileges, session->info().database))
+        session->end(*std::move(reason));
     return session;
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -67,8 +68,16 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     void end(wire::Error reason);
     /// Called when the engine has exited.
     void lose_engine();
-    /// Terminates the session if its caller has lost a privilege. `now` holds the current ones.
-    void check_privileges(const Privileges& now);
+    /// Returns since when the session has waited for its client, or nullopt if it is active or is
+    /// known to need its engine.
+    [[nodiscard]] std::optional<Instant> idle_since();
+    /// Returns the session's state (`backend::Conversation::save`), or an empty buffer. It takes
+    /// back a handed-off socket. `advance` and `lend` must wait for the result.
+    [[nodiscard]] port::Task<Buffer> save();
+    /// Makes the session's owner call `save`, and close the session if that succeeds.
+    std::function<void()> suspend;
+    /// Takes over the identity of an earlier session of the same client.
+    void continue_as(contract::SessionInfo info) { info_ = std::move(info); }
 
   private:
     static port::Task<void> enforce(std::shared_ptr<EngineSession> self);
@@ -76,7 +85,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] port::Task<wire::Response> next_piece(Buffer input);
     /// Requests the next response chunk. If the client socket was handed off to the engine, the
     /// engine also reads and serves the client's later messages.
-    void begin(Buffer input);
+    void begin(Buffer input, bool saves_state = false);
     /// Takes the client socket back from the engine. The `Note` in shared memory records what the
     /// client has received.
     void end_handoff(wire::Returned returned);
@@ -121,6 +130,10 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     std::pair<bool, std::uint32_t> before_commit_;
     /// The last response ended outside a transaction, so notifications may be sent.
     bool is_at_rest_ = false;
+    /// See `idle_since`. During a handoff, it is the time at which `responses_seen_` last changed.
+    std::optional<Instant> idle_since_;
+    std::uint32_t responses_seen_ = 0;
+    bool is_saved_ = false;
     port::Gate releasing_;
     bool has_lost_engine_ = false;
     bool has_asked_ = false;  ///< The engine has sent a request for this session.

@@ -8,6 +8,7 @@
 #include "contract/writer.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/copy_origin.h"
+#include "metadata/tenants/settings.h"
 #include "record/expectation.h"
 #include "rules/topic_rules.h"
 
@@ -66,6 +67,9 @@ bool is_fenced(const client::Error& error) {
 
 contract::Error engine_error(const client::Error& error) {
     if (client::is_disk_full(error)) return disk_full();
+    if (error.code == ErrorCode::kPolicyViolation &&
+        error.detail.contains(metadata::kTenantLimitText))
+        return {.sqlstate = sqlstate::kConfigurationLimitExceeded, .message = error.detail};
     if (record::find_conflict(error.text())) {
         return {.sqlstate = sqlstate::kSerializationFailure,
                 .message = "could not serialize access due to concurrent update",

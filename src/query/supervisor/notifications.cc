@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/parse_number.h"
@@ -32,11 +33,6 @@ constexpr Duration kRetryPause = milliseconds(100);
 /// The fetch long-poll time. New records complete the fetch immediately.
 constexpr Duration kFetchWait = seconds(5);
 
-const std::string& topic_name() {
-    static const std::string name(contract::kNotificationsTopic);
-    return name;
-}
-
 /// Validates a payload, because Kafka clients can write values that NOTIFY would reject.
 bool is_payload(std::string_view text) {
     if (text.size() > contract::kPayloadBytesMax) return false;
@@ -58,22 +54,23 @@ std::int32_t sender_of(record::RecordHeaders headers) {
 }
 
 /// Returns the topic's last stable offset, or its high watermark.
-port::Task<client::Result<std::int64_t>> find_end(InternalClient* client,
+port::Task<client::Result<std::int64_t>> find_end(InternalClient* client, std::string topic,
                                                   client::Isolation isolation, Instant deadline) {
     const port::Gate::Hold hold = client->users().enter();
     std::vector<std::int32_t> partitions = {0};
     DLOG_CO_TRY_ASSIGN(const auto ends, co_await client::list_offsets(
-                                            client->cluster(), topic_name(), std::move(partitions),
+                                            client->cluster(), topic, std::move(partitions),
                                             client::kLatestOffset, deadline, isolation));
     co_return ends.at(0).offset.value;
 }
 
 }  // namespace
 
-port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* client) {
+port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* client,
+                                                               std::string topic) {
     std::vector<client::NewTopic> topics;
     // Retention is short, because only Kafka clients can read old notifications.
-    topics.push_back({.name = topic_name(),
+    topics.push_back({.name = std::move(topic),
                       .partition_count = 1,
                       .configs = {{"retention.ms", "3600000"}, {"segment.ms", "3600000"}}});
     const port::Gate::Hold hold = client->users().enter();
@@ -85,8 +82,15 @@ port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* c
     co_return std::unexpected(engine_error(result.error()));
 }
 
+Notifications::Notifications(node::Core& core, const InternalAccess& access,
+                             std::string_view tenant)
+    : core_(core),
+      access_(access),
+      topic_name_(access::in_tenant(tenant, contract::kNotificationsTopic)),
+      waiting_bytes_max_(tenant.empty() ? kCoreBytesMax : kListenerBytesMax) {}
+
 std::string Notifications::topic_id() const {
-    const node::TopicView* const topic = core_.view->find(contract::kNotificationsTopic);
+    const node::TopicView* const topic = core_.view->find(topic_name());
     return topic == nullptr ? std::string() : id_text(topic->topic->id);
 }
 
@@ -99,7 +103,7 @@ port::Task<contract::Result<void>> Notifications::listen(ListenerPtr listener, s
             "a session can listen on at most " + std::to_string(kChannelsMax) + " channels");
     }
     const EndAtInterrupt watch(*client);
-    const auto end = co_await find_end(client, client::Isolation::kReadCommitted,
+    const auto end = co_await find_end(client, topic_name(), client::Isolation::kReadCommitted,
                                        client->cluster().default_deadline());
     if (!end) co_return std::unexpected(client->error_of(end.error()));
     listener->channels.emplace(channel, *end);
@@ -143,7 +147,8 @@ port::Task<void> Notifications::catch_up(InternalClient* client) {
     const Instant deadline = clock.now() + kCatchUpMax;
     if (topic_id().empty()) co_return;
     // A commit returns even if an earlier, still open transaction hides it from the follower.
-    const auto end = co_await find_end(client, client::Isolation::kReadUncommitted, deadline);
+    const auto end =
+        co_await find_end(client, topic_name(), client::Isolation::kReadUncommitted, deadline);
     while (end && follower_ != nullptr && follower_->position < *end &&
            co_await moved_.wait_until(clock, deadline)) {
     }
@@ -250,7 +255,7 @@ void Notifications::deliver(const record::Record& record, std::set<ListenerPtr>&
         changed.insert(listener);
         if (listener->waiting_bytes > kListenerBytesMax) overflow(*listener);
     }
-    while (waiting_bytes_ > kCoreBytesMax) {
+    while (waiting_bytes_ > waiting_bytes_max_) {
         const ListenerPtr& slowest =
             *std::ranges::max_element(listeners_, {}, &Listener::waiting_bytes);
         overflow(*slowest);

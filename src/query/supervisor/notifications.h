@@ -22,8 +22,8 @@
 namespace dlog::supervisor {
 
 /// Creates the topic if it is missing. `client` must be allowed to create any topic.
-[[nodiscard]] port::Task<contract::Result<void>> provide_notifications_topic(
-    InternalClient* client);
+[[nodiscard]] port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* client,
+                                                                             std::string topic);
 
 /// One session's channels and undelivered notifications.
 struct Listener {
@@ -47,9 +47,12 @@ class Notifications {
     static constexpr std::size_t kListenerBytesMax = std::size_t{32} << 20;
     static constexpr std::size_t kCoreBytesMax = std::size_t{256} << 20;
 
-    Notifications(node::Core& core, const InternalAccess& access) : core_(core), access_(access) {}
+    /// All listeners of a tenant together have only kListenerBytesMax.
+    Notifications(node::Core& core, const InternalAccess& access, std::string_view tenant);
     Notifications(const Notifications&) = delete;
     Notifications& operator=(const Notifications&) = delete;
+
+    [[nodiscard]] const std::string& topic_name() const { return topic_name_; }
 
     /// Subscribes to notifications committed from now on. `client` looks up the start offset.
     [[nodiscard]] port::Task<contract::Result<void>> listen(ListenerPtr listener,
@@ -84,6 +87,8 @@ class Notifications {
 
     node::Core& core_;
     const InternalAccess& access_;
+    const std::string topic_name_;
+    const std::size_t waiting_bytes_max_;
     std::map<std::string, std::set<ListenerPtr>, std::less<>> by_channel_;
     std::set<ListenerPtr> listeners_;
     std::size_t waiting_bytes_ = 0;

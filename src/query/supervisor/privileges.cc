@@ -90,12 +90,14 @@ std::optional<std::string> applied_host(const access::Rules& rules, const access
 Privileges::Privileges(const node::Core& core, access::Caller caller)
     : policy_(&core.config.access), caller_(std::move(caller)) {
     // Deny everything until the node has loaded its ACLs.
-    if (core.view == nullptr) return;
+    if (core.view == nullptr || metadata::is_deleted(core.view->state(), caller_)) return;
     rules_ = core.view->state().rules();
     may_all_ = rules_.without_rules(*policy_, caller_) != access::Reason::kNoRule;
     if (may_all_) return;
     add_rules_of(caller_.principal.text());
     add_rules_of(std::string(access::kEveryUser));
+    if (!tenant().empty()) add_rules_of(access::every_user_of(tenant()));
+    administers_tenant_ = access::is_tenant_administrator(rules_, caller_);
     for (const std::string& role : rules_.roles_of(caller_)) {
         add_rules_of(std::string(access::kRoleType) + ":" + role);
     }
@@ -136,13 +138,13 @@ bool Privileges::is_limited_by(const access::Rule& denying) const {
 
 std::string Privileges::name() const {
     if (may_all_) return {};
-    std::string all;
+    std::string all = administers_tenant_ ? "administrator\n" : "";
     for (const access::Rule& rule : allowing_) all += text_of(rule);
     for (const access::Rule& rule : denying_) {
         if (is_limited_by(rule)) all += text_of(rule);
     }
     const digest::Bytes sum = digest::hash_of(digest::Hash::kSha256, as_bytes(all));
-    return hex(ByteView(sum).first(16));
+    return access::in_tenant(tenant(), hex(ByteView(sum).first(16)));
 }
 
 bool Privileges::may(Operation operation, std::string_view topic) const {
@@ -170,11 +172,13 @@ bool Privileges::oversees(const Privileges& other) const {
     };
     if (is_above_rules(*this) || is_above_rules(other)) return is_above_rules(*this);
     return may_at_cluster(Operation::kAlter) ||
+           (administers_tenant_ && tenant() == other.tenant()) ||
            (caller_.principal == other.caller_.principal && includes(other));
 }
 
 bool Privileges::includes(const Privileges& earlier) const {
     if (may_all_ || earlier.may_all_) return may_all_;
+    if (earlier.administers_tenant_ && !administers_tenant_) return false;
     const auto takes_away = [&](const access::Rule& rule) {
         return !std::ranges::binary_search(earlier.denying_, rule, comes_before) &&
                earlier.is_limited_by(rule);
@@ -188,6 +192,7 @@ std::size_t count_sets_of_privileges(const node::Core& core) {
     std::set<std::string> principals;
     for (access::Rule& rule : core.view->state().rules().matching({})) {
         if (rule.permission != access::Permission::kAllow || !counts_in_sql(rule)) continue;
+        if (!access::tenant_of_principal(rule.principal).empty()) continue;
         principals.insert(rule.is_conditional() ? rule.principal + rule.host : rule.principal);
     }
     return principals.size() + 1;

@@ -16,13 +16,21 @@ SharedServices::SharedServices(const std::vector<node::Core*>& cores, const Inte
       find_lanes_(std::move(find_lanes)),
       objects_(cores, std::move(objects)),
       locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
+      access_(access),
+      notifications_(cores.size()),
+      suspended_(cores.size()),
       names_(first_.shared),
       observed_(cores.size()),
       last_serial_(kClientSerialsMax) {
     for (node::Core* const core : cores) {
-        notifications_.push_back(std::make_unique<Notifications>(*core, access));
         committers_.push_back(std::make_unique<Committer>(*core, access, names_, observed_));
     }
+}
+
+Notifications& SharedServices::notifications(CoreId core, const std::string& tenant) {
+    return notifications_[core.value]
+        .try_emplace(tenant, first_.other(core), access_, tenant)
+        .first->second;
 }
 
 port::Task<void> SharedServices::end_lock_holder(std::int32_t process) {

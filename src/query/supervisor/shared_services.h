@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -18,6 +19,7 @@
 #include "supervisor/internal_client.h"
 #include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"
+#include "supervisor/suspended_session.h"
 
 namespace dlog::supervisor {
 
@@ -44,7 +46,14 @@ class SharedServices {
     [[nodiscard]] const gateway::Gateway& objects() const { return objects_; }
     [[nodiscard]] ObservedTimes& observed() { return observed_; }
     [[nodiscard]] Committer& committer(CoreId core) const { return *committers_[core.value]; }
-    [[nodiscard]] Notifications& notifications(CoreId core) { return *notifications_[core.value]; }
+    /// These two must be called on the core. `tenant` may be empty.
+    [[nodiscard]] Notifications& notifications(CoreId core, const std::string& tenant);
+    /// Keyed by process id.
+    using SuspendedSessions = std::map<std::int32_t, std::shared_ptr<SuspendedSession>>;
+    [[nodiscard]] SuspendedSessions& suspended(CoreId core) { return suspended_[core.value]; }
+    [[nodiscard]] std::size_t suspended_count(CoreId core) const {
+        return suspended_[core.value].size();
+    }
     [[nodiscard]] std::vector<std::shared_ptr<EngineLane>> lanes(CoreId core) const {
         return find_lanes_(core);
     }
@@ -64,7 +73,9 @@ class SharedServices {
     const FindLanes find_lanes_;
     gateway::Gateway objects_;
     AdvisoryLocks locks_;
-    std::vector<std::unique_ptr<Notifications>> notifications_;  ///< by core
+    const InternalAccess& access_;
+    std::vector<std::map<std::string, Notifications>> notifications_;  ///< by core and tenant
+    std::vector<SuspendedSessions> suspended_;                         ///< by core
     TransactionNames names_;
     ObservedTimes observed_;
     std::vector<std::unique_ptr<Committer>> committers_;  ///< by core

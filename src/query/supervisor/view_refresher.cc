@@ -215,7 +215,8 @@ port::Task<wire::Error> ViewRefresher::attempt(KeptPtr kept) {
     wire::HttpStatement statement{.text = "REFRESH MATERIALIZED VIEW " +
                                           in_quotes(kept->name, '"') +
                                           std::string(schema::kKeepingEnding),
-                                  .format = wire::RowFormat::kCsv};
+                                  .format = wire::RowFormat::kCsv,
+                                  .names_topics = true};
     auto session =
         co_await service_.connect(core_.ports.spawn, *std::move(owner), std::move(statement));
     if (!session) co_return std::move(session).error();

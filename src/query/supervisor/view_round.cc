@@ -106,9 +106,10 @@ class ViewRound {
             Member& member = members_.at(*name);
             member.lock = std::make_unique<lockmanager::Transaction>(
                 core_.part<lockmanager::LockManager>(),
-                lockmanager::Requester{.process = process_,
-                                       .user = log_.privileges().caller().principal.text(),
-                                       .is_interrupted = log_.interruption()});
+                lockmanager::Requester{
+                    .process = process_,
+                    .user = access::charged_principal(log_.privileges().caller()),
+                    .is_interrupted = log_.interruption()});
             // The timeout 0 would mean no limit.
             const std::int64_t wait_ms =
                 std::max<std::int64_t>((deadline - clock.now()).ns / milliseconds(1).ns, 1);
@@ -147,7 +148,8 @@ class ViewRound {
         wire::HttpStatement statement{.text = "REFRESH MATERIALIZED VIEW " +
                                               in_quotes(member->name, '"') + " IN ROUND '" +
                                               live::round_text(known) + "'",
-                                      .format = wire::NoRows()};
+                                      .format = wire::NoRows(),
+                                      .names_topics = true};
         DLOG_CO_TRY_ASSIGN(
             const std::unique_ptr<Session> session,
             co_await service_.connect(core_.ports.spawn, *member->owner, std::move(statement)));

@@ -61,6 +61,9 @@ struct HttpStatement {
     /// Time travel compares record timestamps instead of commit timestamps.
     bool uses_record_time = false;
     std::string database = {};  ///< as in `PostgresClient`
+    /// The node has written the statement with topic names, so it runs in the default database,
+    /// even for a tenant's user.
+    bool names_topics = false;
 };
 
 /// A Prometheus, Jaeger or Loki API request. The session returns its response and takes no input.
@@ -68,15 +71,14 @@ struct ApiRequest {
     api::Request request;
     /// The node interrupts the request if the response is not ready within this time.
     Duration time_limit;
+    std::string database = {};  ///< as in `PostgresClient`
 };
 
 /// The client, the statement or the request that a session is opened for.
 using SessionKind = std::variant<PostgresClient, HttpStatement, ApiRequest>;
 
 [[nodiscard]] inline std::string database_of(const SessionKind& kind) {
-    if (const auto* const client = std::get_if<PostgresClient>(&kind)) return client->database;
-    const auto* const statement = std::get_if<HttpStatement>(&kind);
-    return statement != nullptr ? statement->database : std::string();
+    return std::visit([](const auto& one) { return one.database; }, kind);
 }
 
 /// The state of a session after a response chunk.
@@ -85,6 +87,9 @@ enum class Next : std::uint8_t {
     kOutput,  ///< It has more output, and needs no input.
     kEnd,     ///< It has ended.
 };
+
+/// The limit on the saved state of a suspended session.
+constexpr std::size_t kSavedSessionBytesMax = 256 << 10;
 
 /// The limit of `Response::warnings`. Proxies reject responses with large headers.
 constexpr std::size_t kWarningBytesMax = 2048;

@@ -127,6 +127,12 @@ enum class TransactionState : std::uint8_t {
 
 class Client;
 
+/// The result of `currval` for one sequence, which the engine identifies by `key`.
+struct SavedValue {
+    std::string key;
+    std::int64_t value = 0;
+};
+
 /// One client's transaction and settings. Not thread-safe, except for `interrupt`.
 class Session {
   public:
@@ -141,6 +147,10 @@ class Session {
     virtual void set_client(Client* /*client*/) {}
     /// See `Log::node`.
     [[nodiscard]] virtual Node* node() { return nullptr; }
+    /// Returns what a session in another process needs to continue this idle one, or nullopt if it
+    /// has state that cannot move, such as a temporary table.
+    [[nodiscard]] virtual std::optional<std::vector<SavedValue>> save() { return std::nullopt; }
+    virtual void restore(std::span<const SavedValue> /*saved*/) {}
 };
 
 struct Options {
@@ -168,6 +178,10 @@ struct Options {
     bool uses_builder = false;
     /// This engine is the column builder. It only reads `columns_dir`.
     bool is_builder = false;
+    /// Whether an engine that `serves_always` also writes Iceberg metadata.
+    bool publishes_iceberg = true;
+    /// The limit on the total size of spill files.
+    std::int64_t spill_bytes = INT64_MAX;
 };
 
 /// Memory used by the row stores of tables with a PRIMARY KEY.

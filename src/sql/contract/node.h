@@ -175,8 +175,9 @@ class Node {
     /// Cancels a session's statement or terminates the session. Returns false if it does not exist.
     [[nodiscard]] virtual Result<bool> signal(std::int32_t process, bool is_termination) = 0;
 
-    /// Creates `kNotificationsTopic` if it is missing. Fails if the user may not write to it.
-    [[nodiscard]] virtual Result<void> prepare_to_notify() = 0;
+    /// Returns the session's `kNotificationsTopic`, of which each tenant has its own, and creates
+    /// it if it is missing. Fails if the user may not write to it.
+    [[nodiscard]] virtual Result<std::string> prepare_to_notify() = 0;
     /// Starts or stops delivery of the channel's notifications to the client.
     [[nodiscard]] virtual Result<void> set_listening(const std::string& channel, bool is_on) = 0;
     [[nodiscard]] virtual bool is_listening(const std::string& channel) = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
@@ -130,7 +131,7 @@ class Planner {
     Result<void> add(const RoleOptions& change) {
         DLOG_TRY_ASSIGN(const std::string principal,
                         change.is_new ? create(change) : principal_named(access_, change.name));
-        if (principal == access::kEveryUser || principal.starts_with("Group:")) {
+        if (is_public(principal) || principal.starts_with("Group:")) {
             return fail(sqlstate::kUndefinedObject, "\"" + principal + "\" is not a user or role");
         }
         DLOG_TRY(set_login(change, principal));
@@ -155,7 +156,7 @@ class Planner {
                 continue;
             }
             if (!principal) return std::unexpected(principal.error());
-            if (*principal == access::kEveryUser)
+            if (is_public(*principal))
                 return fail(sqlstate::kUndefinedObject, "PUBLIC cannot be dropped");
             const std::string bare = bare_name(*principal);
             const std::string user = is_role(*principal) ? "User:" + bare : *principal;
@@ -173,6 +174,17 @@ class Planner {
     }
 
     Result<Plan> finish(Access& access) {
+        const std::string_view tenant = access::tenant_of(access_.caller);
+        const auto leaves_tenant = [&](const Step& step) {
+            return std::ranges::any_of(step.rules, [&](const Rule& rule) {
+                return access::tenant_of_rule(rule) != tenant;
+            });
+        };
+        if (!tenant.empty() && std::ranges::any_of(plan_.steps, leaves_tenant)) {
+            return fail(sqlstate::kInsufficientPrivilege,
+                        "permission denied to grant privileges outside the tenant",
+                        "Instead of SUPERUSER, grant the role administrators.");
+        }
         if (access.rules.size() > 0 && is_open()) {
             return fail(sqlstate::kObjectNotInPrerequisiteState,
                         "this would remove the last ACL and give every user full access",
@@ -304,7 +316,9 @@ class Planner {
 
     /// Returns an empty name for a table that exists only in the transaction.
     [[nodiscard]] Result<std::string> table_named(const std::string& name) const {
-        if (scope_.tables.contains(name) || name == contract::kNotificationsTopic) return name;
+        if (name == contract::kNotificationsTopic)
+            return access::in_tenant(access::tenant_of(access_.caller), name);
+        if (scope_.tables.contains(name)) return name;
         const auto is_alike = [&](const auto& table) {
             return equal_ignoring_case(table.first, name);
         };
@@ -507,7 +521,7 @@ class Planner {
 
     [[nodiscard]] Result<std::string> member_named(const std::string& name) const {
         DLOG_TRY_ASSIGN(const std::string principal, principal_named(access_, name));
-        if (principal == access::kEveryUser)
+        if (is_public(principal))
             return fail(sqlstate::kInvalidGrantOperation, "PUBLIC cannot be a member of a role");
         if (!is_role(principal)) return principal;
         const std::string user = "User:" + bare_name(principal);
@@ -517,7 +531,7 @@ class Planner {
     }
 
     Result<std::string> create(const RoleOptions& change) {
-        const std::string& name = change.name;
+        std::string name = change.name;
         const bool is_typed =
             name.starts_with("User:") || name.starts_with("Group:") || is_role(name);
         if (name.empty() || is_typed || name == access::kWildcard || name == "none" ||
@@ -525,6 +539,9 @@ class Planner {
             return fail(sqlstate::kReservedName,
                         "role name \"" + printable(name) + "\" is reserved");
         }
+        name = qualified_name(access_, name);
+        if (name != change.name)
+            warn(sqlstate::kSuccessfulCompletion, "the role's full name is \"" + name + '"');
         const bool can_login = change.can_login.value_or(false);
         // A user that appears only in ACLs may still be created with a password.
         const bool exists = access_.users.contains(name) ||
@@ -604,6 +621,14 @@ Result<Plan> plan_statement(const Statement& statement, const Scope& scope, Acce
     Planner planner(scope, access);
     DLOG_TRY(std::visit([&](const auto& change) { return planner.add(change); }, statement.action));
     return planner.finish(access);
+}
+
+bool sets_own_password(const Statement& statement, const access::Caller& caller) {
+    const auto* const change = std::get_if<RoleOptions>(&statement.action);
+    return change != nullptr && !change->is_new && change->password && !change->can_login &&
+           !change->is_super && change->roles.empty() && change->members.empty() &&
+           (change->name.empty() ||
+            qualified_name({.caller = caller}, change->name) == caller.principal.name);
 }
 
 }  // namespace dlog::grants

@@ -51,4 +51,7 @@ struct Scope {
 [[nodiscard]] contract::Result<Plan> plan_statement(const Statement& statement, const Scope& scope,
                                                     Access& access);
 
+/// True if the statement only sets the caller's own password.
+[[nodiscard]] bool sets_own_password(const Statement& statement, const access::Caller& caller);
+
 }  // namespace dlog::grants

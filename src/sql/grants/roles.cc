@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "access/tenant.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "contract/role_oid.h"
@@ -42,7 +43,7 @@ access::Caller grantee_of(const access::Rule& rule) {
 
 bool is_known_user(const Access& access, const std::string& name) {
     const access::Caller user{.principal = {.name = name}};
-    if (name == access::kWildcard) return false;
+    if (is_public(user.principal.text())) return false;
     return access.users.contains(name) || user.principal == access.caller.principal ||
            std::ranges::count(access.policy.super_users, user.principal) > 0 ||
            !access.rules.roles_of(user).empty() ||
@@ -72,7 +73,7 @@ std::set<std::string> all_principals(const Access& access) {
         });
     });
     for (access::Rule& rule : access.rules.matching({.permission = access::Permission::kAllow})) {
-        if (rule.principal != access::kEveryUser) principals.insert(std::move(rule.principal));
+        if (!is_public(rule.principal)) principals.insert(std::move(rule.principal));
     }
     return principals;
 }
@@ -96,7 +97,12 @@ using Grants = std::map<std::pair<std::string, std::string>, contract::TablePriv
 /// Adds the grants of one principal. `count` is the number of pairs of ACL and table seen so far.
 Result<void> add_grants(const Access& access, const Tables& tables, const std::string& principal,
                         Grants& found, std::size_t& count) {
-    const std::string grantee = shown_name(principal);
+    const std::string grantee = shown_name(is_public(principal) ? access::kEveryUser : principal);
+    // Like a superuser's, these privileges are not grants that a dump should repeat.
+    const std::string_view tenant = access::tenant_of_principal(principal);
+    if (!tenant.empty() &&
+        principal == "Role:" + access::in_tenant(tenant, access::kAdministratorsRole))
+        return {};
     for (const access::Rule& rule :
          access.rules.matching({.resource_type = ResourceType::kTopic,
                                 .principal = principal,
@@ -135,8 +141,43 @@ bool is_administrator(const Access& access, const access::Caller& caller) {
                             access::kClusterName);
 }
 
-Result<std::string> principal_named(const Access& access, const std::string& name) {
-    if (name.empty()) return access.caller.principal.text();
+bool is_public(std::string_view principal) {
+    return principal == access::every_user_of(access::tenant_of_principal(principal));
+}
+
+std::string qualified_name(const Access& access, const std::string& name) {
+    const std::string_view tenant = access::tenant_of(access.caller);
+    const std::size_t start =
+        name.starts_with("User:") || name.starts_with("Role:") ? name.find(':') + 1 : 0;
+    const std::string bare = name.substr(start);
+    return access::tenant_of(bare) == tenant
+               ? name
+               : name.substr(0, start) + access::in_tenant(tenant, bare);
+}
+
+void confine_to_tenant(Access& access) {
+    const std::string tenant(access::tenant_of(access.caller));
+    if (tenant.empty()) return;
+    const access::Rules all = std::exchange(access.rules, {});
+    access.policy = {};
+    std::erase_if(access.users,
+                  [&](const auto& user) { return access::tenant_of(user) != tenant; });
+    for (const access::Rule& rule : all.matching({.tenant = tenant})) access.rules.add(rule);
+    for (const access::Rule& rule : all.matching({.principal = std::string(access::kEveryUser)}))
+        access.rules.add(rule);
+    all.roles().visit_all([&](std::string_view role, const access::NameSet& members) {
+        if (access::tenant_of(role) != tenant) return true;
+        access.rules.add_role(role);
+        return members.visit_all([&](std::string_view member, std::monostate) {
+            access.rules.add_member(role, member);
+            return true;
+        });
+    });
+}
+
+Result<std::string> principal_named(const Access& access, const std::string& written) {
+    if (written.empty()) return access.caller.principal.text();
+    const std::string name = qualified_name(access, written);
     const auto typed = access::parse_principal(name);
     if (typed && (typed->type == access::kUserType || typed->type == access::kGroupType))
         return name;
@@ -188,6 +229,7 @@ Result<std::vector<contract::TablePrivileges>> list_grants(const Access& access,
     std::set<std::string> principals =
         may_see_all ? all_principals(access) : own_principals(access);
     principals.emplace(access::kEveryUser);
+    principals.insert(access::every_user_of(access::tenant_of(access.caller)));
     Grants found;
     std::size_t count = 0;
     for (const std::string& principal : principals) {
@@ -200,19 +242,21 @@ Result<std::vector<contract::TablePrivileges>> list_grants(const Access& access,
 
 Result<contract::UserPrivileges> privileges_of(const Access& access, const Tables& tables,
                                                const std::string& role, bool may_see_all) {
-    access::Caller caller = caller_of(access::kEveryUser);
+    access::Caller caller = caller_of(access::every_user_of(access::tenant_of(access.caller)));
+    const std::string full_name = qualified_name(access, role);
     if (role == contract::kOwnerName && !(may_see_all && principal_named(access, role))) {
         caller.is_owner = true;
     } else if (role != "public") {
         // Do not reveal to unprivileged callers which users exist.
-        if (!may_see_all && !own_principals(access).contains("Role:" + role)) {
+        if (!may_see_all && !own_principals(access).contains("Role:" + full_name)) {
             return std::unexpected(no_such_role(role));
         }
         DLOG_TRY_ASSIGN(const std::string principal,
                         principal_named(access, may_see_all ? role : "Role:" + role));
         caller = caller_of(principal);
         // A role with LOGIN is also a user, which may have further roles.
-        if (may_see_all && access.users.contains(role)) caller = caller_of("User:" + role);
+        if (may_see_all && access.users.contains(full_name))
+            caller = caller_of("User:" + full_name);
     }
     const auto may = [&](Operation operation, const std::string& table) {
         return access.rules.may(access.policy, caller, operation, ResourceType::kTopic, table);

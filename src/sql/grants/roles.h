@@ -58,4 +58,14 @@ struct Access {
                                                                        const std::string& role,
                                                                        bool may_see_all);
 
+/// True for `User:*`, and for the principal that matches all users of a tenant.
+[[nodiscard]] bool is_public(std::string_view principal);
+
+/// Adds the prefix of the caller's tenant to a user or role name that lacks it. So a tenant cannot
+/// name another's roles, and its PUBLIC means its own users.
+[[nodiscard]] std::string qualified_name(const Access& access, const std::string& name);
+
+/// If the caller belongs to a tenant, removes the users, roles and ACLs that do not concern it.
+void confine_to_tenant(Access& access);
+
 }  // namespace dlog::grants

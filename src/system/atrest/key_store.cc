@@ -65,7 +65,7 @@ Task<KeyStore::Keys> KeyStore::load_in_turn(Mode mode) {
         if (mode == Mode::kCreate) DLOG_CO_TRY(co_await add_key());
         co_return keys_;
     }
-    // Another node may have started to use the store since the first listing.
+    // List the key files again: a concurrent writer may have created them.
     DLOG_CO_TRY(co_await read_files());
     if (keys_ != nullptr) co_return keys_;
     co_return denied(

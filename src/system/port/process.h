@@ -19,6 +19,10 @@ class Process {
     virtual ~Process() = default;
     /// Kills the process immediately.
     virtual void kill() = 0;
+    /// The CPU time of all its threads so far, or zero if that is unknown.
+    [[nodiscard]] virtual Duration cpu_time() { return {}; }
+    /// Stops or continues all its threads. Only a process with a `cpu_time` supports this.
+    virtual void set_paused(bool /*is_paused*/) {}
     /// Waits for the process to exit, and kills it after `patience`. Returns the exit reason, such
     /// as "exit status 1" or "signal 9 (Killed)". Await this once before destruction, on the core
     /// that started the process.

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <ctime>
 #include <mutex>
 #include <string_view>
 
@@ -37,10 +38,17 @@ class ChildProcess final : public port::Process {
     ChildProcess(Loop& loop, pid_t pid) : loop_(loop), pid_(pid) {}
     ~ChildProcess() override { DLOG_ASSERT(has_ended_, pid_); }
 
-    void kill() override {
-        // Once the child is reaped, another process may reuse its PID.
+    void kill() override { send(SIGKILL); }
+    void set_paused(bool is_paused) override { send(is_paused ? SIGSTOP : SIGCONT); }
+
+    Duration cpu_time() override {
         const std::lock_guard lock(mutex_);
-        if (!has_ended_) ::kill(pid_, SIGKILL);
+        clockid_t clock = 0;
+        timespec time{};
+        if (has_ended_ || ::clock_getcpuclockid(pid_, &clock) != 0 ||
+            ::clock_gettime(clock, &time) != 0)
+            return {};
+        return seconds(time.tv_sec) + nanoseconds(time.tv_nsec);
     }
 
     port::Task<std::string> ended(Duration patience) override {
@@ -55,6 +63,12 @@ class ChildProcess final : public port::Process {
     }
 
   private:
+    void send(int signal) {
+        // Once the child is reaped, another process may reuse its PID.
+        const std::lock_guard lock(mutex_);
+        if (!has_ended_) ::kill(pid_, signal);
+    }
+
     bool look() {
         const std::lock_guard lock(mutex_);
         const pid_t ended = ::waitpid(pid_, &status_, WNOHANG);

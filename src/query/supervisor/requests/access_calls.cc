@@ -104,10 +104,27 @@ port::Task<client::Result<void>> make(client::Cluster& cluster, const Step& step
 
 }  // namespace
 
-bool AccessCalls::may_at_cluster(Operation operation) const {
-    const Privileges& privileges = log_.privileges();
-    return privileges.may_at_cluster(operation) &&
-           Privileges(log_.core(), privileges.caller()).may_at_cluster(operation);
+bool AccessCalls::may_administer(Operation operation) const {
+    const auto allows = [&](const Privileges& one) {
+        return one.administers_tenant() || one.may_at_cluster(operation);
+    };
+    return allows(log_.privileges()) && allows(Privileges(log_.core(), log_.privileges().caller()));
+}
+
+// A compromised engine could set the password of any of its users. That must not yield privileges
+// on the cluster that the engine's other users may lack.
+bool AccessCalls::may_set_own_password() const {
+    using enum access::ResourceType;
+    const node::Core& core = log_.core();
+    const access::Caller& caller = log_.privileges().caller();
+    const auto has = [&](Operation operation, access::ResourceType type) {
+        return access::tenant_of(caller).empty() &&
+               core.view->state().rules().may_any(core.config.access, caller, operation, type);
+    };
+    return metadata::may_change_own_password(core.view->state(), caller) &&
+           !has(Operation::kDescribeConfigs, kCluster) &&
+           !has(Operation::kClusterAction, kCluster) && !has(Operation::kCreateTokens, kUser) &&
+           !has(Operation::kDescribeTokens, kUser);
 }
 
 grants::Access AccessCalls::present_access() const {
@@ -119,13 +136,15 @@ grants::Access AccessCalls::present_access() const {
         access.users.emplace_hint(access.users.end(), name);
         return true;
     });
+    grants::confine_to_tenant(access);
     return access;
 }
 
 grants::Tables AccessCalls::tables(bool is_only_known) const {
     grants::Tables tables;
+    const std::string_view tenant = log_.privileges().tenant();
     for (const auto& [id, view] : log_.core().view->topics()) {
-        if (view->is_hidden()) continue;
+        if (view->is_hidden() || (!tenant.empty() && view->tenant != tenant)) continue;
         if (is_only_known && !log_.may(Operation::kDescribe, view->topic->name)) continue;
         grants::Table& table = tables[view->topic->name];
         table.is_keyed = metadata::model_of(view->topic->configs) != "log";
@@ -139,20 +158,20 @@ grants::Tables AccessCalls::tables(bool is_only_known) const {
 }
 
 std::vector<contract::Role> AccessCalls::roles() const {
-    return grants::list_roles(present_access(), may_at_cluster(Operation::kDescribe));
+    return grants::list_roles(present_access(), may_administer(Operation::kDescribe));
 }
 
 Result<std::vector<contract::TablePrivileges>> AccessCalls::grants() const {
     grants::Tables relations = tables(true);
     std::erase_if(relations, [](const auto& one) { return !one.second.object.empty(); });
-    return grants::list_grants(present_access(), relations, may_at_cluster(Operation::kDescribe));
+    return grants::list_grants(present_access(), relations, may_administer(Operation::kDescribe));
 }
 
 Result<contract::UserPrivileges> AccessCalls::privileges_of(const std::string& role) const {
     const Privileges& own = log_.privileges();
     if (!role.empty() && role != own.caller().principal.name) {
         return grants::privileges_of(present_access(), tables(true), role,
-                                     may_at_cluster(Operation::kDescribe));
+                                     may_administer(Operation::kDescribe));
     }
     contract::UserPrivileges privileges{.may_create = own.may_create_some()};
     for (const auto& [name, table] : tables(true)) {
@@ -185,9 +204,14 @@ Result<std::vector<contract::Error>> AccessCalls::stage(const ipc::StageAccess& 
     const auto earlier_count = static_cast<std::size_t>(question.earlier_count);
     if (!statement || earlier_count > staged_.size()) return std::unexpected(out_of_step());
     // Authorize first, so that errors do not reveal which roles and tables exist.
-    if (!may_at_cluster(Operation::kAlter)) {
+    const bool is_own_password = grants::sets_own_password(*statement, log_.privileges().caller());
+    if (!may_administer(Operation::kAlter) && !(is_own_password && may_set_own_password())) {
         access_.note_rejection(log_.core().id(), log_.privileges().caller(), statement->tag);
-        return std::unexpected(not_administrator());
+        contract::Error error = not_administrator();
+        if (!log_.privileges().tenant().empty())
+            error.detail = "This requires the role administrators.";
+        if (is_own_password) error.hint = "Change your password with `dlog user add`.";
+        return std::unexpected(std::move(error));
     }
     if (earlier_count < staged_.size() || !after_staged_) {
         staged_.resize(earlier_count);

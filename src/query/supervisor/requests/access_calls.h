@@ -43,8 +43,10 @@ class AccessCalls {
         std::size_t bytes = 0;
     };
 
-    /// Returns whether the ACLs allow the operation now, and also did when the session started.
-    [[nodiscard]] bool may_at_cluster(access::Operation operation) const;
+    /// Returns whether the user has the privilege on the cluster, or administers its tenant, both
+    /// now and when the session started.
+    [[nodiscard]] bool may_administer(access::Operation operation) const;
+    [[nodiscard]] bool may_set_own_password() const;
     [[nodiscard]] grants::Tables tables(bool is_only_known) const;
     /// Plans the transaction's uncommitted role and privilege statements against the current ACLs.
     /// The resulting ACLs are left in `access`.

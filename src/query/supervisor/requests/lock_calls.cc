@@ -108,9 +108,10 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     DLOG_CO_TRY_ASSIGN(const lockmanager::LockCall call, check(*request));
     if (!transactions_.contains(request->transaction)) {
         if (transactions_.size() >= kLockingTransactionsMax) co_return invalid_lock_request();
-        lockmanager::Requester requester{.process = process_,
-                                         .user = log_.privileges().caller().principal.text(),
-                                         .is_interrupted = log_.interruption()};
+        lockmanager::Requester requester{
+            .process = process_,
+            .user = access::charged_principal(log_.privileges().caller()),
+            .is_interrupted = log_.interruption()};
         transactions_.emplace(request->transaction,
                               std::make_shared<Open>(log_.core().part<lockmanager::LockManager>(),
                                                      std::move(requester)));

@@ -412,10 +412,11 @@ port::Task<contract::Result<ipc::Appended>> LogCalls::write_with_lock(
             .topic = find_expected(core_, topic.name, topic.id, topic.version).value()->topic->id,
             .options = {.mode = locking::kNoKeyExclusive},
             .may_wait = false};
-        lockmanager::Transaction locks(core_.part<lockmanager::LockManager>(),
-                                       {.process = process_,
-                                        .user = log_.privileges().caller().principal.text(),
-                                        .is_interrupted = log_.interruption()});
+        lockmanager::Transaction locks(
+            core_.part<lockmanager::LockManager>(),
+            {.process = process_,
+             .user = access::charged_principal(log_.privileges().caller()),
+             .is_interrupted = log_.interruption()});
         const ByteView keys[] = {*record.key};
         const auto locked = co_await locks.lock_rows(call, keys);
         // DDL may have ended just before the grant, so the definition is checked again.

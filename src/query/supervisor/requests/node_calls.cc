@@ -1,6 +1,7 @@
 #include "supervisor/requests/node_calls.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -8,6 +9,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "digest/hash.h"
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "port/spawn.h"
@@ -89,6 +91,26 @@ port::Task<void> NodeCalls::serve_request(NodeCalls* self, FromEngine question) 
     (void)link.send(question.address, ipc::to_message(error));
 }
 
+const std::string& NodeCalls::tenant() {
+    if (tenant_) return *tenant_;
+    const bool is_tenants = lane_.core().view->state().tenants().contains(info_.database);
+    return tenant_.emplace(is_tenants ? info_.database : log_.privileges().tenant());
+}
+
+Notifications& NodeCalls::notifications() {
+    return lane_.services().notifications(lane_.core().id(), tenant());
+}
+
+// No engine knows the mask, so a tenant cannot choose a key that collides with another's.
+contract::Lock NodeCalls::masked(contract::Lock lock) {
+    if (tenant().empty()) return lock;
+    const digest::Bytes mask =
+        digest::hmac(digest::Hash::kSha256, as_bytes(lane_.core().view->state().secret()),
+                     as_bytes("advisory locks of " + tenant()));
+    lock.key ^= load_big_endian<std::int64_t>(mask.data());
+    return lock;
+}
+
 port::Hop NodeCalls::go_to_locks() const {
     return port::hop(lane_.core().ports.spawn, lane_.services().first().id());
 }
@@ -102,8 +124,8 @@ port::Task<void> NodeCalls::return_from_locks() {
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
     LockRequest request{.process = info_.process,
-                        .user = log_.privileges().caller().principal.text(),
-                        .lock = ipc::lock_in(question),
+                        .user = access::charged_principal(log_.privileges().caller()),
+                        .lock = masked(ipc::lock_in(question)),
                         .is_for_transaction = question.is_for_transaction,
                         .wait = milliseconds(std::max(question.wait_ms, 0)),
                         .is_interrupted = log_.interruption()};
@@ -115,9 +137,9 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ReleaseLock question) {
+    const contract::Lock lock = masked(ipc::lock_in(question));
     co_await go_to_locks();
-    const bool had_lock =
-        co_await lane_.services().locks().release(info_.process, ipc::lock_in(question), false);
+    const bool had_lock = co_await lane_.services().locks().release(info_.process, lock, false);
     co_await return_from_locks();
     co_return truth(had_lock);
 }
@@ -130,9 +152,21 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::ReleaseLocks question) {
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ListLocks /*question*/) {
+    const bool has_tenants = !lane_.core().view->state().tenants().empty();
     co_await go_to_locks();
-    const auto locks = lane_.services().locks().table().list(kListedLocksMax);
+    auto locks = lane_.services().locks().table().list(has_tenants ? SIZE_MAX : kListedLocksMax);
     co_await return_from_locks();
+    if (locks.empty() || !has_tenants) co_return ipc::to_message(locks);
+    // The keys of other tenants would reveal their masks.
+    std::set<std::int32_t> peers;
+    const auto sessions =
+        co_await list_sessions(&lane_.services(), &lane_.core(), &log_.privileges());
+    for (const contract::SessionInfo& session : sessions)
+        if (session.database == info_.database) peers.insert(session.process);
+    std::erase_if(locks, [&](const auto& one) { return !peers.contains(one.process); });
+    if (locks.size() > kListedLocksMax) locks.resize(kListedLocksMax);
+    const std::int64_t mask = masked({}).key;
+    for (contract::SessionLock& one : locks) one.lock.key ^= mask;
     co_return ipc::to_message(locks);
 }
 
@@ -162,27 +196,26 @@ port::Task<contract::Result<void>> NodeCalls::provide_topic(contract::Result<voi
         }
         co_return allowed;
     }
-    if (lane_.core().view->find(contract::kNotificationsTopic) != nullptr) co_return {};
+    if (lane_.core().view->find(notifications().topic_name()) != nullptr) co_return {};
     const std::unique_ptr<InternalClient> client = log_.make_writing_client();
     contract::Result<void> provided;
     {
         const EndAtInterrupt watch(*client);
-        provided = co_await provide_notifications_topic(client.get());
+        provided = co_await provide_notifications_topic(client.get(), notifications().topic_name());
     }
     co_await client->close();
     co_return provided;
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::PrepareToNotify /*question*/) {
-    DLOG_CO_TRY(co_await provide_topic(log_.check_write(contract::kNotificationsTopic)));
-    co_return ipc::Done();
+    DLOG_CO_TRY(co_await provide_topic(log_.check_write(notifications().topic_name())));
+    co_return ipc::NotificationsTopic{.name = notifications().topic_name()};
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
-    Notifications& notifications = lane_.services().notifications(lane_.core().id());
     const std::string key = contract::channel_key(question.name, info_.database);
     if (!question.is_on) {
-        if (listener_ != nullptr) notifications.unlisten(listener_, key);
+        if (listener_ != nullptr) notifications().unlisten(listener_, key);
         co_return ipc::Done();
     }
     if (!on_notification_ || question.name.size() > contract::kChannelBytesMax ||
@@ -190,12 +223,12 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
         co_return contract::fail(sqlstate::kInvalidParameterValue,
                                  "invalid channel name, or this session cannot LISTEN");
     }
-    DLOG_CO_TRY(co_await provide_topic(log_.check_read(contract::kNotificationsTopic)));
+    DLOG_CO_TRY(co_await provide_topic(log_.check_read(notifications().topic_name())));
     if (listener_ == nullptr) {
         listener_ = std::make_shared<Listener>();
         listener_->on_change = on_notification_;
     }
-    DLOG_CO_TRY(co_await notifications.listen(listener_, key, &log_.client()));
+    DLOG_CO_TRY(co_await notifications().listen(listener_, key, &log_.client()));
     co_return ipc::Done();
 }
 
@@ -277,12 +310,12 @@ bool NodeCalls::has_lost_notifications() const {
 }
 
 port::Task<void> NodeCalls::catch_up() {
-    co_await lane_.services().notifications(lane_.core().id()).catch_up(&log_.client());
+    co_await notifications().catch_up(&log_.client());
 }
 
 Buffer NodeCalls::take_notifications() {
     if (listener_ == nullptr || listener_->waiting.empty()) return {};
-    return lane_.services().notifications(lane_.core().id()).take(*listener_);
+    return notifications().take(*listener_);
 }
 
 port::Task<void> NodeCalls::close() {
@@ -290,7 +323,7 @@ port::Task<void> NodeCalls::close() {
     while (calls_.held() > 0) co_await calls_.left().wait();
     if (const auto listener = std::exchange(listener_, nullptr)) {
         listener->on_change = nullptr;
-        lane_.services().notifications(lane_.core().id()).remove(listener);
+        notifications().remove(listener);
     }
 }
 

@@ -18,6 +18,7 @@
 namespace dlog::supervisor {
 
 class EngineLane;
+class Notifications;
 struct Listener;
 
 /// Every request is authorized as the session's user, whatever the engine claims. Belongs to its
@@ -81,6 +82,13 @@ class NodeCalls {
     /// Creates the notifications topic if needed. `allowed` is the result of the user's ACL check.
     [[nodiscard]] port::Task<contract::Result<void>> provide_topic(contract::Result<void> allowed);
 
+    /// Returns the tenant of the user or of the database. It is fixed at the first call.
+    [[nodiscard]] const std::string& tenant();
+    [[nodiscard]] Notifications& notifications();
+    /// Converts between the session's lock and the node's, in either direction.
+    [[nodiscard]] contract::Lock masked(contract::Lock lock);
+
+    std::optional<std::string> tenant_;
     EngineLane& lane_;
     NodeLog& log_;
     const contract::SessionInfo& info_;

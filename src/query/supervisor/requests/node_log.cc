@@ -219,8 +219,10 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.partition_count = view.partition_count();
     topic.schema = as_bytes(setting_of(view, schema::kSetting));
     // A continuous query from an untrusted backup must not be able to add a WireGuard peer.
-    topic.is_internal = view.is_internal || topic.name == contract::kNotificationsTopic ||
-                        topic.name == access::kTunnelTopicName;
+    topic.is_internal =
+        view.is_internal ||
+        topic.name == access::in_tenant(view.tenant, contract::kNotificationsTopic) ||
+        topic.name == access::kTunnelTopicName;
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;
@@ -233,6 +235,9 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.columns = static_cast<std::int8_t>(is_remote_iceberg_table(*core_.view, view)
                                                  ? contract::ColumnPolicy::kAuto
                                                  : column_policy_of(view));
+    // A tenant must not be able to give work to other engines, or to the column builder.
+    if (!view.tenant.empty() && view.tenant != privileges_.tenant())
+        topic.columns = static_cast<std::int8_t>(contract::ColumnPolicy::kNever);
     topic.cleanup_generation = view.topic->cleanup_generation;
     topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
     topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
