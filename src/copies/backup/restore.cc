@@ -18,6 +18,7 @@
 #include "base/joined.h"
 #include "base/time_text.h"
 #include "client/admin/access.h"
+#include "metadata/settings/retention_lock.h"
 #include "port/clock.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
@@ -94,6 +95,9 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
     }
     if (saved.group_settings && present.group_settings) {
         for (const auto& [group, own] : *present.group_settings) saved.group_settings->erase(group);
+    }
+    if (saved.tenants && present.tenants) {
+        for (const auto& [name, own] : *present.tenants) saved.tenants->erase(name);
     }
     if (saved.client_metrics && present.client_metrics) {
         for (const auto& [name, own] : *present.client_metrics) saved.client_metrics->erase(name);
@@ -754,9 +758,7 @@ void Restorer::note_surprises(const Plan& plan) {
         has_expired = has_expired || (expires && newest != kNoTimestamp &&
                                       at_.ports.clock.wall_now().ms - newest.ms > retention_ms);
     }
-    const bool is_protected =
-        topic.settings.contains("legal.hold") || topic.settings.contains("retention.lock.until");
-    if (has_expired && !is_protected) {
+    if (has_expired && metadata::protected_age_ms(topic.settings) == 0) {
         at_.observer.noted(topic.name + " has records that are older than its retention.ms, so " +
                            "the cluster deletes them soon; restore with -c retention.ms=-1 to " +
                            "keep them");

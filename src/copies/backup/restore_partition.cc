@@ -7,6 +7,7 @@
 #include "backup/source.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
+#include "metadata/settings/retention_lock.h"
 #include "record/reader.h"
 
 namespace dlog::backup {
@@ -29,6 +30,10 @@ class PartitionRestorer {
 
     Task<Result<void>> run(const Ending* ending) {
         DLOG_CO_TRY(co_await send({}));
+        const Offset truncated_end = copy_.definition.truncated_end(saved_.number);
+        const Offset start = std::max(saved_.start, std::min(truncated_end, ending->end));
+        // The start of a locked or held partition can move only while it has no records.
+        if (metadata::protected_age_ms(copy_.definition.settings) > 0) early_start_ = start;
         const BatchSink sink = [&](Buffer batches, Offset /*end*/) {
             return append(std::move(batches), ending->whole_end);
         };
@@ -55,9 +60,13 @@ class PartitionRestorer {
             DLOG_CO_TRY(co_await transfer::complete_tree(
                 cluster_, {copy_.definition.name, saved_.number}, copy_.source, pieces));
         }
-        const Offset truncated_end = copy_.definition.truncated_end(saved_.number);
-        const Offset start = std::max(saved_.start, std::min(truncated_end, position_));
         if (start_ < start) DLOG_CO_TRY(co_await send({.to = position_, .start = start}));
+        if (start_ < start) {
+            co_return failed(
+                client::partition_text(copy_.definition.name, saved_.number) +
+                    " is locked or held, and has records that were deleted before the backup",
+                "restore it under another name with --as");
+        }
         co_return {};
     }
 
@@ -87,6 +96,8 @@ class PartitionRestorer {
         append.source = copy_.source;
         append.compacted_end = compacted_end_;
         if (append.to != kNoOffset) append.from = position_;
+        if (append.to != kNoOffset && start_ < early_start_)
+            append.start = std::min(early_start_, append.to);
         const bool must_move = append.to > position_;
         DLOG_CO_TRY_ASSIGN(
             const client::CopyRange range,
@@ -107,6 +118,8 @@ class PartitionRestorer {
     /// The start and end offsets of the restored partition.
     Offset start_;
     Offset position_;
+    /// Each append moves the start toward this offset.
+    Offset early_start_ = kNoOffset;
     /// The GC threshold of the segment that is being restored.
     Offset compacted_end_;
 };

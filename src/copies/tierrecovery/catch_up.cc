@@ -8,6 +8,7 @@
 #include "base/hybrid_conversions.h"
 #include "base/result.h"
 #include "metadata/mirror_source.h"
+#include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
@@ -106,6 +107,7 @@ class Round {
         return now != nullptr &&
                metadata::mirror_source_of(now->topic->configs) == source_.mirror_source();
     }
+    [[nodiscard]] bool is_protected() const { return !metadata::check_unprotected(*topic_->topic); }
     [[nodiscard]] bool may_append() const {
         return is_following() && !stopping_.is_raised() && log_.leader_epoch() == epoch_;
     }
@@ -173,7 +175,8 @@ class Round {
         const Offset reached =
             is_following() ? log_.high_watermark() : log_.local_log_start_offset();
         const Offset wanted = std::min(start_, reached);
-        if (wanted > log_.log_start_offset()) DLOG_CO_TRY(co_await log_.delete_records(wanted));
+        if (wanted > log_.log_start_offset() && !keeps_records_)
+            DLOG_CO_TRY(co_await log_.delete_records(wanted));
         DLOG_CO_TRY(co_await log_.start_committed(log_.log_start_offset(), deadline()));
         co_return {};
     }
@@ -226,6 +229,7 @@ class Round {
 
     Task<Outcome<void>> download() {
         is_resumed_ = log_.log_end_offset() > start_;
+        keeps_records_ = is_protected() && log_.log_start_offset() < log_.log_end_offset();
         while (log_.log_end_offset() < listed_.end && may_append()) {
             DLOG_CO_TRY_ASSIGN(const auto segments, co_await segments_after(log_.log_end_offset()));
             if (segments.empty()) DLOG_CO_TRY(co_await append_gap(listed_.end));
@@ -247,6 +251,9 @@ class Round {
             const Offset end = index.chunks[number].end;
             DLOG_CO_TRY(co_await append_gap(Offset(end.value - record::kCopiedOffsetsMax)));
             DLOG_CO_TRY(co_await append(segment, batches_after(chunk, log_.log_end_offset()), end));
+            // A later round could not move the start anymore.
+            if (is_protected() && start_ > log_.log_start_offset())
+                DLOG_CO_TRY(co_await move_start());
         }
         DLOG_CO_TRY(co_await append_gap(Offset(segment->end.value - record::kCopiedOffsetsMax)));
         co_return co_await append(segment, {}, segment->end);
@@ -328,6 +335,8 @@ class Round {
     tier::SegmentList listed_;  ///< The source's list.
     Offset start_;              ///< The source's log start offset, or the end of its last TRUNCATE.
     bool is_resumed_ = false;   ///< An earlier round has downloaded records.
+    /// A retention lock or a legal hold overrides `start_` for the records of earlier rounds.
+    bool keeps_records_ = false;
     bool must_be_whole_ = false;  ///< `may_lack_tombstones` of the current segment.
 };
 

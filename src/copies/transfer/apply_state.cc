@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "client/outcome.h"
+#include "metadata/tenants/changes.h"
 #include "protocol/messages/import_secrets.h"
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
@@ -76,6 +77,8 @@ class Application {
     Task<Result<AppliedState>> run() {
         DLOG_CO_TRY_ASSIGN(caller_, co_await client::describe_caller(cluster_, deadline_));
         DLOG_CO_TRY_ASSIGN(present_, co_await read_cluster_state(cluster_, deadline_, false));
+        // A raised limit must precede the ACLs and users that need it.
+        DLOG_CO_TRY(co_await apply_tenants(/*are_new=*/false));
         // Apply the ACLs before creating users, because a cluster without ACLs would give them full
         // access.
         if (wanted_.rules || wanted_.roles) DLOG_CO_TRY(co_await apply_access());
@@ -87,6 +90,7 @@ class Application {
                                                   ConfigTarget::Kind::kClientMetrics,
                                                   "client metrics subscriptions"));
         if (wanted_.quotas) DLOG_CO_TRY(co_await apply_quotas());
+        DLOG_CO_TRY(co_await apply_tenants(/*are_new=*/true));
         co_return std::move(outcome_);
     }
 
@@ -260,7 +264,9 @@ class Application {
             co_await client::alter_settings(cluster_, target, changes, false, deadline_);
         if (all || !is_rejection(all.error())) co_return count(all, "", changes.size());
         // A subscription without its `match` would select all clients.
-        if (target.kind == ConfigTarget::Kind::kClientMetrics) co_return count(all, target.text());
+        if (target.kind == ConfigTarget::Kind::kClientMetrics ||
+            target.kind == ConfigTarget::Kind::kTenant)
+            co_return count(all, target.text());
         const std::string owner = target.name.empty() ? "nodes" : "group " + target.name;
         for (const client::SettingChange& change : changes) {
             const std::vector<client::SettingChange> one(1, change);
@@ -330,6 +336,23 @@ class Application {
                 changes.push_back({name, value});
             }
             const ConfigTarget target{.kind = kind, .name = owner};
+            DLOG_CO_TRY(co_await alter(target, std::move(changes)));
+        }
+        co_return Result<void>();
+    }
+
+    /// Never deletes a tenant, because that would delete its topics.
+    Task<Result<void>> apply_tenants(bool are_new) {
+        using Tenants = std::map<std::string, Settings>;
+        Tenants present = present_.tenants.value_or(Tenants());
+        Tenants earlier = earlier_.tenants.value_or(Tenants());
+        for (const auto& [tenant, settings] : wanted_.tenants.value_or(Tenants())) {
+            if (present.contains(tenant) == are_new) continue;
+            std::vector<client::SettingChange> changes;
+            if (are_new) changes.push_back({std::string(metadata::kTenantActionSetting), "adopt"});
+            for (const auto& [name, value] : changes_of(present[tenant], settings, earlier[tenant]))
+                if (name != metadata::kTenantActionSetting) changes.push_back({name, value});
+            const ConfigTarget target{.kind = ConfigTarget::Kind::kTenant, .name = tenant};
             DLOG_CO_TRY(co_await alter(target, std::move(changes)));
         }
         co_return Result<void>();

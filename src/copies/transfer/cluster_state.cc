@@ -107,7 +107,8 @@ Task<Result<std::map<std::string, Settings>>> read_named_settings(client::Cluste
                        co_await describe_all(*cluster, kind, std::move(names), deadline));
     std::map<std::string, Settings> settings;
     for (auto& [name, described] : found) {
-        if (!described.own.empty()) settings[name] = std::move(described.own);
+        if (!described.own.empty() || kind == client::ConfigTarget::Kind::kTenant)
+            settings[name] = std::move(described.own);
     }
     co_return settings;
 }
@@ -195,6 +196,12 @@ Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster, Instant 
     constexpr auto kSubscriptions = client::ConfigTarget::Kind::kClientMetrics;
     DLOG_CO_TRY(keep(co_await read_named_settings(&cluster, kSubscriptions, deadline),
                      state.client_metrics, "client metrics subscriptions", notes));
+    if (!is_dlog) co_return state;
+    auto tenants =
+        co_await read_named_settings(&cluster, client::ConfigTarget::Kind::kTenant, deadline);
+    // An earlier version has no tenants.
+    if (!tenants && tenants.error().code == ErrorCode::kUnsupportedVersion) tenants.emplace();
+    DLOG_CO_TRY(keep(std::move(tenants), state.tenants, "tenants", notes));
     co_return state;
 }
 

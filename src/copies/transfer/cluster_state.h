@@ -55,6 +55,8 @@ struct ClusterState {
     std::optional<std::map<std::string, Settings>> group_settings = {};
     /// The client metrics subscriptions (KIP-714), by name.
     std::optional<std::map<std::string, Settings>> client_metrics = {};
+    /// The settings of each tenant, which may be empty.
+    std::optional<std::map<std::string, Settings>> tenants = {};
     Notes notes = {};
 
     [[nodiscard]] bool has_secrets() const { return credentials || signing_keys; }

@@ -54,6 +54,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "indexes",
                                            "key.format",
                                            "lease.table",
+                                           "legal.hold",
                                            "live.inputs",
                                            "live.owner",
                                            "live.query",
@@ -67,6 +68,8 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "pipeline.definition",
                                            "pipeline.owner",
                                            "retention.bytes",
+                                           "retention.lock.ms",
+                                           "retention.lock.until",
                                            "retention.ms",
                                            "schema",
                                            "sequence",
@@ -428,6 +431,7 @@ class CopyMaker {
                 wanted.emplace(name, value);
             }
         }
+        metadata::keep_protection(present.own, wanted);
         Changes changes;
         for (const auto& [name, value] : wanted) {
             const auto found = present.own.find(name);
@@ -435,9 +439,6 @@ class CopyMaker {
             if (!is_same && !is_among(kNotUpdatedSettings, name)) changes.push_back({name, value});
         }
         for (const auto& [name, value] : present.own) {
-            // Each cluster releases its own holds and locks.
-            if (name == metadata::kLegalHoldSetting || name == metadata::kLockUntilSetting)
-                continue;
             if (!wanted.contains(name) && !is_among(kNotUpdatedSettings, name)) {
                 changes.push_back({name, std::nullopt});
             }

@@ -91,6 +91,10 @@ json subscription_json(const std::pair<const std::string, Settings>& one) {
     return {{"subscription", text_json(one.first)}, {"settings", settings_json(one.second)}};
 }
 
+json tenant_json(const std::pair<const std::string, Settings>& one) {
+    return {{"tenant", text_json(one.first)}, {"settings", settings_json(one.second)}};
+}
+
 // The code below parses JSON.
 
 /// Remembers the first missing or invalid member, and continues with empty values.
@@ -251,6 +255,10 @@ std::pair<std::string, Settings> read_subscription(JsonReader& reader, const jso
     return {reader.text(one, "subscription"), read_settings(reader, one, "settings")};
 }
 
+std::pair<std::string, Settings> read_tenant(JsonReader& reader, const json& one) {
+    return {reader.text(one, "tenant"), read_settings(reader, one, "settings")};
+}
+
 std::pair<std::string, Settings> read_group(JsonReader& reader, const json& one) {
     return {reader.text(one, "group"), read_settings(reader, one, "settings")};
 }
@@ -311,6 +319,8 @@ std::string cluster_state_json(const ClusterState& state) {
         object["group_settings"] = list_json(*state.group_settings, group_json);
     if (state.client_metrics && !state.client_metrics->empty())
         object["client_metrics"] = list_json(*state.client_metrics, subscription_json);
+    if (state.tenants && !state.tenants->empty())
+        object["tenants"] = list_json(*state.tenants, tenant_json);
     return object.dump(2) + '\n';
 }
 
@@ -336,6 +346,10 @@ Result<ClusterState> parse_cluster_state(std::string_view text) {
     if (root.contains("group_settings")) {
         const auto groups = reader.list(root, "group_settings", read_group);
         state.group_settings.emplace(groups.begin(), groups.end());
+    }
+    if (root.contains("tenants")) {
+        const auto tenants = reader.list(root, "tenants", read_tenant);
+        state.tenants.emplace(tenants.begin(), tenants.end());
     }
     if (root.contains("client_metrics")) {
         const auto subscriptions = reader.list(root, "client_metrics", read_subscription);
