@@ -45,6 +45,7 @@ const pages = new Map<string, Page>([
   ['federations', { name: 'Federations', load: () => import('./pages/federations') }],
   ['audit', { name: 'Audit log', load: () => import('./pages/audit') }],
   ['access', { name: 'Access control', load: () => import('./pages/access') }],
+  ['tenants', { name: 'Tenants', load: () => import('./pages/tenants') }],
 ]);
 
 /// Loads a page's script. An upgraded node has different script names, and browsers do not retry a failed import. So on

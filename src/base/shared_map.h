@@ -56,7 +56,9 @@ class SharedMap {
 
     SharedMap() = default;
     SharedMap(const SharedMap& other) : chunks_(other.chunks_), size_(other.size_) {
-        for (const Chunk& chunk : other.chunks_) chunk.is_shared = true;
+        // Copying a copy writes nothing to it, so several threads may do that at once.
+        for (const Chunk& chunk : other.chunks_)
+            if (!chunk.is_shared) chunk.is_shared = true;
         for (const Chunk& chunk : chunks_) chunk.is_shared = true;
     }
     SharedMap(SharedMap&& other) noexcept

@@ -91,6 +91,7 @@ inline constexpr char kInsufficientResources[] = "53000";
 inline constexpr char kDiskFull[] = "53100";
 inline constexpr char kOutOfMemory[] = "53200";
 inline constexpr char kTooManyConnections[] = "53300";
+inline constexpr char kConfigurationLimitExceeded[] = "53400";
 inline constexpr char kProgramLimitExceeded[] = "54000";
 inline constexpr char kStatementTooComplex[] = "54001";
 inline constexpr char kTooManyColumns[] = "54011";

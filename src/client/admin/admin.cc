@@ -137,6 +137,7 @@ port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic, 
 std::string ConfigTarget::text() const {
     if (kind == Kind::kTopic) return "topic " + name;
     if (kind == Kind::kGroup) return "group " + name;
+    if (kind == Kind::kTenant) return "tenant " + name;
     if (kind == Kind::kClientMetrics) return "subscription " + name;
     return name.empty() ? "every node" : "node " + name;
 }

@@ -62,8 +62,14 @@ struct Setting {
 
 /// The topic or broker that settings belong to.
 struct ConfigTarget {
-    /// The numbers are Kafka's resource types.
-    enum class Kind : std::int8_t { kTopic = 2, kBroker = 4, kClientMetrics = 16, kGroup = 32 };
+    /// The numbers are Kafka's resource types, except for DLog's kTenant.
+    enum class Kind : std::int8_t {
+        kTopic = 2,
+        kBroker = 4,
+        kClientMetrics = 16,
+        kGroup = 32,
+        kTenant = 103
+    };
     Kind kind = Kind::kTopic;
     /// The name of a topic, subscription or group, a broker id, or empty for all brokers.
     std::string name;

@@ -32,6 +32,7 @@
 #include "splits/sealer.h"
 #include "subjects/topic_subjects.h"
 #include "supervisor/service_part.h"
+#include "tenants/accounts.h"
 #include "tiercoordinator/segment_lists.h"
 #include "tiermanager/tier_manager.h"
 #include "tiermanager/tier_store.h"
@@ -58,6 +59,7 @@ registry::KafkaAccess registry_access(node::Core& core) {
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
     core.parts.add<node::SiteLease>(core);
+    core.parts.add<tenants::Accounts>(core);
     core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<autopilot::Meters>(core);
     core.parts.add<kafka::ClientMetrics>(core);

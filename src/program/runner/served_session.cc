@@ -64,6 +64,15 @@ void ServedSession::advance_with(std::unique_ptr<HandedOffSocket> client,
     if (client_ == nullptr) give_back();
 }
 
+void ServedSession::save() {
+    home_.threads.add(queue_, [self = shared_from_this()] {
+        const wire::Response saved{.bytes = self->conversation_->save(*self->session_),
+                                   .next = wire::Next::kInput};
+        (void)self->home_.clients.send({.session = self->number_}, ipc::to_message(saved),
+                                       saved.bytes);
+    });
+}
+
 void ServedSession::read_client() {
     const std::lock_guard lock(mutex_);
     if (client_ == nullptr || is_answering_) return;

@@ -55,6 +55,8 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     /// Like `advance`, but responds directly to the client, or to the node if `client` is null.
     void advance_with(std::unique_ptr<HandedOffSocket> client, std::int64_t topics_version,
                       Buffer input);
+    /// Like `advance`, but the chunk is the session's saved state.
+    void save();
     /// Returns a handed-off socket to the node.
     void recall();
     void interrupt(wire::Interrupt reason);

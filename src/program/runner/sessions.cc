@@ -30,6 +30,7 @@ ServedSession* Sessions::find(std::int64_t number) const {
 void Sessions::advance(std::int64_t number, const ipc::Advance& message, Buffer input) {
     ServedSession* const session = find(number);
     DLOG_ASSERT(session != nullptr, number);
+    if (message.saves_state) return session->save();
     if (message.note < 0) return session->advance(message.topics_version, std::move(input));
     const auto note = static_cast<std::size_t>(message.note);
     DLOG_ASSERT(note < notes_.size(), note);
@@ -64,7 +65,8 @@ void Sessions::take(remote::FromNode frame) {
     }
     if (const auto* const asked = std::get_if<ipc::OpenRequest>(&frame.message)) {
         // Pass no timeout, because the node enforces it.
-        return open(asked->user, wire::ApiRequest{ipc::request_in(*asked), Duration()});
+        return open(asked->user,
+                    wire::ApiRequest{ipc::request_in(*asked), Duration(), asked->database});
     }
     if (std::holds_alternative<ipc::CopiesRequest>(frame.message)) {
         return files_.answer(std::move(frame.payload), [&clients = home_.clients,

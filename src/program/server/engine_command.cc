@@ -8,16 +8,17 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <string_view>
 #include <system_error>
 
+#include "access/tenant.h"
 #include "columnar/build_request.h"
 #include "ipc/shm/layout.h"
 #include "ipc/start_options.h"
 #include "node/engine_directories.h"
 #include "server/executable.h"
 #include "server/telemetry_settings.h"
-#include "supervisor/engine_host.h"
 #include "wasm/limits.h"
 
 namespace dlog::server {
@@ -61,9 +62,12 @@ std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count) 
 }
 
 reactor::Command engine_command(const Config& config, std::size_t core_count,
-                                const std::string& privileges, std::size_t sharer_count,
+                                const std::string& privileges, const supervisor::EngineShare& share,
                                 std::string data_keys) {
-    const std::size_t memory_bytes = engine_memory_bytes(config, sharer_count);
+    const std::size_t memory_bytes =
+        std::min<std::size_t>(engine_memory_bytes(config, share.sharer_count), share.memory_bytes);
+    const std::size_t worker_count =
+        std::min<std::size_t>(core_count, (share.cpu_percent - 1) / 100 + 1);
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
     // Each core needs one service thread and one DuckDB thread. A few more threads copy tables and
     // refresh files.
@@ -75,13 +79,16 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
         .engine = {.memory_bytes = memory_bytes,
                    .spill_dir = dir + kSpill,
                    .tables_dir = dir + kTables,
-                   .threads = static_cast<std::uint32_t>(core_count),
+                   .threads = static_cast<std::uint32_t>(worker_count),
                    .columns_dir =
                        is_builder ? iceberg_dir(config.text("data.dir")) : dir + node::kColumnsDir,
-                   .columns_bytes = config.integer("sql.columns.bytes"),
-                   .serves_always = privileges.empty(),
+                   .columns_bytes =
+                       std::min(config.integer("sql.columns.bytes"), share.columns_bytes),
+                   .serves_always = privileges.empty() || !access::tenant_of(privileges).empty(),
                    .uses_builder = privileges.empty(),
-                   .is_builder = is_builder},
+                   .is_builder = is_builder,
+                   .publishes_iceberg = privileges.empty(),
+                   .spill_bytes = share.spill_bytes},
         // DuckDB may use the same amount again for lists and strings.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes +
                          (is_builder ? 0 : wasm::kScalarCompilerBytes),
@@ -131,6 +138,20 @@ void clean_engine_dirs(const std::string& data_dir, const std::optional<std::str
         if (!fs::exists(spill, ignored) && next->last_write_time(ignored) < oldest) {
             fs::remove_all(next->path(), ignored);
         }
+    }
+}
+
+void trim_tenant_dirs(const std::string& data_dir, supervisor::EngineRunner::KeptDirs kept) {
+    namespace fs = std::filesystem;
+    std::error_code ignored;  // The next call tries again.
+    std::multimap<fs::file_time_type, std::string, std::greater<>> newest_first;
+    for (fs::directory_iterator next(data_dir + node::kEnginesDir, ignored);
+         next != fs::directory_iterator(); next.increment(ignored))
+        newest_first.emplace(next->last_write_time(ignored), next->path().filename());
+    for (const auto& [time, name] : newest_first) {
+        const std::string tenant(access::tenant_of(name));
+        if (!tenant.empty() && !kept.running.contains(name) && --kept.counts[tenant] < 0)
+            fs::remove_all(node::engine_dir(data_dir, name), ignored);
     }
 }
 

@@ -7,6 +7,7 @@
 
 #include "reactor/process.h"
 #include "server/config.h"
+#include "supervisor/engine_host.h"
 
 namespace dlog::server {
 
@@ -22,7 +23,8 @@ inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
 /// the running program, or in ../lib/dlog once installed.
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
                                               const std::string& privileges,
-                                              std::size_t sharer_count, std::string data_keys = {});
+                                              const supervisor::EngineShare& share,
+                                              std::string data_keys = {});
 
 /// True if dlog-engine does not exist yet and the marker file dlog-engine.building is locked.
 /// `./run` locks the marker before it starts the node, and the lock ends with the build.
@@ -35,5 +37,8 @@ inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
 /// Implements `supervisor::EngineRunner::clean_up`. Removes spill files, and the engine directories
 /// of privilege sets that have not been used for a week.
 void clean_engine_dirs(const std::string& data_dir, const std::optional<std::string>& privileges);
+
+/// Implements `supervisor::EngineRunner::trim_tenants`.
+void trim_tenant_dirs(const std::string& data_dir, supervisor::EngineRunner::KeptDirs kept);
 
 }  // namespace dlog::server

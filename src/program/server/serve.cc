@@ -447,30 +447,32 @@ port::Task<void> run_on_pool(std::shared_ptr<reactor::WorkerPool> pool,
 /// The arguments must outlive the returned runner.
 supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config,
                                        LogSink& log, const DirectoryEncryption& encryption) {
-    const auto start = [&](const std::string& privileges, std::size_t sharer_count) {
-        if (engine_memory_bytes(config, sharer_count) < kEngineBytesMin &&
+    const auto start = [&](const std::string& privileges, const supervisor::EngineShare& share) {
+        if (engine_memory_bytes(config, share.sharer_count) < kEngineBytesMin &&
             !config.boolean("sql.memory.overcommit")) {
             log.warn(
                 "a SQL engine can exceed its share of sql.memory.bytes, which is below 256 MiB: "
                 "increase that setting, or reduce sql.engines.max",
-                {{"shares", std::to_string(sharer_count)}});
+                {{"shares", std::to_string(share.sharer_count)}});
         }
-        return reactor.start_process(engine_command(config, reactor.core_count(), privileges,
-                                                    sharer_count,
+        return reactor.start_process(engine_command(config, reactor.core_count(), privileges, share,
                                                     encryption.engine_keys(privileges)));
     };
-    return {.start = start,
-            .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
-            .is_compiling = is_engine_compiling,
-            .launcher = subprocess_launcher(reactor),
-            .objects = {.directories = external_directories(config),
-                        .run_blocking = std::bind_front(
-                            run_on_pool,
-                            std::make_shared<reactor::WorkerPool>(
-                                "dlog-external", 8, reactor::WorkerPool::Priority::kBackground)),
-                        .cloud_launcher = cloud_launcher(reactor.ports(CoreId{0}))},
-            .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
-            .has_columns = config.integer("sql.columns.bytes") > 0};
+    return {
+        .start = start,
+        .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
+        .trim_tenants = std::bind_front(trim_tenant_dirs, config.text("data.dir")),
+        .is_compiling = is_engine_compiling,
+        .launcher = subprocess_launcher(reactor),
+        .objects = {.directories = external_directories(config),
+                    .run_blocking = std::bind_front(
+                        run_on_pool,
+                        std::make_shared<reactor::WorkerPool>(
+                            "dlog-external", 8, reactor::WorkerPool::Priority::kBackground)),
+                    .cloud_launcher = cloud_launcher(reactor.ports(CoreId{0}))},
+        .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
+        .tenant_engines_max = static_cast<std::size_t>(config.integer("sql.tenant.engines.max")),
+        .has_columns = config.integer("sql.columns.bytes") > 0};
 }
 
 /// Opens the object store on each core, without contacting it.

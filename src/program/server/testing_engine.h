@@ -162,7 +162,7 @@ class ScriptedProcess final : public port::Process {
 struct Node {
     explicit Node(Script first, EngineRunner runner = {}, node::NodeConfig config = open_config())
         : script(first), cluster(1, std::move(config), 1) {
-        runner.start = [this](const std::string& wanted, std::size_t) {
+        runner.start = [this](const std::string& wanted, const supervisor::EngineShare&) {
             privileges = wanted;
             return start();
         };

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/result.h"
@@ -16,6 +17,7 @@ using access::Operation;
 /// Each node keeps the whole registry in memory.
 constexpr std::size_t kRegistryBytesMax = 256 << 20;
 constexpr std::size_t kUserBytesMax = 32 << 20;
+constexpr std::size_t kTenantBytesMax = 4 << 20;
 constexpr std::size_t kSubjectBytesLimit = 8 << 20;
 
 Result<void> check_writable(const Handler& handler) {
@@ -27,6 +29,11 @@ Result<void> check_writable(const Handler& handler) {
 
 Result<void> check_capacity(const Handler& handler, std::size_t added_bytes) {
     const std::string& user = handler.request.user;
+    if (!access::tenant_of_principal(user).empty() &&
+        handler.state.size_bytes_of(user) + added_bytes > kTenantBytesMax)
+        return fail(Code::kTooLarge,
+                    "The tenant has 4 MiB of schemas and settings, which is the limit. Delete "
+                    "unused versions permanently.");
     if (handler.state.size_bytes_of(user) + added_bytes > kUserBytesMax &&
         !handler.authorize(Operation::kAlterConfigs, kGlobal)) {
         return fail(
@@ -211,6 +218,9 @@ Result<Decision> delete_versions(const Handler& handler) {
     DLOG_TRY(handler.authorize(Operation::kDelete, request.subject));
     DLOG_TRY(check_writable(handler));
     const bool is_permanent = request.flag("permanent");
+    if (request.is_protected)
+        return fail(Code::kNotPermitted,
+                    "The subject's topic has a retention lock or a legal hold.");
     DLOG_TRY_ASSIGN(auto chosen, handler.existing_versions(true));
     if (request.version) {
         const bool with_deleted = is_permanent || request.version != kLatestVersion;
@@ -232,6 +242,31 @@ Result<Decision> delete_versions(const Handler& handler) {
     DLOG_TRY_ASSIGN(auto records, deletion_records(handler, numbers));
     return Decision{to_text(request.version ? Json(*numbers.begin()) : Json(numbers)),
                     std::move(records)};
+}
+
+Result<Decision> delete_namespace(const State& state, std::string_view prefix) {
+    std::vector<Record> records;
+    const auto is_inside = [&](const Reference& one) { return one.subject.starts_with(prefix); };
+    for (const auto& [name, subject] : state.subjects()) {
+        for (const auto& [number, version] : subject.versions) {
+            if (name.starts_with(prefix)) {
+                records.emplace_back(VersionRecord{name, number});
+            } else if (std::ranges::any_of(version.schema->references, is_inside)) {
+                return fail(Code::kReferenced,
+                            "The subject " + name + " refers to one. Delete it first.");
+            }
+        }
+        if (name.starts_with(prefix)) records.emplace_back(DeleteSubjectRecord{name});
+    }
+    for (const auto& [name, config] : state.configs())
+        if (name.starts_with(prefix)) records.emplace_back(ConfigRecord{name});
+    for (const auto& [name, mode] : state.modes())
+        if (name.starts_with(prefix)) records.emplace_back(ModeRecord{name});
+    // The records must fit in one batch. The caller repeats the request until there are none.
+    constexpr std::size_t kRecordsMax = 500;
+    if (records.size() > kRecordsMax) records.erase(records.begin() + kRecordsMax, records.end());
+    if (!records.empty()) records.insert(records.begin(), MaxIdRecord{state.max_id()});
+    return Decision{"", std::move(records)};
 }
 
 Result<Decision> change_config(const Handler& handler) {
@@ -290,6 +325,8 @@ Result<Decision> Handler::change() const {
         case Action::kDeleteSubject:
         case Action::kDeleteVersion:
             return delete_versions(*this);
+        case Action::kDeleteNamespace:
+            return delete_namespace(state, request.subject);
         case Action::kSetConfig:
         case Action::kDeleteConfig:
             return change_config(*this);

@@ -38,6 +38,9 @@ enum class Action : std::uint8_t {
     kDeleteConfig,
     kSetMode,
     kDeleteMode,
+    /// Permanently deletes all that begins with `subject`. It has no route: deleting a tenant does
+    /// it.
+    kDeleteNamespace,
 };
 
 using Parameters = std::vector<std::pair<std::string, std::string>>;
@@ -69,6 +72,8 @@ struct Request {
     std::string user = {};
     /// The subject's topic checks its records with the schemas, for validation or for rules.
     bool is_enforced = false;
+    /// The subject's topic has a retention lock or a legal hold, so its records must stay readable.
+    bool is_protected = false;
 
     /// Returns the first query parameter of this name, or an empty string.
     [[nodiscard]] std::string_view parameter(std::string_view name) const;

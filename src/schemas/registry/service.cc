@@ -5,7 +5,9 @@
 #include <optional>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/result.h"
+#include "metadata/settings/retention_lock.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -67,7 +69,7 @@ Task<confluent::Result<confluent::Decision>> Service::handle(confluent::Request 
                                                              access::Caller caller) {
     if (is_stopping_) co_return fail(Code::kStoreError, "The node is stopping.");
     const port::Gate::Hold hold = core_.work.enter();
-    const std::string user = request.user = caller.principal.text();
+    const std::string user = request.user = access::charged_principal(caller);
     Analyzed analyzed;
     auto decision = co_await decide_and_write(std::move(request), std::move(caller), &analyzed);
     analyzed.analyses = {};
@@ -114,6 +116,9 @@ Task<confluent::Result<confluent::Decision>> Service::decide_and_write(confluent
     };
     while (core_.ports.clock.now() < end && !is_stopping_) {
         request.is_enforced = is_enforced(core_, request.subject);
+        const metadata::TopicPtr topic =
+            core_.view->state().topic(confluent::topic_of(request.subject));
+        request.is_protected = topic != nullptr && !metadata::check_unprotected(*topic);
         auto decision = decide(log_.state(), request, may, analyzed->analyses);
         if (!decision && decision.error().code == Code::kPending) {
             DLOG_CO_TRY(co_await analyze_missing(analyzed, request.user, end));

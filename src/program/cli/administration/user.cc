@@ -39,10 +39,7 @@ std::expected<std::string, std::string> password_in(const std::string& path) {
     return line;
 }
 
-std::expected<std::string, std::string> new_password(const Invocation& invocation) {
-    if (invocation.is_given("password-file"))
-        return password_in(invocation.option("password-file"));
-    const std::string& user = invocation.arguments.front();
+std::expected<std::string, std::string> typed_password(const std::string& user) {
     auto typed = prompt_secret("New password for " + printable(user) + ": ");
     if (!typed) {
         return unexpected(
@@ -109,13 +106,20 @@ Task<int> list_users(Session& session, bool is_json) {
 
 }  // namespace
 
+std::expected<std::string, std::string> new_password(const Invocation& invocation,
+                                                     const std::string& user) {
+    auto password = invocation.is_given("password-file")
+                        ? password_in(invocation.option("password-file"))
+                        : typed_password(user);
+    if (password && (password->empty() || password->size() > kPasswordBytesMax))
+        return unexpected("the password must be 1 to " + std::to_string(kPasswordBytesMax) +
+                          " bytes");
+    return password;
+}
+
 int user_add(const Invocation& invocation) {
-    const auto password = new_password(invocation);
+    const auto password = new_password(invocation, invocation.arguments.front());
     if (!password) return tell(kUsage, password.error());
-    if (password->empty() || password->size() > kPasswordBytesMax) {
-        return tell(kUsage,
-                    "the password must be 1 to " + std::to_string(kPasswordBytesMax) + " bytes");
-    }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {
         return add_user(session, invocation.arguments.front(), *password, is_json);

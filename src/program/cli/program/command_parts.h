@@ -44,6 +44,7 @@ inline Option json_option() {
 [[nodiscard]] std::vector<Command> access_commands();
 /// The commands `login`, `logout`, `encryption` and `compliance`.
 [[nodiscard]] std::vector<Command> governance_commands();
+[[nodiscard]] std::vector<Command> tenant_commands();
 /// The command `txn`.
 [[nodiscard]] std::vector<Command> transaction_commands();
 [[nodiscard]] std::vector<Command> view_commands();

@@ -24,7 +24,7 @@ constexpr std::pair<const char*, const char*> kSubjects[] = {
     {"Pipelines and actors", "function, trigger, actor"},
     {"Coordination", "id, counter, lease, lock"},
     {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
-    {"Security", "user, acl, role, token, capability, quota, whoami, tunnel"},
+    {"Security", "user, acl, role, tenant, token, capability, quota, whoami, tunnel"},
     {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
     {"Data protection", "backup, mirror, tier, encryption, compliance"},
     {"Monitoring", "top, alerts, bench"},

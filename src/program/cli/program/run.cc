@@ -24,6 +24,7 @@
 #include "cli/administration/group.h"
 #include "cli/administration/quota.h"
 #include "cli/administration/role.h"
+#include "cli/administration/tenant.h"
 #include "cli/administration/token.h"
 #include "cli/administration/topic.h"
 #include "cli/administration/transaction.h"
@@ -333,6 +334,11 @@ constexpr CommandHandler kHandlers[] = {
     {"login", login},
     {"logout", logout},
     {"compliance report", compliance_report},
+    {"tenant create", tenant_create},
+    {"tenant list", tenant_list},
+    {"tenant describe", tenant_describe},
+    {"tenant alter", tenant_alter},
+    {"tenant delete", tenant_delete},
     {"encryption status", encryption_keys},
     {"encryption rotate", encryption_keys},
     {"tier status", tier_status},
