@@ -163,7 +163,9 @@ def test_users_with_the_same_rules_share_one_of_a_few_engines(tmp_path):
             guarded.dlog("acl", "add", "--allow", user, "--operation", "read", "--topic", "news")
         with guarded.connect("cy") as cy, guarded.connect("di"):
             assert guarded.node.metric("dlog_sql_engines") == 1
-            with guarded.connect("bob"):
+            with guarded.connect("bob") as bob:
+                for session in (cy, bob):
+                    session.execute("BEGIN")
                 assert "raise sql.engines.max" in guarded.ask("root", "SELECT 1")
                 ask = [BINARY, "sql", "-c", "SELECT 1", "--bootstrap"]
                 refused = subprocess.run(

@@ -112,6 +112,11 @@ sparql -c 'SELECT ?s { ?s ?p ?o }'
 sql -c 'SELECT * FROM lost'
 table build lost built.tbl
 table follow lost followed.tbl
+tenant alter acme --config topics.max=5
+tenant create acme --password-file facts.ttl
+tenant delete acme --yes
+tenant describe acme
+tenant list
 tier recover nothing
 tier status
 token create

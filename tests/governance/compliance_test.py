@@ -99,6 +99,32 @@ def test_a_lock_is_only_extended_until_it_expires(node):
     node.run("root", "topic", "delete", "expired")
 
 
+def test_a_restore_of_a_locked_table_omits_truncated_rows(node, tmp_path):
+    with connect(node, "root", password=PASSWORD) as sql:
+        for statement in ("CREATE TABLE t (n INT)", "INSERT INTO t VALUES (1)", "TRUNCATE t", "INSERT INTO t VALUES (2)"):
+            sql.execute(statement)
+        as_owner(node, "topic", "alter", "t", "-c", PROTECTIONS["retention lock"])
+        as_owner(node, "backup", "create", tmp_path / "backups")
+        as_owner(node, "backup", "restore", tmp_path / "backups", "t", "--as", "anns")
+        assert sql.execute("SELECT n FROM anns").fetchall() == [(2,)]
+    assert "super user" in node.run("ann", "topic", "alter", "anns", "-c", "mirror.source=x", code=1)
+
+
+def test_a_mirror_never_weakens_the_protection_of_its_target(tmp_path):
+    own = ["legal.hold=case-7", "retention.lock.until=2999-01-01", "retention.lock.ms=987654"]
+    with Node(tmp_path / "a") as source, Node(tmp_path / "b") as target:
+        pair = ("--from", f"unix:{source.data}/dlog.sock", "--to", f"unix:{target.data}/dlog.sock")
+        dlog(source, "topic", "create", "unlocked", "-c", "legal.hold=")
+        dlog(source, "topic", "create", "weaker", "-c", "retention.lock.until=2998-01-01", "-c", "retention.lock.ms=9")
+        dlog_at(None, "mirror", *pair, "--once")
+        dlog(target, "topic", "alter", "unlocked", "weaker", *(f"--config={one}" for one in own))
+        dlog(source, "produce", "weaker", text="later\n")
+        dlog_at(None, "mirror", *pair, "--once")
+        assert dlog(target, "consume", "weaker") == "later\n"
+        for topic in ("unlocked", "weaker"):
+            assert all(one.partition("=")[2] in dlog(target, "topic", "describe", topic) for one in own)
+
+
 def test_denied_statements_are_audited_without_their_values(node):
     node.run(
         "root", "sql", "-c", "CREATE TABLE salaries (n INT); CREATE TABLE prices (n INT); GRANT SELECT ON prices TO ann"
@@ -145,7 +171,7 @@ def test_the_report_follows_the_settings(tmp_path):
         node.run("root", "topic", "alter", "__audit", "--internal", "-c", PROTECTIONS["retention lock"])
         report = node.run("root", "compliance", "report", "--json", "--topic-prefix", "trades", code=1)
         assert set(failed_controls(report)) == always
-        assert "loose" not in node.run("ann", "compliance", "report", code=1)
+        assert "Authorization failed" in node.run("ann", "compliance", "report", code=1)
 
 
 def test_any_node_releases_a_hold_and_a_dead_node_fails_the_report(tmp_path):

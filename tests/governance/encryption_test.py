@@ -62,6 +62,12 @@ def write_markers(node: Node) -> None:
     post(node, "/subjects/s/versions", {"schema": json.dumps({"type": "record", "name": MARKER, "fields": []})})
     record = {"timeUnixNano": str(time.time_ns()), "body": {"stringValue": MARKER}}
     post(node, "/v1/logs", {"resourceLogs": [{"scopeLogs": [{"logRecords": [record]}]}]})
+    point = {"timeUnixNano": record["timeUnixNano"], "attributes": [{"key": "k", "value": record["body"]}]}
+    metric = {"name": "load", "gauge": {"dataPoints": [point | {"asDouble": 1}]}}
+    post(node, "/v1/metrics", {"resourceMetrics": [{"scopeMetrics": [{"metrics": [metric]}]}]})
+    times = dict.fromkeys(("startTimeUnixNano", "endTimeUnixNano"), record["timeUnixNano"])
+    span = {"traceId": "1" * 32, "spanId": "2" * 16, "name": MARKER} | times
+    post(node, "/v1/traces", {"resourceSpans": [{"scopeSpans": [{"spans": [span]}]}]})
     wait_until_remote_only(node, "tiered")
 
 
@@ -117,6 +123,13 @@ def test_a_marker_is_in_no_file_unless_encryption_is_off(tmp_path, is_encrypted)
         assert "is encrypted" in dlog(restored, "backup", "restore", tmp_path / "backup", "verified", code=1)
         dlog(restored, "backup", "restore", tmp_path / "backup", "verified", *option)
         assert dlog(restored, "consume", "verified") == LINES
+
+
+def test_spill_files_have_no_marker(tmp_path):
+    with Node(tmp_path, {"sql-memory-bytes": str(64 << 20)}) as node, connect(node) as sql:
+        sql.execute(f"CREATE TEMP TABLE t AS SELECT '{MARKER}' || md5(range::text) AS v FROM range(2000000)")
+        assert sum(path.stat().st_size for path in files_below(node.data, "*.tmp")) > 10 << 20
+        assert files_with_marker(node.data) == []
 
 
 def test_a_segment_decrypts_by_the_documented_format(tmp_path):

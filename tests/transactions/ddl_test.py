@@ -20,6 +20,13 @@ def cluster(tmp_path_factory):
         yield running
 
 
+@pytest.fixture(scope="module")
+def standalone(tmp_path_factory):
+    """For time travel to `now`. In a cluster, commit timestamps follow the clock only approximately (docs/sql.md)."""
+    with Node(tmp_path_factory.mktemp("standalone")) as running:
+        yield running
+
+
 def migration(table: str, number: int) -> str:
     """Replaces the table by a new one, and adds a column and a row to its journal."""
     return f"""BEGIN;
@@ -192,8 +199,8 @@ def test_a_live_query_does_not_read_a_version_from_before_a_rewrite(cluster):
                 eventually(lambda: sql.execute(f"SELECT * FROM total_{number}").fetchall(), "the first refresh")
 
 
-def test_time_travel_to_a_purged_table_fails(cluster):
-    with connect(cluster.nodes[1]) as sql, connect(cluster.nodes[1]) as reader:
+def test_time_travel_to_a_purged_table_fails(standalone):
+    with connect(standalone) as sql, connect(standalone) as reader:
         sql.execute("CREATE TABLE purged (n INT) WITH (partitions = 1); INSERT INTO purged VALUES (1)")
         at = f"AT (TIMESTAMP => TIMESTAMPTZ '{now(sql)}')"
         reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
@@ -207,8 +214,8 @@ def test_time_travel_to_a_purged_table_fails(cluster):
             reader.execute("SELECT * FROM purged")
 
 
-def test_graph_queries_read_the_definitions_of_their_time_or_fail(cluster):
-    with connect(cluster.nodes[1]) as sql:
+def test_graph_queries_read_the_definitions_of_their_time_or_fail(standalone):
+    with connect(standalone) as sql:
         sql.execute("CREATE TABLE people (id INT PRIMARY KEY, age INT) WITH (partitions = 1)")
         sql.execute("INSERT INTO people VALUES (1, 30)")
         sql.execute("CREATE PROPERTY GRAPH town VERTEX TABLES (people LABEL Person)")

@@ -23,7 +23,7 @@ python=python3
 "$python" -m venv venv
 venv/bin/pip --disable-pip-version-check install -q --only-binary :all: py-rattler==0.28.0
 venv/bin/python - "$package" "$sum" <<'X'
-import asyncio, pathlib, sys
+import asyncio, os, pathlib, sys
 import rattler
 
 async def install(package, sha256):
@@ -37,6 +37,7 @@ async def install(package, sha256):
                           alternative_target_prefix="/usr/lib")
 
 asyncio.run(install(*sys.argv[1:]))
+os._exit(0)  # The library's threads still run, and can crash the interpreter's shutdown.
 X
 
 mkdir -p new/bin new/lib

@@ -137,7 +137,7 @@ GROUPS = {
                         end_to_end("federation"), Tier.DEFAULT),
     "tiers": Group("tiered storage and external tables in a directory", 1, end_to_end("tiers", "external"),
                    Tier.DEFAULT),
-    "governance": Group("encryption at rest, key management, single sign-on and retention locks", 1,
+    "governance": Group("tenants, encryption at rest, key management, single sign-on and retention locks", 2,
                         end_to_end("governance"), Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
     **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},

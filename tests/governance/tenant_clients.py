@@ -1,0 +1,56 @@
+"""Tenants on a test node, and the clients of their users."""
+
+import base64
+import http.client
+import json
+
+import psycopg
+from node import Node
+from protected_nodes import PASSWORD, as_owner
+from sql_clients import connect
+
+
+class User:
+    def __init__(self, node: Node, name: str):
+        self.node, self.name = node, name
+        self.kafka = {
+            "bootstrap.servers": node.bootstrap,
+            "security.protocol": "sasl_plaintext",
+            "sasl.mechanism": "PLAIN",
+            "sasl.username": name,
+            "sasl.password": PASSWORD,
+            "log_level": 0,
+        }
+        self.headers = {"Authorization": "Basic " + base64.b64encode(f"{name}:{PASSWORD}".encode()).decode()}
+
+    def run(self, *words: object, **options) -> str:
+        return self.node.run(self.name, *words, **options)
+
+    def connect(self, **options) -> psycopg.Connection:
+        return connect(self.node, self.name, **({"password": PASSWORD} | options))
+
+    def http(self, path: str, body: object = None, status: int = 200, method: str | None = None) -> str:
+        connection = http.client.HTTPConnection("127.0.0.1", self.node.http_port)
+        text = json.dumps(body) if isinstance(body, dict) else body
+        headers = self.headers | ({"Content-Type": "application/json"} if isinstance(body, dict) else {})
+        connection.request(method or ("POST" if body else "GET"), path, text, headers)
+        response = connection.getresponse()
+        content = response.read().decode()
+        connection.close()
+        assert response.status == status, content
+        return content
+
+
+def new_tenant(node: Node, name: str, *settings: str) -> User:
+    """Returns its administrator."""
+    options = [f"--config={one}" for one in settings]
+    as_owner(node, "tenant", "create", name, "--password-file", "-", *options, text=PASSWORD)
+    return User(node, f"{name}..admin")
+
+
+def usage_of(node: Node, tenant: str) -> dict[str, int]:
+    return json.loads(as_owner(node, "tenant", "describe", tenant, "--json"))["usage"]
+
+
+def value(sql: psycopg.Connection, query: str, *parameters: object, **options) -> object:
+    return sql.execute(query, parameters or None, **options).fetchone()[0]

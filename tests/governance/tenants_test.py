@@ -1,0 +1,188 @@
+"""The isolation, administration and life cycle of tenants (docs/tenants.md)."""
+
+import hashlib
+import json
+import time
+
+import psycopg
+import pytest
+from confluent_kafka import Consumer, Producer
+from dlog_command import dlog, dlog_at
+from node import Node
+from protected_nodes import MARKER, PASSWORD, AuthenticatingNode, as_owner, files_with_marker
+from psycopg import errors
+from tenant_clients import User, new_tenant, usage_of, value
+from waiting import PATIENCE_S, eventually
+
+SCHEMA = {"schema": '"string"'}
+
+
+@pytest.fixture
+def node(tmp_path):
+    with AuthenticatingNode(tmp_path) as started:
+        yield started
+
+
+@pytest.fixture
+def acme(node):
+    return new_tenant(node, "acme")
+
+
+@pytest.fixture
+def rival(node):
+    return new_tenant(node, "rival")
+
+
+def test_a_tenant_sees_no_foreign_name_whatever_the_acls_allow(node, acme, rival):
+    for principal in ("*", rival.name):
+        as_owner(node, "acl", "add", "--allow", principal, "--operation=all", "--cluster", "--topic=*", "--group=*")
+    acme.http("/subjects/acme..orders-value/versions", SCHEMA)
+    with acme.connect() as own, rival.connect() as other:
+        own.execute("CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)")
+        acme.run("consume", "acme..orders", "--group", "acme..billing")
+        seen = [rival.run(noun, "list") for noun in ("topic", "group", "user", "role", "acl", "tenant", "txn")]
+        seen += [rival.http(path) for path in ("/subjects", "/v1/cluster", "/v1/tenants", "/metrics")]
+        for table in ("pg_database", "pg_roles", "pg_stat_activity", "pg_tables", "pg_locks"):
+            seen.append(str(other.execute(f"SELECT * FROM {table}").fetchall()))
+        assert [text for text in seen if "acme" in text or "root" in text] == []
+        assert value(other, "SELECT count(*) FROM pg_stat_activity") == 1
+        assert value(other, f"SELECT pg_terminate_backend({own.info.backend_pid})") is False
+    with pytest.raises(psycopg.OperationalError, match="does not exist"):
+        rival.connect(dbname="acme")
+    for command in (
+        ("consume", "acme..orders"),
+        ("topic", "create", "outside"),
+        ("user", "add", "acme..admin", "--password-file", node.password_file),
+        ("role", "grant", "acme..administrators", rival.name),
+        ("role", "grant", "rival..administrators", "ann"),
+        ("role", "delete", "rival..administrators"),
+        ("acl", "add", "--allow", rival.name, "--operation=read", "--topic=acme..*"),
+        ("acl", "add", "--deny", "ann", "--operation=read", "--topic=rival..*"),
+        ("tenant", "describe", "acme"),
+        ("tenant", "alter", "rival", "-c", "disk.bytes=-1"),
+    ):
+        assert "AUTHORIZATION_FAILED" in rival.run(*command, code=1)
+    rival.run("acl", "delete", "--operation=all")
+    assert "acme..administrators" in as_owner(node, "acl", "list")
+
+
+def test_an_administrator_manages_users_in_sql(node, acme):
+    with acme.connect() as admin:
+        assert value(admin, "SELECT current_database()") == "acme"
+        admin.execute("CREATE TABLE orders (id INT PRIMARY KEY); CREATE TABLE prices (n INT)")
+        admin.execute(f"CREATE USER ann PASSWORD '{PASSWORD}'; GRANT SELECT ON orders TO ann")
+        admin.execute("GRANT SELECT ON prices TO PUBLIC")
+        assert value(admin, "SELECT has_table_privilege('ann', 'orders', 'SELECT')")
+        node.run("ann", "consume", "acme..prices", code=1)
+        with pytest.raises(errors.InsufficientPrivilege):
+            admin.execute("ALTER USER ann SUPERUSER")
+        with User(node, "acme..ann").connect() as ann:
+            assert value(ann, "SELECT count(*) FROM orders, prices") == 0
+            for statement in ("INSERT INTO orders VALUES (1)", "ALTER USER admin PASSWORD 'x'", "CREATE USER bob"):
+                with pytest.raises(errors.InsufficientPrivilege):
+                    ann.execute(statement)
+            assert value(admin, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'acme..ann'")
+
+
+def test_kafka_clients_and_materialized_views_work_without_the_privileged_engine(node, acme):
+    with acme.connect() as sql:
+        sql.execute("CREATE TABLE clicks (n INT) WITH (columns = 'always')")
+        sql.execute("CREATE MATERIALIZED VIEW total AS SELECT sum(n) AS n FROM clicks")
+        producer = Producer(acme.kafka | {"transactional.id": "acme..loader"})
+        producer.init_transactions(PATIENCE_S)
+        producer.begin_transaction()
+        producer.produce("acme..clicks", '{"n": 7}')
+        producer.commit_transaction(PATIENCE_S)
+        eventually(lambda: sql.execute("SELECT n FROM total").fetchall(), equals=[(7,)])
+    consumer = Consumer(acme.kafka | {"group.id": "acme..readers", "auto.offset.reset": "earliest"})
+    consumer.subscribe(["^.*clicks"])
+    assert consumer.poll(PATIENCE_S).value() == b'{"n": 7}'
+    consumer.close()
+    assert "acme..total" in acme.run("view", "list")
+    assert len(node.engines) == 1 and not node.column_builders
+
+
+def test_notifications_and_advisory_locks_are_separate(acme, rival):
+    def mask(database: bytes) -> int:
+        return int.from_bytes(hashlib.sha256(database).digest()[:8], "big", signed=True)
+
+    with acme.connect() as own, acme.connect() as colleague, rival.connect() as other:
+        own.execute("LISTEN jobs; SELECT pg_advisory_lock(1)")
+        assert not value(colleague, "SELECT pg_try_advisory_lock(1)")
+        for key in (1, 1 ^ mask(b"acme") ^ mask(b"rival")):
+            assert value(other, f"SELECT pg_try_advisory_lock({key})")
+        assert own.execute("SELECT objid FROM pg_locks WHERE locktype = 'advisory'").fetchall() == [(1,)]
+        other.execute("NOTIFY jobs, 'foreign'")
+        colleague.execute("NOTIFY jobs, 'own'")
+        assert next(own.notifies(timeout=PATIENCE_S, stop_after=1)).payload == "own"
+
+
+def test_each_tenant_has_its_own_telemetry(node, acme, rival):
+    now = str(time.time_ns() - 10**9)
+    users = dict(enumerate((acme, rival, User(node, "root"))))
+    for number, user in users.items():
+        resource = {"resource": {"attributes": [{"key": "service.name", "value": {"stringValue": user.name}}]}}
+        metric = {"name": "load", "gauge": {"dataPoints": [{"timeUnixNano": now, "asDouble": number}]}}
+        span = {"traceId": "1" * 32, "spanId": "2" * 16, "name": "s", "startTimeUnixNano": now, "endTimeUnixNano": now}
+        line = {"timeUnixNano": now, "body": {"stringValue": "started"}}
+        user.http("/v1/metrics", {"resourceMetrics": [resource | {"scopeMetrics": [{"metrics": [metric]}]}]})
+        user.http("/v1/traces", {"resourceSpans": [resource | {"scopeSpans": [{"spans": [span]}]}]})
+        user.http("/v1/logs", {"resourceLogs": [resource | {"scopeLogs": [{"logRecords": [line]}]}]})
+    for number, user in users.items():
+        samples = json.loads(user.http("/api/v1/query?query=load"))["data"]["result"]
+        assert [one["value"][1] for one in samples] == [str(number)]
+        for path in ("/api/services", "/loki/api/v1/label/service_name/values"):
+            assert json.loads(user.http(path))["data"] == [user.name]
+
+
+def test_deletion_fails_under_a_hold_and_otherwise_leaves_nothing(node, acme, rival):
+    as_owner(node, "quota", "set", "--user", "acme..*", "producer_byte_rate=10000000")
+    for user, subject in ((acme, "acme..kept-value"), (rival, "rival..t-value")):
+        user.http(f"/subjects/{subject}/versions", SCHEMA)
+    with acme.connect() as sql:
+        sql.execute(f"CREATE TABLE dropped (s TEXT PRIMARY KEY); INSERT INTO dropped VALUES ('{MARKER}')")
+        sql.execute("DROP TABLE dropped")
+        as_owner(node, "topic", "create", "acme..kept", "-c", "legal.hold=x")
+        assert "legal hold" in as_owner(node, "tenant", "delete", "acme", "--yes", code=1)
+        assert "legal hold" in acme.http("/subjects/acme..kept-value", method="DELETE", status=422)
+        assert "dlog tenant delete" in acme.run("topic", "delete", "acme..", code=1)
+        assert files_with_marker(node.data)
+        as_owner(node, "topic", "alter", "acme..kept", "--delete-config", "legal.hold")
+        as_owner(node, "tenant", "delete", "acme", "--yes")
+        with pytest.raises(psycopg.OperationalError):
+            sql.execute("SELECT 1")
+    for noun in ("topic", "user", "role", "acl", "quota", "tenant"):
+        assert "acme" not in as_owner(node, noun, "list")
+    assert User(node, "root").http("/subjects?deleted=true") == '["rival..t-value"]'
+    eventually(lambda: files_with_marker(node.data) + [*node.data.glob("sql-engines/acme*")], equals=[], ignoring=OSError)
+    assert new_tenant(node, "acme").http("/v1/sql", "FROM dlog_dropped_tables()").strip() == "[]"
+
+
+def test_creation_neither_locks_a_cluster_nor_takes_over_a_database(tmp_path):
+    create = ("tenant", "create", "shop", "--password-file", "-")
+    with Node(tmp_path) as node:
+        assert "needs an ACL of its own" in dlog(node, *create, text=PASSWORD, code=1)
+        dlog(node, "acl", "add", "--allow=ANONYMOUS", "--operation=all", "--cluster", "--topic=*")
+        dlog(node, "sql", "-c", "CREATE DATABASE shop")
+        dlog(node, "sql", "-d", "shop", "-c", "CREATE TABLE t AS SELECT 4711 AS n")
+        assert "--adopt" in dlog(node, *create, text=PASSWORD, code=1)
+        dlog(node, *create, "--adopt", text=PASSWORD)
+        assert "4711" in User(node, "shop..admin").http("/v1/sql", "FROM t")
+        eventually(lambda: usage_of(node, "shop")["disk.bytes"])
+        assert "needs an ACL of its own" in dlog(node, "acl", "delete", "--allow=ANONYMOUS", code=1)
+
+
+@pytest.mark.parametrize("way", ["backup", "mirror"])
+def test_a_copy_has_the_tenant_with_its_limits_and_privileges(node, acme, tmp_path, way):
+    acme.run("sql", "-c", "CREATE TABLE t AS SELECT 4711 AS n", "-c", "REVOKE CONNECT ON DATABASE acme FROM PUBLIC")
+    as_owner(node, "tenant", "alter", "acme", "-c", "disk.bytes=1")
+    with Node(tmp_path / "copy") as copy:
+        if way == "backup":
+            as_owner(node, "backup", "create", tmp_path / "backups")
+            as_owner(copy, "backup", "restore", tmp_path / "backups")
+        else:
+            pair = ("--from", f"unix:{node.data}/dlog.sock", "--to", f"unix:{copy.data}/dlog.sock")
+            dlog_at(None, "mirror", *pair, "--users", "--once")
+        assert "4711" in User(copy, acme.name).http("/v1/sql", "FROM t")
+        assert "of 1 B" in as_owner(copy, "tenant", "list")
+        assert as_owner(copy, "acl", "list") == as_owner(node, "acl", "list")
