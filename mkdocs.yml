@@ -41,6 +41,7 @@ nav:
           - dynamic-partitions.md
           - kubernetes.md
           - security.md
+          - tenants.md
           - single-sign-on.md
           - encryption.md
           - compliance.md
@@ -241,4 +242,6 @@ nav:
           - decisions/0080-automatic-failover.md
           - decisions/0081-encryption-at-rest.md
           - decisions/0082-locks-and-sign-on.md
+          - decisions/0083-tenants.md
+          - decisions/0084-suspended-sessions.md
   - FAQ: faq.md
