@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -216,7 +217,11 @@ func (p *TransactionalProducer) abortReason(ctx context.Context) error {
 func (c *Client) Transact(ctx context.Context, write func(*Tx) error) (err error) {
 	p := c.transactors.take()
 	if p == nil {
-		if p, err = c.NewTransactionalProducer(ctx, "dlog-go-"+rand.Text()); err != nil {
+		id := "dlog-go-" + rand.Text()
+		if tenant, _, found := strings.Cut(c.config.User, ".."); found {
+			id = tenant + ".." + id
+		}
+		if p, err = c.NewTransactionalProducer(ctx, id); err != nil {
 			return err
 		}
 	}

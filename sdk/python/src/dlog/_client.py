@@ -129,7 +129,10 @@ class Client(Resource):
         return []
 
     def _transaction_pool(self, settings: Mapping[str, Any]) -> Pool[TransactionalProducer]:
-        return Pool(self, lambda: self.transactional_producer(f"dlog-python-{uuid.uuid4()}", settings))
+        # A tenant's user has access only to names with its own prefix.
+        tenant, dots, _ = self._config.settings.get("sasl.username", "").partition("..")
+        prefix = tenant + dots if dots else ""
+        return Pool(self, lambda: self.transactional_producer(f"{prefix}dlog-python-{uuid.uuid4()}", settings))
 
     def __repr__(self) -> str:
         return f"<dlog.Client {self._config.bootstrap}>"

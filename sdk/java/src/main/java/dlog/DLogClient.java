@@ -259,7 +259,9 @@ public final class DLogClient implements AutoCloseable {
      */
     public void transact(Consumer<TransactionalProducer> body) {
         TransactionalProducer producer = transactors.pollFirst();
-        if (producer == null) producer = transactionalProducer("dlog-java-" + UUID.randomUUID(), Map.of());
+        int dots = config.user == null ? -1 : config.user.indexOf("..");
+        String tenant = dots < 0 ? "" : config.user.substring(0, dots + 2);
+        if (producer == null) producer = transactionalProducer(tenant + "dlog-java-" + UUID.randomUUID(), Map.of());
         boolean reusable = false;
         try {
             producer.transact(body);
