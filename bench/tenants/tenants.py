@@ -19,7 +19,7 @@ from confluent_kafka import Producer
 sys.path[:0] = [str(pathlib.Path(__file__).parents[2] / "tests" / name) for name in ("support", "governance")]
 from node import children_of
 from protected_nodes import AuthenticatingNode
-from tenant_clients import User, new_tenant
+from tenant_clients import User, new_tenant, usage_of
 from waiting import eventually
 
 TENANTS, PHASE_S, ROUNDS = map(int, [*sys.argv[1:], *("100", "10", "3")[len(sys.argv) - 1 :]])
@@ -49,7 +49,11 @@ def flood(user: User) -> None:
 ATTACKS = {
     "none": (lambda _: None,),
     "16 endless queries": (repeat_statements, 16, "SELECT sum(hash(range)) FROM range(10000000000000)"),
-    "queries that spill": (repeat_statements, 4, "SELECT count(DISTINCT repeat('x', 200) || range) FROM range(99999999)"),
+    "queries that spill": (
+        repeat_statements,
+        4,
+        "SELECT count(DISTINCT repeat('x', 200) || range) FROM range(99999999)",
+    ),
     "DDL in a loop": (repeat_statements, 4, "CREATE TABLE IF NOT EXISTS t{} (n INT)", "DROP TABLE t{} PURGE"),
     "a flood of records": (flood,),
 }
@@ -110,15 +114,20 @@ with tempfile.TemporaryDirectory() as scratch, AuthenticatingNode(pathlib.Path(s
     print(f"{TENANTS} active tenants: {proportional_mb(node)} MB\n", flush=True)
     results = {name: {} for name in ATTACKS}
     for _, name in itertools.product(range(ROUNDS), ATTACKS):
-        attacker = multiprocessing.Process(target=run_attack, args=(name, hostile))
+        attacker = multiprocessing.Process(target=run_attack, args=(name, hostile), daemon=True)
+        before = usage_of(node, "hostile")
         attacker.start()
         measure(victims, results[name])
         attacker.kill()
+        used = {key: amount - before[key] for key, amount in usage_of(node, "hostile").items()}
+        assert name == "none" or used["sql.cpu.ms"] > 100 or used["written.bytes"] > 10**7, (name, used)
         node.run("root", "topic", "delete", "hostile..flood", "--if-exists")
         time.sleep(3)
     print("| attack | p99 of SELECT, ms | of UPDATE | of Produce |\n| --- | --- | --- | --- |")
     for name, latencies in results.items():
-        cells = [f"{p99(latencies[one]):.1f} ({p99(latencies[one]) / p99(results['none'][one]):.1f}x)" for one in OPERATIONS]
+        cells = [
+            f"{p99(latencies[one]):.1f} ({p99(latencies[one]) / p99(results['none'][one]):.1f}x)" for one in OPERATIONS
+        ]
         print(f"| {name} | {' | '.join(cells)} |", flush=True)
     eventually(lambda: node.engines, "all engines exit", equals=[], interval_s=1)
     print(f"\n{TENANTS} idle tenants with open connections: {proportional_mb(node)} MB")

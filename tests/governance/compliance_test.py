@@ -101,7 +101,12 @@ def test_a_lock_is_only_extended_until_it_expires(node):
 
 def test_a_restore_of_a_locked_table_omits_truncated_rows(node, tmp_path):
     with connect(node, "root", password=PASSWORD) as sql:
-        for statement in ("CREATE TABLE t (n INT)", "INSERT INTO t VALUES (1)", "TRUNCATE t", "INSERT INTO t VALUES (2)"):
+        for statement in (
+            "CREATE TABLE t (n INT)",
+            "INSERT INTO t VALUES (1)",
+            "TRUNCATE t",
+            "INSERT INTO t VALUES (2)",
+        ):
             sql.execute(statement)
         as_owner(node, "topic", "alter", "t", "-c", PROTECTIONS["retention lock"])
         as_owner(node, "backup", "create", tmp_path / "backups")

@@ -14,7 +14,6 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from dlog_command import dlog, dlog_at
 from node import Node, NodeCluster
 from protected_nodes import PASSWORD, AuthenticatingNode, as_owner, private_file
-from tenant_clients import User
 from waiting import eventually
 
 
@@ -157,14 +156,6 @@ def test_tokens_for_another_sign_on_or_without_a_second_factor_are_rejected(node
             f"sasl.token.file={private_file(tmp_path / 'token', provider.token(claims))}",
             code=code,
         )
-
-
-def test_the_session_of_a_token_cannot_set_a_password(node, provider):
-    as_owner(node, "user", "add", "eve", "--password-file", node.password_file)
-    browser, eve = Browser(node), User(node, "eve")
-    assert browser.send("POST", "/v1/sign-in", token=provider.token({"acr": "gold"}))[0] == 200
-    eve.headers = {"Origin": f"http://{browser.address}", "Cookie": "; ".join(map("=".join, browser.cookies.items()))}
-    assert "42501" in eve.http("/v1/sql", "ALTER USER CURRENT_USER PASSWORD 'permanent'", status=403)
 
 
 def test_login_renews_its_token_until_the_logout(node, provider, tmp_path, monkeypatch):

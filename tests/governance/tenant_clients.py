@@ -35,7 +35,10 @@ class User:
         headers = self.headers | ({"Content-Type": "application/json"} if isinstance(body, dict) else {})
         connection.request(method or ("POST" if body else "GET"), path, text, headers)
         response = connection.getresponse()
-        content = response.read().decode()
+        is_stream = response.getheader("Content-Type", "").startswith("text/event-stream")
+        content = (
+            next(line for line in response if line.startswith(b"data")) if is_stream else response.read()
+        ).decode()
         connection.close()
         assert response.status == status, content
         return content

@@ -36,7 +36,7 @@ def rival(node):
 def test_a_tenant_sees_no_foreign_name_whatever_the_acls_allow(node, acme, rival):
     for principal in ("*", rival.name):
         as_owner(node, "acl", "add", "--allow", principal, "--operation=all", "--cluster", "--topic=*", "--group=*")
-    acme.http("/subjects/acme..orders-value/versions", SCHEMA)
+    acme.http("/subjects/acme..events-value/versions", SCHEMA)
     with acme.connect() as own, rival.connect() as other:
         own.execute("CREATE TABLE orders (id INT PRIMARY KEY); INSERT INTO orders VALUES (1)")
         acme.run("consume", "acme..orders", "--group", "acme..billing")
@@ -150,12 +150,17 @@ def test_deletion_fails_under_a_hold_and_otherwise_leaves_nothing(node, acme, ri
         as_owner(node, "topic", "alter", "acme..kept", "--delete-config", "legal.hold")
         as_owner(node, "tenant", "delete", "acme", "--yes")
         with pytest.raises(psycopg.OperationalError):
-            sql.execute("SELECT 1")
+            sql.execute("SELECT pg_sleep(60)")
     for noun in ("topic", "user", "role", "acl", "quota", "tenant"):
-        assert "acme" not in as_owner(node, noun, "list")
+        assert "acme" not in as_owner(node, noun, "list").replace("acme..deleted-tenant", "")
     assert User(node, "root").http("/subjects?deleted=true") == '["rival..t-value"]'
-    eventually(lambda: files_with_marker(node.data) + [*node.data.glob("sql-engines/acme*")], equals=[], ignoring=OSError)
-    assert new_tenant(node, "acme").http("/v1/sql", "FROM dlog_dropped_tables()").strip() == "[]"
+    eventually(
+        lambda: files_with_marker(node.data) + [*node.data.glob("sql-engines/acme*")], equals=[], ignoring=OSError
+    )
+    create = ("tenant", "create", "acme", "--password-file", node.password_file)
+    assert "A deleted tenant" in as_owner(node, *create, code=1)
+    as_owner(node, *create, "--adopt")
+    assert acme.http("/v1/sql", "FROM dlog_dropped_tables()").strip() == "[]"
 
 
 def test_creation_neither_locks_a_cluster_nor_takes_over_a_database(tmp_path):
@@ -186,3 +191,17 @@ def test_a_copy_has_the_tenant_with_its_limits_and_privileges(node, acme, tmp_pa
         assert "4711" in User(copy, acme.name).http("/v1/sql", "FROM t")
         assert "of 1 B" in as_owner(copy, "tenant", "list")
         assert as_owner(copy, "acl", "list") == as_owner(node, "acl", "list")
+        if way == "mirror":
+            # The target still has the old limit when the mirror creates the topic.
+            as_owner(copy, "tenant", "alter", "acme", "-c", "topics.max=1")
+            acme.run("topic", "create", "acme..more")
+            dlog_at(None, "mirror", *pair, "--once")
+            assert "Only an operator" in acme.run("topic", "create", "acme..free", "-c", "mirror.source=x", code=1)
+
+
+def test_a_restore_does_not_give_another_database_to_a_tenant(node, acme, tmp_path):
+    as_owner(node, "backup", "create", tmp_path / "backups")
+    with Node(tmp_path / "copy") as copy:
+        dlog(copy, "topic", "create", "acme..payroll")
+        assert "--adopt" in as_owner(copy, "backup", "restore", tmp_path / "backups", code=1)
+        User(copy, acme.name).http("/v1/sql", "FROM payroll", status=401)

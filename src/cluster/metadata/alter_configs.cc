@@ -17,7 +17,6 @@
 #include "metadata/controller.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
-#include "metadata/gated_settings.h"
 #include "metadata/group_config.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
@@ -28,6 +27,7 @@
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/external_settings.h"
+#include "metadata/settings/gated_settings.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/sign_outs.h"
@@ -227,6 +227,7 @@ class ConfigAlteration {
         }
         const ConfigMap broker = broker_.effective();
         DLOG_TRY(check_protection_change(author_, topic.configs, *next, rules_.now));
+        DLOG_TRY(check_tenant_author(author_, topic.configs, *next));
         auto valid = keep_hash_ranges(topic, *next);
         if (valid) valid = check_topic_configs(*next, broker);
         if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "metadata/topic_config.h"
@@ -125,7 +126,8 @@ std::expected<void, std::string> check_share_text(std::string_view name, const s
     }
     // Without Kafka's prefix, a setting could send copies to any topic that the consumers write.
     if (name == kDeadLetterTopic && !value.empty() &&
-        (!value.starts_with("dlq.") || !check_topic_name(value))) {
+        (!value.starts_with(access::in_tenant(access::tenant_of(value), "dlq.")) ||
+         !check_topic_name(value))) {
         return std::unexpected(std::string(name) +
                                " must be a topic name that begins with \"dlq.\".");
     }

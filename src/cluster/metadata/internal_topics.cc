@@ -1,7 +1,7 @@
 #include "metadata/internal_topics.h"
 
-#include "metadata/compaction_settings.h"
 #include "metadata/mirror_source.h"
+#include "metadata/settings/compaction_settings.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"

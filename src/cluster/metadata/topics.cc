@@ -18,17 +18,18 @@
 #include "metadata/catalog/stored_form.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
-#include "metadata/gated_settings.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
+#include "metadata/settings/gated_settings.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/state.h"
+#include "metadata/tenants/changes.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
@@ -269,6 +270,7 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     DLOG_TRY(check_protection_change(author, {}, *configs));
+    DLOG_TRY(check_tenant_author(author, {}, *configs));
     if (auto check = change_tiering(state, author, nullptr, *configs, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }

@@ -9,6 +9,8 @@
 #include "metadata/tenants/settings.h"
 #include "node/cross_core.h"
 #include "partition/partition.h"
+#include "replicas/cluster.h"
+#include "replicas/member.h"
 #include "snapshots/node_call.h"
 
 namespace dlog::tenants {
@@ -16,31 +18,45 @@ namespace dlog::tenants {
 namespace {
 
 constexpr Duration kMeasureInterval = seconds(1);
-constexpr Duration kReportLifetime = seconds(10);
+
 /// A segment's files take disk blocks even if it has no records.
 constexpr std::uint64_t kClosedSegmentBytes = 16 << 10;
+/// A leaf with its share of the inner nodes. Retention does not delete it.
+constexpr std::uint64_t kMerkleLeafBytes = 33;
+struct Measurement {
+    std::int64_t disk_bytes = 0;
+    std::int64_t producers = 0;
+    std::size_t groups_bytes = 0;
+};
+using Measurements = std::map<std::string, Measurement>;
 
 std::int64_t replicated_bytes(const node::TopicView& topic, std::uint64_t size_bytes) {
     return static_cast<std::int64_t>(size_bytes * topic.partition(0).wanted().size());
 }
 
-void add_led_partitions(node::Core& core, std::map<std::string, std::int64_t>& sizes) {
+void add_led_partitions(node::Core& core, Measurements& sizes) {
     if (core.view == nullptr) return;
     for (const auto& partition : core.shard.partitions()) {
         const node::TopicView* const topic = core.view->find(partition->key().topic_id);
         if (topic == nullptr || topic->tenant.empty() || !partition->leadership().is_here) continue;
         const partition::PartitionStatus status = partition->status();
         const std::uint64_t closed_count = std::max<std::uint64_t>(status.segment_count, 1) - 1;
-        sizes[topic->tenant] +=
-            replicated_bytes(*topic, status.size_bytes + closed_count * kClosedSegmentBytes);
+        const auto leaf_count = static_cast<std::uint64_t>(
+            topic->config.verification
+                ? std::min<std::int64_t>(status.log_end_offset.value, 1LL << 40)
+                : 0);
+        sizes[topic->tenant].disk_bytes +=
+            replicated_bytes(*topic, status.size_bytes + closed_count * kClosedSegmentBytes +
+                                         leaf_count * kMerkleLeafBytes);
+        sizes[topic->tenant].producers += std::ssize(partition->producers());
     }
 }
 
-void add_coordinated_ids(node::Core& core, std::map<std::string, std::size_t>& sizes) {
+void add_coordinated_ids(node::Core& core, Measurements& sizes) {
     const auto find_sum = [&](std::string_view id) {
         const std::string_view tenant =
             access::tenant_of_resource(access::ResourceType::kGroup, id);
-        return tenant.empty() ? nullptr : &sizes[std::string(tenant)];
+        return tenant.empty() ? nullptr : &sizes[std::string(tenant)].groups_bytes;
     };
     core.part<coordinators::Groups>().measure_memory(find_sum);
     core.part<coordinators::Transactions>().measure_memory(find_sum);
@@ -66,6 +82,24 @@ Accounts::Account& Accounts::account_of(std::string_view tenant) {
     return account;
 }
 
+bool Accounts::Account::admit(std::int64_t Usage::* figure, std::int64_t amount,
+                              std::int64_t limit) {
+    std::int64_t used = own.*figure;
+    for (const auto& [node, usage] : others) used += usage.*figure;
+    if (used >= limit) {
+        ++own.rejections;
+        return false;
+    }
+    own.*figure += amount;
+    return true;
+}
+
+bool Accounts::admit_producer(const metadata::State& state, std::string_view tenant) {
+    const std::int64_t limit = metadata::tenant_limit(state, tenant, "producers.max");
+    const std::lock_guard lock(mutex_);
+    return account_of(tenant).admit(&Usage::producers, 1, limit);
+}
+
 ConnectionSlot Accounts::admit_connection(const metadata::State& state, std::string_view tenant) {
     const std::int64_t limit = metadata::tenant_limit(state, tenant, "connections.max");
     const std::lock_guard lock(mutex_);
@@ -80,14 +114,9 @@ bool Accounts::admit_write(const metadata::State& state, const node::TopicView& 
     const std::int64_t limit = metadata::tenant_limit(state, topic.tenant, "disk.bytes");
     const std::lock_guard lock(mutex_);
     Account& account = account_of(topic.tenant);
-    std::int64_t used = account.own.disk_bytes;
-    for (const auto& [node, usage] : account.others) used += usage.disk_bytes;
-    if (used >= limit) {
-        ++account.own.rejections;
+    if (!account.admit(&Usage::disk_bytes, replicated_bytes(topic, size_bytes), limit))
         return false;
-    }
     account.own.written_bytes += static_cast<std::int64_t>(size_bytes);
-    account.own.disk_bytes += replicated_bytes(topic, size_bytes);
     account.unmeasured_bytes += replicated_bytes(topic, size_bytes);
     return true;
 }
@@ -98,15 +127,23 @@ bool Accounts::admit_coordination(const node::Core& core, std::string_view id,
     if (!core.view->state().tenants().contains(tenant)) return true;
     const std::int64_t limit = metadata::tenant_limit(core.view->state(), tenant, "groups.bytes");
     const std::lock_guard lock(of(core).mutex_);
-    Account& account = of(core).account_of(tenant);
-    std::int64_t used = account.own.groups_bytes;
-    for (const auto& [node, usage] : account.others) used += usage.groups_bytes;
-    if (used >= limit) {
-        ++account.own.rejections;
-        return false;
+    return id.size() <= kCoordinatedIdBytesMax &&
+           of(core).account_of(tenant).admit(&Usage::groups_bytes,
+                                             static_cast<std::int64_t>(request_bytes), limit);
+}
+
+port::Task<void> Accounts::throttle(node::Core* core, std::string_view tenant, Work work,
+                                    Duration cost, port::StopSignal* stopping) {
+    if (tenant.empty()) co_return;
+    const Instant now = core->ports.clock.now();
+    Duration ahead;
+    {
+        const std::lock_guard lock(of(*core).mutex_);
+        Instant& paid_at = of(*core).account_of(tenant).paid_at[work];
+        paid_at = std::max(paid_at, now) + cost;
+        ahead = paid_at - now - seconds(1);
     }
-    account.own.groups_bytes += static_cast<std::int64_t>(request_bytes);
-    return true;
+    if (ahead.ns > 0) (void)co_await stopping->pause_for(core->ports.clock, ahead);
 }
 
 void Accounts::add_cpu_time(std::string_view tenant, Duration time) {
@@ -125,8 +162,9 @@ Usage Accounts::cluster_usage(std::string_view tenant) {
     Usage total = node_usage(tenant);
     const std::lock_guard lock(mutex_);
     for (const auto& [node, usage] : account_of(tenant).others) {
-        for (const auto amount : {&Usage::disk_bytes, &Usage::groups_bytes, &Usage::connections,
-                                  &Usage::written_bytes, &Usage::sql_cpu_ns, &Usage::rejections})
+        for (const auto amount :
+             {&Usage::disk_bytes, &Usage::groups_bytes, &Usage::producers, &Usage::connections,
+              &Usage::written_bytes, &Usage::sql_cpu_ns, &Usage::rejections})
             total.*amount += usage.*amount;
     }
     return total;
@@ -172,20 +210,27 @@ port::Task<void> Accounts::measure_node() {
         for (const auto& [tenant, settings] : view->state().tenants())
             account_of(tenant).unmeasured_bytes = 0;
     }
-    std::map<std::string, std::int64_t> sizes;
-    std::map<std::string, std::size_t> group_sizes;
+    Measurements sizes;
     for (node::Core* const core : core_.shared.cores)
         co_await node::on(&core_, core, [&](node::Core& there) {
             add_led_partitions(there, sizes);
-            add_coordinated_ids(there, group_sizes);
+            add_coordinated_ids(there, sizes);
         });
     const std::lock_guard lock(mutex_);
     for (auto& [tenant, account] : accounts_) {
-        account.own.disk_bytes = sizes[tenant] + account.unmeasured_bytes;
-        account.own.groups_bytes = static_cast<std::int64_t>(group_sizes[tenant]);
-        std::erase_if(account.others,
-                      [&](const auto& one) { return !view->state().nodes().contains(one.first); });
+        account.own.disk_bytes = sizes[tenant].disk_bytes + account.unmeasured_bytes;
+        account.own.producers = sizes[tenant].producers;
+        account.own.groups_bytes = static_cast<std::int64_t>(sizes[tenant].groups_bytes);
     }
+    drop_reports_of_dead_nodes();
+}
+
+void Accounts::drop_reports_of_dead_nodes() {
+    const auto is_dead = [this](const auto& report) {
+        return !core_.view->state().nodes().contains(report.first) ||
+               !core_.shared.cluster->at(core_.id()).links().peers().of(report.first).is_supported;
+    };
+    for (auto& [tenant, account] : accounts_) std::erase_if(account.others, is_dead);
 }
 
 port::Task<void> Accounts::request_report(NodeId node) {
@@ -194,11 +239,7 @@ port::Task<void> Accounts::request_report(NodeId node) {
         &core_, node, replicas::kTenantUsageCall, UsageCall(), core_.ports.clock.now());
     requested_.erase(node);
     const std::lock_guard lock(mutex_);
-    // A slow node still leads its partitions. Other nodes count those of a dead one.
-    const Instant now = core_.ports.clock.now();
-    if (report) reported_at_[node] = now;
-    if (!report && now - reported_at_[node] < kReportLifetime) co_return;
-    for (auto& [tenant, account] : accounts_) account.others.erase(node);
+    drop_reports_of_dead_nodes();
     if (!report) co_return;
     for (const Usage& usage : report->tenants) {
         if (const auto found = accounts_.find(usage.tenant); found != accounts_.end())

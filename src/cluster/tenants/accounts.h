@@ -21,6 +21,12 @@ using Usage = UsageReport::Usage;
 /// Counts as one connection of the tenant that it names. Any core may destroy it.
 using ConnectionSlot = std::shared_ptr<const std::string>;
 
+/// The work of the node for which Kafka has no quota.
+enum class Work : std::uint8_t { kGroupWrites, kSessionStarts, kFunctions };
+
+/// Each record of a coordinator repeats the group id or transactional id.
+inline constexpr std::size_t kCoordinatedIdBytesMax = 512;
+
 /// Only the instance of core 0 is used. Its own methods are thread-safe.
 ///
 /// 1. Each second, a node measures the partitions that it leads. A partition counts with all its
@@ -41,10 +47,17 @@ class Accounts final : public node::Part {
     /// Charges an append to a tenant's topic. Returns false if `disk.bytes` is already reached.
     [[nodiscard]] bool admit_write(const metadata::State& state, const node::TopicView& topic,
                                    std::size_t size_bytes);
-    /// Charges a request that can enlarge a group or transactional id. Returns false if the id
-    /// belongs to a tenant that has reached `groups.bytes`.
+    /// Charges a producer that is new to a partition. Returns false at `producers.max`.
+    [[nodiscard]] bool admit_producer(const metadata::State& state, std::string_view tenant);
+    /// Charges a request that can enlarge a group or a transactional id. Returns false if the id is
+    /// a tenant's, and is too long or `groups.bytes` is reached.
     [[nodiscard]] static bool admit_coordination(const node::Core& core, std::string_view id,
                                                  std::size_t request_bytes);
+    /// Charges work that takes `cost` at its allowed rate, and waits while the tenant is more than
+    /// a second ahead of that rate. It does nothing for an empty `tenant`.
+    [[nodiscard]] static port::Task<void> throttle(node::Core* core, std::string_view tenant,
+                                                   Work work, Duration cost,
+                                                   port::StopSignal* stopping);
     void add_cpu_time(std::string_view tenant, Duration time);
 
     [[nodiscard]] Usage node_usage(std::string_view tenant);
@@ -62,10 +75,17 @@ class Accounts final : public node::Part {
         std::int64_t unmeasured_bytes = 0;
         std::map<NodeId, Usage> others;
         ConnectionSlot slot;
+        std::map<Work, Instant> paid_at;
+
+        /// Adds to the figure, unless its sum over all nodes has reached the limit.
+        [[nodiscard]] bool admit(std::int64_t Usage::* figure, std::int64_t amount,
+                                 std::int64_t limit);
     };
 
     /// Requires the lock.
     [[nodiscard]] Account& account_of(std::string_view tenant);
+    /// Requires the lock. The new leaders count the partitions of a node that is down.
+    void drop_reports_of_dead_nodes();
     [[nodiscard]] port::Task<void> run();
     [[nodiscard]] port::Task<void> measure_node();
     [[nodiscard]] port::Task<void> request_report(NodeId node);
@@ -74,7 +94,6 @@ class Accounts final : public node::Part {
     bool has_started_ = false;
     bool is_running_ = false;
     std::set<NodeId> requested_;
-    std::map<NodeId, Instant> reported_at_;
 
     std::mutex mutex_;
     std::map<std::string, Account, std::less<>> accounts_;

@@ -12,7 +12,7 @@ namespace dlog::tenants {
 
 class CpuBudget {
   public:
-    /// An idle tenant may use this much at full speed. It covers the start of an engine.
+    /// An idle tenant may use this much without a pause. It covers the start of an engine.
     static constexpr Duration kBurst = milliseconds(500);
 
     /// Charges the CPU time since the previous call. `percent` is in hundredths of one core.
@@ -23,7 +23,10 @@ class CpuBudget {
         debt_ = Duration{static_cast<std::int64_t>(
             std::max(static_cast<double>((debt_ + used).ns) - earned_ns, 0.0))};
         charged_at_ = now;
+        is_above_rate_ = debt_.ns > (is_above_rate_ ? 0 : kBurst.ns / 2);
     }
+    /// The tenant should now use only CPU time that nobody else wants.
+    [[nodiscard]] bool is_above_rate() const { return is_above_rate_; }
     [[nodiscard]] bool is_exhausted() const { return debt_ > kBurst; }
     /// A tenant above its rate is checked more often, so that its pauses are short.
     [[nodiscard]] Instant next_check() const {
@@ -34,6 +37,7 @@ class CpuBudget {
   private:
     Instant charged_at_;
     Duration debt_;
+    bool is_above_rate_ = false;
 };
 
 }  // namespace dlog::tenants

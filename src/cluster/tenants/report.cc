@@ -23,11 +23,12 @@ std::map<std::string, std::vector<Figure>> report_usage(const node::Core& core,
     for (auto& [name, counts] : metadata::count_tenants(state, tenant)) {
         const Usage usage = Accounts::of(core).cluster_usage(name);
         counts["disk.bytes"] = usage.disk_bytes;
+        counts["producers.max"] = usage.producers;
         counts["groups.bytes"] = usage.groups_bytes;
         std::vector<Figure>& figures = report[name];
         for (const std::string_view setting :
              {"disk.bytes", "topics.max", "partitions.max", "views.max", "users.max", "acls.max",
-              "metadata.bytes", "groups.bytes"}) {
+              "metadata.bytes", "groups.bytes", "producers.max"}) {
             const std::int64_t limit = metadata::tenant_limit(state, name, setting);
             figures.push_back({setting.substr(0, setting.find(".max")), counts[setting],
                                limit == INT64_MAX ? -1 : limit});

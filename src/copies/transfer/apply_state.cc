@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -157,6 +158,25 @@ class Application {
         co_return co_await alter_roles(plan->revocations);
     }
 
+    /// A tenant at its limit must not hold up the changes of others.
+    Task<Result<void>> carry_out_by_tenant(const AccessPlan* plan) {
+        std::map<std::string_view, AccessPlan> parts;
+        for (const auto steps : {&AccessPlan::grants, &AccessPlan::revocations})
+            for (const RoleStep& step : plan->*steps)
+                (parts[access::tenant_of(step.role)].*steps).push_back(step);
+        for (const auto rules : {&AccessPlan::added, &AccessPlan::removed})
+            for (const access::Rule& rule : plan->*rules)
+                (parts[access::tenant_of_principal(rule.principal)].*rules).push_back(rule);
+        for (const auto& [tenant, part] : parts) {
+            const Result<void> done = co_await carry_out(&part);
+            if (!done && (tenant.empty() || done.error().code != ErrorCode::kPolicyViolation))
+                co_return done;
+            DLOG_CO_TRY(
+                count(done, "the change of the ACLs and roles of " + std::string(tenant), 0));
+        }
+        co_return Result<void>();
+    }
+
     Task<Result<void>> apply_access() {
         if (!present_.rules || !present_.roles) {
             note_unreadable("ACLs and roles");
@@ -165,7 +185,7 @@ class Application {
         const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
         outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
         if (!plan.notes.empty()) outcome_.is_incomplete = true;
-        const auto done = co_await carry_out(&plan);
+        const auto done = co_await carry_out_by_tenant(&plan);
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
         co_return count(done, "the change of ACLs and roles");
     }
@@ -349,7 +369,7 @@ class Application {
         for (const auto& [tenant, settings] : wanted_.tenants.value_or(Tenants())) {
             if (present.contains(tenant) == are_new) continue;
             std::vector<client::SettingChange> changes;
-            if (are_new) changes.push_back({std::string(metadata::kTenantActionSetting), "adopt"});
+            if (are_new) changes.push_back({std::string(metadata::kTenantActionSetting), "copy"});
             for (const auto& [name, value] : changes_of(present[tenant], settings, earlier[tenant]))
                 if (name != metadata::kTenantActionSetting) changes.push_back({name, value});
             const ConfigTarget target{.kind = ConfigTarget::Kind::kTenant, .name = tenant};

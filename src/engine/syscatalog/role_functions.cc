@@ -88,9 +88,14 @@ bool is_given_by_name(const Value& object) {
 /// Returns nullopt for an unknown oid, and throws for an unknown name.
 std::optional<Role> find_role(ClientContext& context, const Value& wanted) {
     const auto roles = PrivilegeCache::of(context)->roles(context);
+    // As in GRANT, a tenant's user may omit the prefix that its own name has.
+    const std::size_t dots = roles->front().name.find("..");
+    const std::string full_name =
+        roles->front().name.substr(0, dots == std::string::npos ? 0 : dots + 2) + wanted.ToString();
     const auto found = std::ranges::find_if(*roles, [&](const Role& role) {
-        return is_given_by_name(wanted) ? role.name == duckdb::StringValue::Get(wanted)
-                                        : role.oid == wanted.GetValue<std::int64_t>();
+        return is_given_by_name(wanted)
+                   ? role.name == duckdb::StringValue::Get(wanted) || role.name == full_name
+                   : role.oid == wanted.GetValue<std::int64_t>();
     });
     if (found != roles->end()) return *found;
     if (is_given_by_name(wanted))

@@ -160,6 +160,11 @@ wire::Settings::Changes SessionClient::changes() {
     return settings_.changes();
 }
 
+wire::Settings::Changes::Values SessionClient::reset_values() {
+    const std::lock_guard lock(mutex_);
+    return settings_.reset_values();
+}
+
 void SessionClient::restore(wire::Settings::Changes changes) {
     const std::lock_guard lock(mutex_);
     settings_.restore(std::move(changes));

@@ -47,6 +47,7 @@ class SessionClient final : public contract::Client {
     void begin_transaction();
     void end_transaction(bool is_committed);
     [[nodiscard]] wire::Settings::Changes changes();
+    [[nodiscard]] wire::Settings::Changes::Values reset_values();
     void restore(wire::Settings::Changes changes);
     [[nodiscard]] Duration statement_timeout();
     [[nodiscard]] Duration idle_timeout(bool is_in_transaction);

@@ -33,6 +33,9 @@ Buffer Backend::save(contract::Session& session) {
     const wire::Settings::Changes settings = client_.changes();
     for (const auto& [name, value] : settings.of_session)
         saved.settings.push_back({as_bytes(name), as_bytes(value)});
+    const auto reset_values = client_.reset_values();
+    for (const auto& [name, value] : reset_values)
+        if (name.contains('.')) saved.defined.push_back({as_bytes(name)});
     for (const auto& [key, value] : *sequences) saved.sequences.push_back({as_bytes(key), value});
     std::deque<std::string> descriptions;
     for (const auto& [name, one] : statements_) {
@@ -55,6 +58,8 @@ bool Backend::restore(contract::Session& session, ByteView state) {
     const auto record = protocol::read_record<std::variant<SavedSession>>(state);
     if (!record) return false;
     const SavedSession& saved = std::get<SavedSession>(*record);
+    for (const auto& one : saved.defined)
+        (void)client_.set(as_text(one.name), "", /*is_local=*/true);
     wire::Settings::Changes settings;
     for (const auto& one : saved.settings)
         settings.of_session.emplace(as_text(one.name), as_text(one.value));

@@ -45,7 +45,9 @@ class EngineProcess {
         const Duration total = std::max(process_->cpu_time(), cpu_time_);
         return total - std::exchange(cpu_time_, total);
     }
-    void set_throttled(bool is_paused) {
+    void set_throttled(bool is_background, bool is_paused) {
+        if (std::exchange(is_background_, is_background) != is_background)
+            process_->set_background(is_background);
         if (is_paused_.exchange(is_paused) != is_paused) process_->set_paused(is_paused);
     }
     /// Thread-safe.
@@ -69,6 +71,7 @@ class EngineProcess {
     std::atomic<bool> is_killed_ = false;
     std::atomic<bool> is_paused_ = false;
     Duration cpu_time_;
+    bool is_background_ = false;
 };
 
 }  // namespace dlog::supervisor

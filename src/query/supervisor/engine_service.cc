@@ -95,11 +95,16 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
     } else if (auto* const request = std::get_if<wire::ApiRequest>(&kind)) {
         DLOG_CO_TRY_ASSIGN(request->database, co_await select_database(&core, caller, ""));
     }
+    const Instant began = core.ports.clock.exact_now();
     Privileges privileges(core, std::move(caller));
     ClientSession::FindLane find = [this, core = &core, name = privileges.name(),
                                     user = privileges.caller().principal.text()] {
         return lane_of(core, name, user);
     };
+    // Computing privileges is slow with many ACLs. A tenant may spend a tenth of a core on it.
+    co_await tenants::Accounts::throttle(&core, privileges.tenant(), tenants::Work::kSessionStarts,
+                                         (core.ports.clock.exact_now() - began) * 10,
+                                         &core.stopping);
     auto lane = co_await find();
     if (!lane) co_return std::unexpected(std::move(lane).error());
     co_return std::make_unique<ClientSession>(core.ports.spawn, std::move(find), *std::move(lane),
@@ -339,7 +344,7 @@ port::Task<void> EngineService::limit_cpu() {
                     metadata::tenant_limit(first().view->state(), tenant, "sql.cpu.percent"));
                 tenants::Accounts::of(first()).add_cpu_time(tenant, used);
                 for (EngineProcess* const process : processes)
-                    process->set_throttled(budget.is_exhausted());
+                    process->set_throttled(budget.is_above_rate(), budget.is_exhausted());
             }
             next = std::min(next, budget.next_check());
         }

@@ -112,6 +112,8 @@ contract::Error engine_error(const client::Error& error) {
         error.text().contains(metadata::kMirrorWriterSetting)) {
         return {.sqlstate = sqlstate::kReadOnlySqlTransaction, .message = error.text()};
     }
+    if (error.code == ErrorCode::kPolicyViolation && error.detail.starts_with("Only a"))
+        return {.sqlstate = sqlstate::kInsufficientPrivilege, .message = error.detail};
     if (error.code == ErrorCode::kPolicyViolation && error.detail.contains("A lease table"))
         return {.sqlstate = sqlstate::kWrongObjectType, .message = error.text()};
     return {.sqlstate = std::string(sqlstate_of(error)), .message = error.text()};

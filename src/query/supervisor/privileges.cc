@@ -85,6 +85,14 @@ std::optional<std::string> applied_host(const access::Rules& rules, const access
     return applies ? std::optional(std::string(access::kWildcard)) : std::nullopt;
 }
 
+/// Returns true if the ACL allows everything that a user of this tenant can do in SQL.
+bool allows_namespace(const access::Rule& rule, std::string_view tenant) {
+    return !tenant.empty() && rule.resource_type == ResourceType::kTopic &&
+           rule.pattern_type == access::PatternType::kPrefixed &&
+           rule.operation == Operation::kAll && rule.host == access::kWildcard &&
+           rule.resource_name == access::in_tenant(tenant);
+}
+
 }  // namespace
 
 Privileges::Privileges(const node::Core& core, access::Caller caller)
@@ -114,6 +122,11 @@ Privileges::Privileges(const node::Core& core, access::Caller caller)
         // Only the DENY ACLs of these roles apply.
         allowing_.resize(allowed);
     }
+    // A tenant's administrators keep their engine and sessions when they change the grants of
+    // PUBLIC.
+    const auto whole = std::ranges::find_if(
+        allowing_, [&](const auto& rule) { return allows_namespace(rule, tenant()); });
+    if (whole != allowing_.end()) allowing_ = {*whole};
     for (std::vector<access::Rule>* const rules : {&allowing_, &denying_}) {
         std::ranges::sort(*rules, comes_before);
         rules->erase(std::ranges::unique(*rules).begin(), rules->end());
@@ -132,6 +145,13 @@ void Privileges::add_rules_of(const std::string& principal) {
 }
 
 bool Privileges::is_limited_by(const access::Rule& denying) const {
+    // A tenant chooses its ACLs, so it must not be able to cause quadratic work.
+    constexpr std::size_t kComparisonsMax = 10'000;
+    if (!tenant().empty() &&
+        allowing_.size() * std::max<std::size_t>(denying_.size(), 100) > kComparisonsMax)
+        return overlaps(denying, {.pattern_type = access::PatternType::kPrefixed,
+                                  .resource_name = access::in_tenant(tenant()),
+                                  .principal = ""});
     return std::ranges::any_of(allowing_,
                                [&](const access::Rule& rule) { return overlaps(denying, rule); });
 }
@@ -183,7 +203,9 @@ bool Privileges::includes(const Privileges& earlier) const {
         return !std::ranges::binary_search(earlier.denying_, rule, comes_before) &&
                earlier.is_limited_by(rule);
     };
-    return std::ranges::includes(allowing_, earlier.allowing_, comes_before) &&
+    const bool has_namespace =
+        allowing_.size() == 1 && allows_namespace(allowing_.front(), earlier.tenant());
+    return (has_namespace || std::ranges::includes(allowing_, earlier.allowing_, comes_before)) &&
            std::ranges::none_of(denying_, takes_away);
 }
 

@@ -54,6 +54,8 @@ class Settings {
     /// These two are for savepoints.
     [[nodiscard]] const Changes& changes() const { return changes_; }
     void restore(Changes changes);
+    /// The values that RESET restores. They include each custom setting that was ever set.
+    [[nodiscard]] const Changes::Values& reset_values() const { return at_start_; }
 
     /// Applies the startup parameters, including those in `options`.
     [[nodiscard]] contract::Result<void> start(const StartupParameters& parameters);

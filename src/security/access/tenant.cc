@@ -48,7 +48,7 @@ std::string_view tenant_of_resource(ResourceType type, std::string_view name) {
     if (type == kTopic) return tenant_of(name);
     if (type != kGroup && type != kTransactionalId) return {};
     // DLog derives these groups and transactional ids from the name of a topic.
-    for (const std::string_view prefix : {"dlog-view-", "dlog-rewind-", "dlog-repartition-"})
+    for (const std::string_view prefix : {"dlog-view-", "dlog-rewind-"})
         if (name.starts_with(prefix)) return tenant_of(name.substr(prefix.size()));
     return tenant_of(name);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/tenant.h"
 #include "port/clock.h"
 #include "web/json_response.h"
 
@@ -17,9 +18,11 @@ constexpr Duration kSilenceMax = seconds(15);
 }  // namespace
 
 OpenStreams::Place OpenStreams::enter(const std::string& user) {
-    if (count_ >= kMax) return nullptr;
+    // Tenants leave slots for each other and for operators.
+    const bool is_tenant = !access::tenant_of(user).empty();
+    if (count_ >= (is_tenant ? kMax / 4 * 3 : kMax)) return nullptr;
     const auto own = by_user_.try_emplace(user).first;
-    if (own->second >= kPerUserMax) return nullptr;
+    if (own->second >= (is_tenant ? kPerUserMax / 5 : kPerUserMax)) return nullptr;
     ++count_;
     ++own->second;
     return {this, [own](OpenStreams* self) {
@@ -29,11 +32,11 @@ OpenStreams::Place OpenStreams::enter(const std::string& user) {
 }
 
 http::Response OpenStreams::rejection() {
-    http::Response response =
-        web::json_rejection(429,
-                            "Too many open streams: the limit is " + std::to_string(kMax) +
-                                " per node and " + std::to_string(kPerUserMax) + " per user.",
-                            "Close some console windows, or use another node.");
+    http::Response response = web::json_rejection(
+        429,
+        "Too many open streams: the limit is " + std::to_string(kMax) + " per node and " +
+            std::to_string(kPerUserMax) + " per user, and lower for tenants.",
+        "Close some console windows, or use another node.");
     response.headers.emplace_back("Retry-After", "10");
     return response;
 }

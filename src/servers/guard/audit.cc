@@ -58,7 +58,7 @@ Duration charge_changes(node::Core& core, const access::Caller& caller, std::siz
     QuotaMeters& meters = *core.part<CoreGuard>().node.meters;
     return meters.charge(meters.key_of(kChangeMeter, tenant, std::to_string(rate)),
                          cost_of(static_cast<double>(count), static_cast<double>(rate)),
-                         core.ports.clock.now(), seconds(30));
+                         core.ports.clock.now(), seconds(10));
 }
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include "kafka/transactional_id.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
@@ -87,6 +88,15 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
     return false;
 }
 
+/// The copies of a tenant's topics belong to the operator (metadata::check_tenant_author).
+bool changes_tenant_copy(const Request& request, Operation operation, std::string_view name) {
+    if ((operation != Operation::kAlter && operation != Operation::kDelete) ||
+        access::tenant_of(*request.caller).empty())
+        return false;
+    const metadata::TopicPtr topic = request.core->view->state().topic(name);
+    return topic != nullptr && !metadata::mirror_source_of(topic->configs).empty();
+}
+
 }  // namespace
 
 bool may(const Request& request, Operation operation, ResourceType type, std::string_view name) {
@@ -99,6 +109,7 @@ bool may(const Request& request, Operation operation, ResourceType type, std::st
          !is_within_capability(request.member, operation, type, name)))
         return false;
     if (type == ResourceType::kTopic) {
+        if (changes_tenant_copy(request, operation, name)) return false;
         return node::may_use_topic(request.core->view->state(), request.core->config.access,
                                    *request.caller, operation, name);
     }

@@ -181,8 +181,9 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     caller.has_token = call.has_token;
     // The sender may not know yet that the user was deleted. No user has an even id.
     if (call.has_user_id) {
+        constexpr std::int64_t kDeletedUserId = 2;
         const std::int64_t id = metadata::user_id_of(here.view->state(), caller.principal.name);
-        caller.user_id = id != 0 ? id : 2;
+        caller.user_id = id != 0 ? id : kDeletedUserId;
     }
     ClientThrottle throttle(guard_, {});
     RequestQuota quota = throttle.begin(caller.principal.name, call.client_id);

@@ -13,6 +13,11 @@ namespace dlog::kafka {
 /// Returns a member's host as Kafka shows it, which is how Java prints an address.
 [[nodiscard]] std::string host_of(std::string_view peer);
 
+/// Delays the request if its tenant writes too fast to `__consumer_offsets`. Returns false if it
+/// exceeds the tenant's limit. `commit` may be null.
+[[nodiscard]] port::Task<bool> admit_group_write(const Request* request, std::string_view group_id,
+                                                 const protocol::OffsetCommitRequest* commit);
+
 // Unauthorized operations are rejected with kGroupAuthorizationFailed.
 
 /// Sends `input` to the group coordinator, and records the coordinator's core in the connection's

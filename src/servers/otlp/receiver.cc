@@ -180,7 +180,7 @@ port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::de
     const telemetry::Request* request, const access::Caller* caller, bool is_detailed) {
     guard::MemoryBudget::Hold series_turn;
     if (request->signal == Table::kMetrics) {
-        series_turn = co_await series_turn_.take(1);
+        series_turn = co_await series_turn_.take(1, guard::share_of(*caller));
         std::erase_if(known_metrics_, [&](const auto& one) {
             return !one.first.empty() && !core_.view->state().tenants().contains(one.first);
         });

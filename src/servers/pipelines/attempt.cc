@@ -13,11 +13,13 @@
 #include "control/catalog_calls.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
+#include "metadata/tenants/settings.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "record/expectation.h"
 #include "schema/live.h"
+#include "tenants/accounts.h"
 
 namespace dlog::pipelines {
 
@@ -404,6 +406,18 @@ Task<Outcome> Attempt::load_schemas(subjects::Freshness freshness) {
     co_return Outcome();
 }
 
+/// A function runs on one thread, so the duration of a call bounds its CPU time.
+Task<void> Attempt::charge_tenant(Duration elapsed) {
+    node::Core& core = context_.core;
+    const std::string_view tenant = access::tenant_of(plan_.owner);
+    if (tenant.empty() || !plan_.pipeline.is_function()) co_return;
+    tenants::Accounts::of(core).add_cpu_time(tenant, elapsed);
+    const std::int64_t percent =
+        metadata::tenant_limit(core.view->state(), tenant, "sql.cpu.percent");
+    co_await tenants::Accounts::throttle(&core, tenant, tenants::Work::kFunctions,
+                                         nanoseconds(elapsed.ns * 100 / percent), &closing_);
+}
+
 Task<Outcome> Attempt::deliver(std::shared_ptr<const Slice> slice, std::int32_t partition) {
     if (!slice->failed.empty()) {
         reporter_.log("the rule fails for " + plural(slice->failed.size(), "record") +
@@ -412,7 +426,9 @@ Task<Outcome> Attempt::deliver(std::shared_ptr<const Slice> slice, std::int32_t 
     }
     if (slice->records.empty()) advance(*slice, partition, slice->next_offset);
     for (std::span rest(slice->records); !rest.empty() && !is_stopping_;) {
+        const Instant called_at = clock_.now();
         auto output = co_await target_->deliver(rest, partition);
+        co_await charge_tenant(clock_.now() - called_at);
         if (!output) co_return unexpected(Failure(StatusKind::kRetrying, output.error()));
         DLOG_ASSERT(output->consumed > 0 || output->failure);
         DLOG_ASSERT(output->consumed + std::size_t{output->failure.has_value()} <= rest.size());

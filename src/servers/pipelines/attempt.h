@@ -73,6 +73,7 @@ class Attempt {
     port::Task<Outcome> check_definition();
     [[nodiscard]] Outcome take_slots();
     void return_slots();
+    [[nodiscard]] port::Task<void> charge_tenant(Duration elapsed);
     port::Task<Outcome> open_function();
     port::Task<std::expected<std::string, Failure>> read_module();
     port::Task<Outcome> open_target(std::string_view module);

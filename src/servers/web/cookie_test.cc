@@ -59,7 +59,7 @@ TEST_CASE("a cookie ends with its user's password, and with no other") {
     Cluster cluster;
     const std::string cookie = make_cookie(cluster.state, kAnn, kEnd).value();
     cluster.set_password("bob", 7);
-    CHECK(read_cookie(cluster.state, cookie, kNow) == kAnn);
+    CHECK(read_cookie(cluster.state, cookie, kNow).value().principal == kAnn.principal);
     cluster.set_password("ann", 2);
     CHECK_FALSE(read_cookie(cluster.state, cookie, kNow));
     cluster.set_password("ann", 2, true);
@@ -76,6 +76,19 @@ TEST_CASE("of too many groups a cookie keeps those that have a role") {
         read_cookie(cluster.state, make_cookie(cluster.state, caller, kEnd).value(), kNow);
     REQUIRE(read);
     CHECK(read->groups == std::vector<std::string>{"group 7", std::string(access::kUnknownGroups)});
+}
+
+TEST_CASE("the cookie of an OAuth token cannot change a password") {
+    const Cluster cluster;
+    access::Caller caller = kAnn;
+    const auto may_change = [&] {
+        const std::string cookie = make_cookie(cluster.state, caller, kEnd).value();
+        return metadata::may_change_own_password(cluster.state,
+                                                 read_cookie(cluster.state, cookie, kNow).value());
+    };
+    CHECK(may_change());
+    caller.claims = {R"("unused":true)"};
+    CHECK_FALSE(may_change());
 }
 
 TEST_CASE("a cookie keeps the claims that conditions read") {

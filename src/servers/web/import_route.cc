@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/parse_number.h"
@@ -189,14 +190,17 @@ port::Task<http::Response> handle_import(supervisor::Service* service, const por
                                       .hint = "Send it as with curl --data-binary @FILE."});
     auto command = requested_import(request.head);
     if (!command) co_return sql_error_response(command.error());
+    std::string topic = *request.head.parameter("topic");
+    if (access::tenant_of(topic).empty())
+        topic = access::in_tenant(access::tenant_of(caller), topic);
+    command->table = in_quotes(topic, '"');
     auto session =
         co_await service->connect(home->spawn, std::move(caller), wire::PostgresClient{});
     if (!session) co_return sql_error_response(session.error());
     wire::Result<std::string> body;
     {
         HttpImport import(**session, *request.gone);
-        body = co_await import.run(*std::move(command), *request.head.parameter("topic"),
-                                   request.body);
+        body = co_await import.run(*std::move(command), topic, request.body);
     }
     co_await (*session)->close();
     co_return body ? json_response(*std::move(body)) : sql_error_response(body.error());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/quotes.h"
@@ -270,7 +271,8 @@ Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
         return owner && std::ranges::none_of(owner->fields, uses) && !database.may_alter(name);
     };
     std::erase_if(topics, [&](const contract::TopicPtr& topic) {
-        if (topic->sequence.empty()) return true;
+        if (topic->sequence.empty() || access::tenant_of(topic->name) != access::tenant_of(table))
+            return true;
         const auto sequence = schema::parse_sequence(topic->sequence);
         return !sequence || sequence->owner_table != table ||
                (!column.empty() && sequence->owner_column != column) || is_foreign(topic->name);

@@ -274,7 +274,8 @@ class Scanner {
             return read_list(Kind::kRelation);
         }
         if (take_any(reader_, {"truncate", "lock", "refresh", "undrop"})) {
-            if (!reader_.take({"materialized", "view"})) reader_.take({"table"});
+            if (!reader_.take({"materialized", "view"}) && !reader_.take({"continuous", "query"}))
+                reader_.take({"table"});
             read_list(Kind::kRelation);
             if (reader_.take({"as"})) add_name(Kind::kRelation, Role::kNew);
             return true;

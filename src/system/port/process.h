@@ -23,6 +23,8 @@ class Process {
     [[nodiscard]] virtual Duration cpu_time() { return {}; }
     /// Stops or continues all its threads. Only a process with a `cpu_time` supports this.
     virtual void set_paused(bool /*is_paused*/) {}
+    /// Lets all other processes preempt its threads. It does nothing if it could not be undone.
+    virtual void set_background(bool /*is_background*/) {}
     /// Waits for the process to exit, and kills it after `patience`. Returns the exit reason, such
     /// as "exit status 1" or "signal 9 (Killed)". Await this once before destruction, on the core
     /// that started the process.

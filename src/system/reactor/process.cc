@@ -9,11 +9,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <dirent.h>
+#include <sched.h>
+#include <sys/resource.h>
 #include <algorithm>
+#include <cstdlib>
 #include <cstring>
 #include <ctime>
 #include <mutex>
 #include <string_view>
+#include <thread>
 
 #include "base/assert.h"
 #include "port/clock.h"
@@ -33,6 +38,21 @@ std::string end_text(int status) {
     return "signal " + std::to_string(signal) + " (" + ::strsignal(signal) + ")";
 }
 
+/// This needs CAP_SYS_NICE, or an RLIMIT_NICE that admits the current priority (sched(7)).
+bool may_leave_idle_policy() {
+    static const bool kIsAllowed = [] {
+        bool is_allowed = false;
+        // Leaving the policy has the same requirement as undoing an increment of the nice value.
+        std::thread([&] {
+            const int nice = ::getpriority(PRIO_PROCESS, 0);
+            is_allowed = nice < 19 && ::setpriority(PRIO_PROCESS, 0, nice + 1) == 0 &&
+                         ::setpriority(PRIO_PROCESS, 0, nice) == 0;
+        }).join();
+        return is_allowed;
+    }();
+    return kIsAllowed;
+}
+
 class ChildProcess final : public port::Process {
   public:
     ChildProcess(Loop& loop, pid_t pid) : loop_(loop), pid_(pid) {}
@@ -40,6 +60,20 @@ class ChildProcess final : public port::Process {
 
     void kill() override { send(SIGKILL); }
     void set_paused(bool is_paused) override { send(is_paused ? SIGSTOP : SIGCONT); }
+
+    // Unlike SCHED_IDLE, a nice value would still delay other processes by a time slice.
+    void set_background(bool is_idle) override {
+        const std::lock_guard lock(mutex_);
+        if (has_ended_ || !may_leave_idle_policy()) return;
+        DIR* const threads = ::opendir(("/proc/" + std::to_string(pid_) + "/task").c_str());
+        if (threads == nullptr) return;
+        const sched_param parameters{};
+        while (const dirent* const entry = ::readdir(threads)) {
+            if (const auto thread = static_cast<pid_t>(std::strtol(entry->d_name, nullptr, 10)))
+                (void)::sched_setscheduler(thread, is_idle ? SCHED_IDLE : SCHED_OTHER, &parameters);
+        }
+        ::closedir(threads);
+    }
 
     Duration cpu_time() override {
         const std::lock_guard lock(mutex_);

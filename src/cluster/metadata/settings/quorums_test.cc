@@ -3,8 +3,8 @@
 #include <doctest/doctest.h>
 
 #include "metadata/features.h"
-#include "metadata/gated_settings.h"
 #include "metadata/reassignment.h"
+#include "metadata/settings/gated_settings.h"
 #include "metadata/testing_cluster.h"
 
 namespace dlog::metadata {

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/caller_text.h"
 #include "access/tenant.h"
 #include "base/result.h"
 #include "metadata/acls.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/features.h"
+#include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
@@ -20,6 +22,13 @@ using access::tenant_of;
 using protocol::ErrorCode;
 
 namespace {
+
+/// This empty role marks the name of a deleted tenant, whose groups and copies may still exist.
+constexpr std::string_view kTombstoneRole = "deleted-tenant";
+
+bool has_tenant_role(const State& state, std::string_view tenant, std::string_view role) {
+    return state.rules().roles().find(access::in_tenant(tenant, role)) != nullptr;
+}
 
 /// Returns the records that remove the users, roles, ACLs, tokens and groups of the namespace.
 std::vector<Record> access_removals(const State& state, std::string_view tenant) {
@@ -82,11 +91,12 @@ std::expected<std::vector<Record>, Rejection> tenant_removal(const State& state,
         }
     }
     records.emplace_back(TenantRecord{.tenant = tenant, .is_removed = true});
+    records.emplace_back(RoleRecord{.role = access::in_tenant(tenant, kTombstoneRole)});
     return records;
 }
 
 std::expected<void, Rejection> check_new_tenant(const State& state, const std::string& tenant,
-                                                bool adopts) {
+                                                std::string_view action) {
     if (auto fault = feature_level_error(state, kComplianceLevel, "A tenant"); !fault.empty())
         return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
     if (!access::is_tenant_name(tenant)) {
@@ -98,17 +108,25 @@ std::expected<void, Rejection> check_new_tenant(const State& state, const std::s
     if (state.topic(tenant + '.') != nullptr)
         return reject(ErrorCode::kDuplicateResource,
                       "The default database has a schema with this name.");
-    if (adopts) return {};
-    if (state.tenants().contains(tenant))
-        return reject(ErrorCode::kDuplicateResource, "The tenant already exists.");
-    const auto is_member = [&](const auto& entry) {
-        return tenant_of(entry.second->catalog.current.name) == tenant;
+    const bool exists = state.tenants().contains(tenant);
+    const bool is_copy = action == "copy";
+    if (action == "adopt" || (is_copy && exists)) return {};
+    if (exists) return reject(ErrorCode::kDuplicateResource, "The tenant already exists.");
+    if (!is_copy && has_tenant_role(state, tenant, kTombstoneRole))
+        return reject(
+            ErrorCode::kDuplicateResource,
+            "A deleted tenant had this name. A new one would get its consumer groups and its data "
+            "in backups and mirrors. Choose another name, or use --adopt for the same owner.");
+    const auto is_foreign = [&](const auto& entry) {
+        return tenant_of(entry.second->catalog.current.name) == tenant &&
+               (!is_copy || mirror_source_of(entry.second->configs).empty());
     };
-    if (std::ranges::none_of(state.topics(), is_member) && access_removals(state, tenant).empty())
+    if (std::ranges::none_of(state.topics(), is_foreign) &&
+        (is_copy || access_removals(state, tenant).empty()))
         return {};
     return reject(ErrorCode::kDuplicateResource,
                   "Topics, users or ACLs with the prefix '" + access::in_tenant(tenant) +
-                      "' exist. Use --adopt to give them to the tenant.");
+                      "' exist. `dlog tenant create --adopt` gives them to the tenant.");
 }
 
 /// As in PostgreSQL, all users may at first connect to the database, LISTEN and NOTIFY.
@@ -130,6 +148,19 @@ void add_initial_privileges(const std::string& tenant, std::vector<Record>& reco
     allow_all_users(access::Operation::kRead, "");
     allow_all_users(access::Operation::kRead, "__notifications");
     allow_all_users(access::Operation::kWrite, "__notifications");
+}
+
+/// Without a quota, one producer could saturate the disks.
+void add_initial_quotas(const State& state, const std::string& tenant,
+                        std::vector<Record>& records) {
+    constexpr std::pair<std::string_view, double> kQuotas[] = {
+        {kProducerByteRate, 10e6}, {kConsumerByteRate, 100e6}, {kRequestPercentage, 50}};
+    const std::string user = access::in_tenant(tenant, access::kWildcard);
+    for (const auto& [key, value] : kQuotas) {
+        if (state.client_quotas() == nullptr || !state.client_quotas()->find(key, user, ""))
+            records.emplace_back(
+                quota_record({{QuotaEntityType::kUser, user}}, std::string(key), value));
+    }
 }
 
 }  // namespace
@@ -154,12 +185,16 @@ std::expected<void, Rejection> alter_tenant(const State& state, const AlteredRes
             settings[name] = *value;
         }
     }
-    if (action == "create" || action == "adopt") {
-        DLOG_TRY(check_new_tenant(state, tenant, action == "adopt"));
+    if (action == "create" || action == "adopt" || action == "copy") {
+        DLOG_TRY(check_new_tenant(state, tenant, action));
+        if (has_tenant_role(state, tenant, kTombstoneRole))
+            records.emplace_back(
+                RoleRecord{.role = access::in_tenant(tenant, kTombstoneRole), .is_removed = true});
         // A restore has already applied the tenant's own privileges.
-        if (state.rules().roles().find(access::in_tenant(tenant, access::kAdministratorsRole)) ==
-            nullptr)
+        if (!has_tenant_role(state, tenant, access::kAdministratorsRole)) {
             add_initial_privileges(tenant, records);
+            add_initial_quotas(state, tenant, records);
+        }
     } else if (known == state.tenants().end()) {
         return reject(ErrorCode::kResourceNotFound,
                       "There is no such tenant. See `dlog tenant list`.");
@@ -168,10 +203,21 @@ std::expected<void, Rejection> alter_tenant(const State& state, const AlteredRes
         records.insert(records.end(), removal.begin(), removal.end());
         return {};
     } else if (!action.empty()) {
-        return reject(ErrorCode::kInvalidRequest, "A tenant's action is create, adopt or delete.");
+        return reject(ErrorCode::kInvalidRequest,
+                      "A tenant's action is create, adopt, copy or delete.");
     }
     records.emplace_back(tenant_record(tenant, settings));
     return {};
+}
+
+std::expected<void, Rejection> check_tenant_author(const Author& author, const ConfigMap& present,
+                                                   const ConfigMap& next) {
+    const auto caller = access::parse_caller(author.user);
+    if (!caller || tenant_of(*caller).empty() ||
+        (mirror_source_of(present).empty() && mirror_source_of(next).empty()))
+        return {};
+    return reject(ErrorCode::kPolicyViolation,
+                  "Only an operator can mirror, restore or repartition the topics of a tenant.");
 }
 
 TenantRecord tenant_record(std::string tenant, const ConfigMap& settings) {

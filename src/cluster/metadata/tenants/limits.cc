@@ -1,6 +1,7 @@
 #include "metadata/tenants/limits.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <variant>
 
@@ -54,14 +55,22 @@ std::int64_t charged_bytes(const ConfigMap& settings) {
     return bytes;
 }
 
-/// Collects the namespaces that the records change.
+/// Collects the namespaces that the records change. Copies follow their source whatever the limits
+/// are, because one tenant could otherwise stop the mirror of all.
 struct ChangedTenants {
+    const State& before;
     const State& after;
     std::set<std::string> names = {};
 
+    [[nodiscard]] bool is_copy(TopicId id) const {
+        return std::ranges::any_of(
+            std::array{before.topic(id), after.topic(id)}, [](const TopicPtr& topic) {
+                return topic != nullptr && !mirror_source_of(topic->configs).empty();
+            });
+    }
     void operator()(const PrepareRecord& record) {
         for (const auto& [id, next] : pending_change_of(record).topics)
-            names.emplace(tenant_of(next.definition.name));
+            if (!is_copy(id)) names.emplace(tenant_of(next.definition.name));
     }
     void operator()(const AclRecord& record) {
         names.emplace(tenant_of_principal(record.principal));
@@ -77,7 +86,7 @@ struct ChangedTenants {
     void operator()(const Other& record) {
         if constexpr (requires { record.role; }) names.emplace(tenant_of(record.role));
         if constexpr (requires { record.topic_id; }) {
-            if (const TopicPtr topic = after.topic(record.topic_id))
+            if (const TopicPtr topic = after.topic(record.topic_id); topic && !is_copy(topic->id))
                 names.emplace(tenant_of(topic->catalog.current.name));
         }
     }
@@ -201,7 +210,7 @@ std::expected<void, std::string> check_tenant_limits(const State& state,
             "--transactional-id '*'");
     }
     if (alters_tenant) return {};
-    ChangedTenants changed{*after};
+    ChangedTenants changed{state, *after};
     for (const Record& record : change) {
         DLOG_TRY(check_tenant_databases(state, *after, record));
         std::visit(changed, record);

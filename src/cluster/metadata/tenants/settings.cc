@@ -37,9 +37,12 @@ constexpr ConfigDefinition kTenantConfigTable[] = {
                      "The size of topic definitions, group settings, ACLs and delegation tokens."),
     limit_definition("groups.bytes", "67108864",
                      "The memory of groups, committed offsets and transactional ids."),
-    limit_definition("changes.per.second", "20",
-                     "The rate of DDL and other audited changes. Beyond a burst of 30 seconds, "
-                     "responses are delayed.",
+    limit_definition(
+        "producers.max", "100000",
+        "Idempotent producers, counted for each partition until producer.id.expiration.ms."),
+    limit_definition("changes.per.second", "10",
+                     "DDL and other audited changes on each node. Beyond a burst of 10 seconds, "
+                     "they are delayed.",
                      1),
     limit_definition("connections.max", "200",
                      "Client connections per node. 0 admits no new ones."),

@@ -11,6 +11,7 @@
 #include "contract/log.h"
 #include "control/catalog_calls.h"
 #include "grants/roles.h"
+#include "metadata/mirror_source.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "schema/external.h"
@@ -158,6 +159,10 @@ port::Task<contract::Result<void>> DdlCalls::purge(std::string name, bool is_che
     if (!is_rollback) {
         actions[kDeleteAction].insert(topic->topic->catalog.current.name);
         done = log_.check_drop(name);
+        if (done && !log_.privileges().tenant().empty() &&
+            !metadata::mirror_source_of(topic->topic->configs).empty())
+            done = contract::fail(sqlstate::kInsufficientPrivilege,
+                                  "only an operator can purge a copy");
     }
     if (done && is_check) co_return {};
     if (done) {

@@ -34,7 +34,7 @@
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
-#include "metadata/gated_settings.h"
+#include "metadata/settings/gated_settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/topic_access.h"
@@ -210,7 +210,11 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     if (view.is_hidden()) topic.log_name = view.topic->name;
     topic.version = definition.version;
     topic.defined_ns = definition.time.value;
-    if (!definition.owner.empty()) topic.owner = grants::shown_name(definition.owner);
+    // A tenant does not learn the names of operators.
+    const std::string_view tenant = privileges_.tenant();
+    if (!definition.owner.empty() &&
+        (tenant.empty() || tenant == access::tenant_of_principal(definition.owner)))
+        topic.owner = grants::shown_name(definition.owner);
     for (const Offset start : definition.start_offsets) topic.start_offsets.push_back(start.value);
     topic.id = id_text(view.topic->id);
     if (const auto origin = metadata::copy_origin_of(view.first_name(), view.topic->configs)) {

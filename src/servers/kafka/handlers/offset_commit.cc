@@ -13,7 +13,6 @@
 #include "node/core.h"
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/txn_offset_commit.h"
-#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 
@@ -177,8 +176,7 @@ port::Task<Response> handle_txn_offset_commit(Request request) {
         reject_commit(sorted.response, ErrorCode::kTransactionalIdAuthorizationFailed, true);
     } else if (!may_use_group(request, body->group_id)) {
         reject_commit(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
-    } else if (!tenants::Accounts::admit_coordination(*request.core, body->group_id,
-                                                      request.body.size())) {
+    } else if (!co_await admit_group_write(&request, body->group_id, &sorted.known)) {
         reject_commit(sorted.response, ErrorCode::kPolicyViolation);
     } else if (!sorted.known.topics.empty()) {
         const coordinators::GroupResult reply = co_await coordinators::commit_in_transaction(

@@ -197,16 +197,22 @@ bool meets_transaction_limit(ProducePart& part, const partition::Partition& part
     return false;
 }
 
-/// Returns false if the topic's tenant has no disk space left.
-bool meets_disk_limit(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
+/// Returns false if the topic's tenant has no disk space left, or no memory for a new producer.
+bool meets_tenant_limits(node::Core& owner, ProducePart& part,
+                         const partition::Partition& partition) {
     const metadata::State& state = owner.view->state();
-    if (part.topic->tenant.empty() ||
+    if (part.topic->tenant.empty()) return true;
+    const bool admits_producer =
+        part.producer.id.value < 0 || partition.knows_producer(part.producer.id) ||
+        tenants::Accounts::of(owner).admit_producer(state, part.topic->tenant);
+    if (admits_producer &&
         tenants::Accounts::of(owner).admit_write(state, *part.topic, part.batch.size()))
         return true;
     // A retry of a stored batch must not report a failure. It appends nothing.
     if (partition.is_duplicate(part.batch.view())) return true;
     reject_produce(*part.answer, ErrorCode::kPolicyViolation,
-                   metadata::tenant_limit_error(state, part.topic->tenant, "disk.bytes"));
+                   metadata::tenant_limit_error(state, part.topic->tenant,
+                                                admits_producer ? "disk.bytes" : "producers.max"));
     return false;
 }
 
@@ -242,7 +248,7 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     owner.metrics.produced_bytes += part.batch.size();
     if (!meets_definition(owner, part, *partition) || !meets_hash_ranges(owner, part, *partition) ||
         !meets_transaction_limit(part, *partition) || !meets_expectations(owner, part, partition) ||
-        !seal(owner, part, *partition) || !meets_disk_limit(owner, part, *partition)) {
+        !seal(owner, part, *partition) || !meets_tenant_limits(owner, part, *partition)) {
         ++owner.metrics.produce_errors;
         return;
     }

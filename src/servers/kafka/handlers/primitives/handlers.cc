@@ -15,6 +15,7 @@
 #include "node/site_lease.h"
 #include "protocol/messages/generate_ids.h"
 #include "protocol/messages/update_lease.h"
+#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 
@@ -118,6 +119,10 @@ port::Task<Response> handle_update_lease(Request request) {
     const NamedTopic table = find_topic(request, *view, body->table);
     request.api = listed;
     if (table.topic == nullptr) co_return reject_all<UpdateLeaseResponse>(request, table.error);
+    if (operation == primitives::Operation::kAcquire && !table.topic->tenant.empty() &&
+        !tenants::Accounts::of(*request.core)
+             .admit_write(view->state(), *table.topic, request.body.size()))
+        co_return reject_all<UpdateLeaseResponse>(request, protocol::ErrorCode::kPolicyViolation);
     // Otherwise a lock could have one holder at each site.
     constexpr auto kNoSiteLease = protocol::ErrorCode::kNotEnoughReplicas;
     if (!node::may_acknowledge_writes(*request.core))

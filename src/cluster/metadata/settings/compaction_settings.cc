@@ -1,4 +1,4 @@
-#include "metadata/compaction_settings.h"
+#include "metadata/settings/compaction_settings.h"
 
 #include <string_view>
 

@@ -1,4 +1,4 @@
-#include "metadata/gated_settings.h"
+#include "metadata/settings/gated_settings.h"
 
 #include <algorithm>
 #include <cstdint>
