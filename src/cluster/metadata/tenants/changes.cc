@@ -106,15 +106,15 @@ std::expected<void, Rejection> check_new_tenant(const State& state, const std::s
                       "It cannot begin with dlog or pg_, or name a built-in database or schema.");
     }
     if (state.topic(tenant + '.') != nullptr)
-        return reject(ErrorCode::kDuplicateResource,
+        return reject(ErrorCode::kPolicyViolation,
                       "The default database has a schema with this name.");
     const bool exists = state.tenants().contains(tenant);
     const bool is_copy = action == "copy";
     if (action == "adopt" || (is_copy && exists)) return {};
-    if (exists) return reject(ErrorCode::kDuplicateResource, "The tenant already exists.");
+    if (exists) return reject(ErrorCode::kPolicyViolation, "The tenant already exists.");
     if (!is_copy && has_tenant_role(state, tenant, kTombstoneRole))
         return reject(
-            ErrorCode::kDuplicateResource,
+            ErrorCode::kPolicyViolation,
             "A deleted tenant had this name. A new one would get its consumer groups and its data "
             "in backups and mirrors. Choose another name, or use --adopt for the same owner.");
     const auto is_foreign = [&](const auto& entry) {
@@ -124,7 +124,7 @@ std::expected<void, Rejection> check_new_tenant(const State& state, const std::s
     if (std::ranges::none_of(state.topics(), is_foreign) &&
         (is_copy || access_removals(state, tenant).empty()))
         return {};
-    return reject(ErrorCode::kDuplicateResource,
+    return reject(ErrorCode::kPolicyViolation,
                   "Topics, users or ACLs with the prefix '" + access::in_tenant(tenant) +
                       "' exist. `dlog tenant create --adopt` gives them to the tenant.");
 }

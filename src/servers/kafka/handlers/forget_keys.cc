@@ -182,7 +182,7 @@ port::Task<Response> handle_forget_keys(Request request) {
     const auto body = decode_request<ForgetKeysRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!co_await learn_latest_holds(&core))
-        co_return reject_all<ForgetKeysResponse>(request, ErrorCode::kRequestTimedOut);
+        co_return reject_all<ForgetKeysResponse>(request, ErrorCode::kNotEnoughReplicas);
     const node::MetadataPtr view = core.view;
     ForgetKeysResponse response;
     const NamedTopic named = find_topic(request, *view, body->topic);
