@@ -264,8 +264,8 @@ def canary(name: str) -> Outcome:
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
     count = 400 if name in ("early", "poll", "push", "hasty") else 100
-    # About one seed in 600 catches "push". If a change of timing loses seed 729, try others that leave 1 modulo 4.
-    first = 726 if name == "push" else 0
+    # About one seed in 600 catches "push". If a change of timing loses seed 1065, try others that leave 1 modulo 4.
+    first = 1062 if name == "push" else 0
     words = ["--seeds", first, count, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
     code, output = execute([program, *words], 600)
     if code == 0 and "the canary was caught" in output:
