@@ -7,6 +7,7 @@ import time
 import psycopg
 import pytest
 from confluent_kafka import Consumer, Producer
+from confluent_kafka.admin import AclBindingFilter, AdminClient
 from dlog_command import dlog, dlog_at
 from node import Node
 from protected_nodes import MARKER, PASSWORD, AuthenticatingNode, as_owner, files_with_marker
@@ -62,7 +63,9 @@ def test_a_tenant_sees_no_foreign_name_whatever_the_acls_allow(node, acme, rival
         ("tenant", "alter", "rival", "-c", "disk.bytes=-1"),
     ):
         assert "AUTHORIZATION_FAILED" in rival.run(*command, code=1)
-    rival.run("acl", "delete", "--operation=all")
+    client, every_acl = AdminClient(rival.kafka), AclBindingFilter("ANY", None, "ANY", None, None, "ANY", "ANY")
+    deleted = client.delete_acls([every_acl])[every_acl].result()
+    assert deleted and all(acl.name.startswith("rival..") for acl in deleted)
     assert "acme..administrators" in as_owner(node, "acl", "list")
 
 
