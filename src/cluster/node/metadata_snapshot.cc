@@ -115,6 +115,31 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
                                 });
     for (const auto& topic : added) add(make_topic_view(topic, broker_effective_, viewer, *image_));
     DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
+    inherit_tenant_versions(*previous);
+}
+
+void MetadataSnapshot::inherit_tenant_versions(const MetadataSnapshot& previous) {
+    const metadata::State& before = previous.state();
+    if (image_->tenants().empty() || image_->feature_level() != before.feature_level() ||
+        image_->client_quotas() != before.client_quotas())
+        return;
+    for (const auto& [tenant, settings] : image_->tenants()) {
+        if (image_->rules().is_unchanged_in(tenant, before.rules()))
+            tenant_versions_.emplace(tenant, previous.version_for(tenant));
+    }
+    visit_changes(&previous, [this](const TopicView* old_topic, const TopicView* new_topic) {
+        for (const TopicView* const topic : {old_topic, new_topic}) {
+            if (topic == nullptr) continue;
+            // It may be an internal topic on which all tenants depend, such as the registry's.
+            if (topic->tenant.empty()) tenant_versions_.clear();
+            tenant_versions_.erase(topic->tenant);
+        }
+    });
+}
+
+std::uint64_t MetadataSnapshot::version_for(std::string_view tenant) const {
+    const auto found = tenant_versions_.find(tenant);
+    return found == tenant_versions_.end() ? version_ : found->second;
 }
 
 void MetadataSnapshot::add(TopicViewPtr topic) {

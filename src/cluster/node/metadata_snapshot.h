@@ -100,6 +100,9 @@ class MetadataSnapshot {
     [[nodiscard]] const metadata::State& state() const { return *image_; }
     /// The sequence number of this snapshot since the node started.
     [[nodiscard]] std::uint64_t version() const { return version_; }
+    /// The latest version that may have changed the topics, privileges or quotas of the tenant.
+    /// It equals `version()` if there is no such tenant.
+    [[nodiscard]] std::uint64_t version_for(std::string_view tenant) const;
     /// This node's settings, from which topics inherit defaults.
     [[nodiscard]] const metadata::BrokerConfigs& broker() const { return broker_; }
     [[nodiscard]] const metadata::ConfigMap& broker_effective() const { return broker_effective_; }
@@ -129,11 +132,14 @@ class MetadataSnapshot {
     [[nodiscard]] bool has_settings_of(const MetadataSnapshot* previous) const {
         return previous != nullptr && previous->broker_effective_ == broker_effective_;
     }
+    void inherit_tenant_versions(const MetadataSnapshot& previous);
     void add(TopicViewPtr topic);
     void remove(TopicId id);
 
     metadata::Image image_;
     std::uint64_t version_;
+    /// Only the tenants that this version has not changed. The keys point into `image_`.
+    std::map<std::string_view, std::uint64_t> tenant_versions_;
     metadata::BrokerConfigs broker_;
     metadata::ConfigMap broker_effective_;
     SharedMap<TopicId, TopicViewPtr> by_id_;

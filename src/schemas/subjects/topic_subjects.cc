@@ -65,9 +65,9 @@ std::uint64_t TopicSubjects::generation() const {
     return core_.part<registry::Lookup>().generation();
 }
 
-std::int64_t TopicSubjects::definitions_version() const {
-    return core_.view == nullptr ? 0
-                                 : static_cast<std::int64_t>(core_.view->version() + generation());
+std::int64_t TopicSubjects::definitions_version(std::string_view tenant) const {
+    if (core_.view == nullptr) return 0;
+    return static_cast<std::int64_t>(core_.view->version_for(tenant) + generation());
 }
 
 bool TopicSubjects::is_loaded() const {

@@ -36,8 +36,8 @@ class TopicSubjects final : public node::Part {
     /// False until the first schema is registered in the cluster, and below feature level 17.
     [[nodiscard]] bool has_registry() const;
     /// Increases with each change of this core's metadata or of the node's copy of the registry. It
-    /// is 0 until the metadata is loaded.
-    [[nodiscard]] std::int64_t definitions_version() const;
+    /// is 0 until the metadata is loaded. With a tenant, it ignores the metadata of other tenants.
+    [[nodiscard]] std::int64_t definitions_version(std::string_view tenant = {}) const;
     /// Brings the node's copy up to date.
     [[nodiscard]] port::Task<registry::LookupResult<void>> catch_up(Freshness freshness);
     /// True if `catch_up` would return at once with `Freshness::kLocal`.

@@ -167,8 +167,13 @@ void Rules::remove(const Rule& rule) {
     change(rule, false);
 }
 
+void Rules::mark_changed(std::string_view tenant) {
+    revisions_.set(tenant, std::make_shared<std::monostate>());
+}
+
 void Rules::change(const Rule& rule, bool is_added) {
     if (contains(rule) == is_added) return;
+    mark_changed(tenant_of_rule(rule));
     if (rule.is_conditional() && !is_added) count_claims(rule, false);
     PrefixMap<ByName>& by_principal = by_type_[place_of(rule.resource_type)];
     const ByName* const known_names = by_principal.find(rule.principal);
@@ -270,6 +275,7 @@ void Rules::add_member(std::string_view role, std::string_view member) {
     if (found == nullptr || found->find(member) != nullptr) return;
     NameSet members = *found;
     members.set(member, {});
+    mark_changed(tenant_of_principal(member));
     roles_.set(role, std::move(members));
     const std::vector<std::string>* const known = memberships_.find(member);
     std::vector<std::string> its_roles = known == nullptr ? std::vector<std::string>() : *known;
@@ -282,6 +288,7 @@ void Rules::remove_member(std::string_view role, std::string_view member) {
     if (found == nullptr || found->find(member) == nullptr) return;
     NameSet members = *found;
     members.remove(member);
+    mark_changed(tenant_of_principal(member));
     roles_.set(role, std::move(members));
     const std::vector<std::string>* const known = memberships_.find(member);
     DLOG_ASSERT(known != nullptr);
@@ -482,7 +489,18 @@ Reason Rules::without_rules(const Policy& policy, const Caller& caller) const {
     return size_ == 0 && policy.is_open_without_rules ? Reason::kNoRulesAtAll : Reason::kNoRule;
 }
 
+bool Rules::is_unchanged_in(std::string_view tenant, const Rules& other) const {
+    return std::ranges::all_of(std::array{std::string_view(), tenant}, [&](std::string_view name) {
+        const auto* const own = revisions_.find(name);
+        const auto* const others = other.revisions_.find(name);
+        return own == nullptr || others == nullptr ? own == others : *own == *others;
+    });
+}
+
 bool Rules::is_unchanged_for(const Caller& caller, const Rules& other) const {
+    // A user outside the tenants may be a member of their roles.
+    if (const auto tenant = tenant_of(caller); !tenant.empty() && is_unchanged_in(tenant, other))
+        return true;
     if ((size_ == 0) != (other.size_ == 0) || roles_of(caller) != other.roles_of(caller))
         return false;
     const auto applicable = [&](const Rules& rules) {

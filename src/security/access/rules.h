@@ -76,6 +76,8 @@ class Rules {
     /// True only if the same ACLs apply to the caller under `other`. Its cost does not depend on
     /// their number, and it may return false for equal ones.
     [[nodiscard]] bool is_unchanged_for(const Caller& caller, const Rules& other) const;
+    /// True only if `other` differs by nothing but changes within other tenants.
+    [[nodiscard]] bool is_unchanged_in(std::string_view tenant, const Rules& other) const;
     /// The result is ordered by resource type, principal, resource and host.
     [[nodiscard]] std::vector<Rule> matching(const RuleFilter& filter) const;
     /// Returns the caller with only the claims that some condition reads. Store a caller in this
@@ -167,6 +169,7 @@ class Rules {
 
     [[nodiscard]] static std::size_t place_of(ResourceType type);
     void change(const Rule& rule, bool is_added);
+    void mark_changed(std::string_view tenant);
     /// Returns null if no ACL has the resource pattern and principal of `rule`.
     [[nodiscard]] const Grants* grants_of(const Rule& rule) const;
     /// Adds a conditional ACL to `claim_readers_`, or removes it.
@@ -195,6 +198,9 @@ class Rules {
     PrefixMap<NameSet> roles_;
     /// For each member, the principals of its roles.
     PrefixMap<std::vector<std::string>> memberships_;
+    /// The identity of the latest change within each tenant. The empty name has all other changes.
+    /// Unlike a counter, a pointer cannot repeat when the rules are rebuilt from a snapshot.
+    PrefixMap<std::shared_ptr<std::monostate>> revisions_;
 };
 
 }  // namespace dlog::access

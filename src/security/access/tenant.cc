@@ -58,6 +58,11 @@ std::string_view tenant_of_rule(const Rule& rule) {
     return tenant == tenant_of_resource(rule.resource_type, rule.resource_name) ? tenant : "";
 }
 
+bool may_depend_on(std::string_view dependent, std::string_view object) {
+    const std::string_view tenant = tenant_of(dependent);
+    return tenant.empty() || tenant == tenant_of(object);
+}
+
 std::string in_tenant(std::string_view tenant, std::string_view name) {
     return std::string(tenant).append(tenant.empty() ? "" : kTenantSeparator).append(name);
 }

@@ -27,6 +27,10 @@ class Rules;
 /// An ACL belongs to a tenant only if both its principal and its resource do.
 [[nodiscard]] std::string_view tenant_of_rule(const Rule& rule);
 
+/// False if the topic `dependent` is in a namespace, and `object` is outside it. A tenant can name
+/// anything in its topics' settings, which must neither block a change of it nor follow one.
+[[nodiscard]] bool may_depend_on(std::string_view dependent, std::string_view object);
+
 /// Returns `acme..name`, or `name` if `tenant` is empty.
 [[nodiscard]] std::string in_tenant(std::string_view tenant, std::string_view name = {});
 /// Returns the principal that matches all users of the tenant, or `User:*` if it is empty.
