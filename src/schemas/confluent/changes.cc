@@ -127,7 +127,9 @@ Result<Version> evolved_version(const Handler& handler, Schema schema) {
                         ", whose compatibility level is " + *config.compatibility + ": " +
                         joined(reasons, "; ") + ".");
     }
-    const std::optional<std::int32_t> id = state.id_of(*made);
+    // A reused id would tell a tenant that somebody else has this schema.
+    const std::optional<std::int32_t> id =
+        state.id_of(*made, access::in_tenant(access::tenant_of_principal(request.user)));
     if (number > INT32_MAX || (!id && state.max_id() == INT32_MAX)) {
         return fail(Code::kNotPermitted, "An import has used the highest id or version.");
     }

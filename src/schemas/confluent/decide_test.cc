@@ -257,6 +257,20 @@ TEST_CASE("a tenant cannot read, change or take the ids of another's subjects") 
     CHECK(registry.add("own-value", "o", R"(,"id":2147483647)") == "error 40301");
 }
 
+TEST_CASE("a tenant cannot confirm a guessed schema by its id or GUID") {
+    Registry registry;
+    CHECK(registry.add("secret-value", "s") == id(1));
+    const std::string by_guid = "schemas/guids/" + registry.state.find_id(1)->schema->guid;
+    registry.user = "User:acme..*";
+    registry.may = [](Operation, access::ResourceType, std::string_view name) {
+        return name.starts_with("acme..");
+    };
+    CHECK(registry.get(by_guid) == "error 40403");
+    CHECK(registry.add("acme..a-value", "s") == id(2));
+    CHECK(registry.add("acme..b-value", "s") == id(2));
+    CHECK(registry.get(by_guid) == registry.get("schemas/ids/2"));
+}
+
 TEST_CASE("a tenant cannot fill the registry with versions or with settings") {
     Registry registry;
     registry.may = [](Operation, access::ResourceType type, std::string_view) {

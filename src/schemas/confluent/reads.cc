@@ -3,6 +3,7 @@
 #include <ranges>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/parse_number.h"
@@ -61,9 +62,11 @@ Result<std::int32_t> requested_id(const Handler& handler) {
     const Request& request = handler.request;
     std::optional<std::int32_t> id = request.id;
     if (!id) {
+        // A GUID is a hash, so a denial would confirm to a tenant a schema that it has guessed.
+        const bool may_deny = access::tenant_of_principal(request.user).empty();
         for (const auto& [number, entry] : state.ids()) {
             if (entry.schema->guid != request.guid) continue;
-            if (!id || handler.may_read_id(number)) id = number;
+            if ((may_deny && !id) || handler.may_read_id(number)) id = number;
         }
     }
     const std::string name = "Schema " + (request.id ? std::to_string(*id) : request.guid);

@@ -144,10 +144,14 @@ const IdEntry* State::find_id(std::int32_t id) const {
     return find_in(ids_, id);
 }
 
-std::optional<std::int32_t> State::id_of(const Schema& schema) const {
-    const auto found = ids_by_fingerprint_.lower_bound({schema.fingerprint, 0});
-    if (found == ids_by_fingerprint_.end() || found->first != schema.fingerprint) return {};
-    return found->second;
+std::optional<std::int32_t> State::id_of(const Schema& schema, const std::string& prefix) const {
+    for (auto found = ids_by_fingerprint_.lower_bound({schema.fingerprint, 0});
+         found != ids_by_fingerprint_.end() && found->first == schema.fingerprint; ++found) {
+        const auto& versions = ids_.at(found->second).versions;
+        const auto first = versions.lower_bound({prefix, 0});
+        if (first != versions.end() && first->first.starts_with(prefix)) return found->second;
+    }
+    return {};
 }
 
 Config State::config_of(std::string_view subject) const {

@@ -59,8 +59,9 @@ class State {
     [[nodiscard]] const Version* find_version(std::string_view subject, std::int32_t number) const;
     [[nodiscard]] const IdEntry* find_id(std::int32_t id) const;
 
-    /// Returns the lowest id of an identical schema.
-    [[nodiscard]] std::optional<std::int32_t> id_of(const Schema& schema) const;
+    /// Returns the lowest id of an identical schema in a subject whose name has this prefix.
+    [[nodiscard]] std::optional<std::int32_t> id_of(const Schema& schema,
+                                                    const std::string& prefix) const;
     /// The highest id that was ever used.
     [[nodiscard]] std::int32_t max_id() const { return max_id_; }
     /// Estimates the memory in use.
