@@ -120,7 +120,7 @@ std::expected<Buffer, Rejection> encode_change(const metadata::State& state,
     }
     // Apart from history, which has its own budget, the state is never larger than the log. So the
     // metadata size limit needs no check while the log is small.
-    if (log_bytes + std::ssize(*batch) > metadata::tenant_bytes_max(snapshot_max)) {
+    if (log_bytes + std::ssize(*batch) > metadata::unprivileged_bytes_max(snapshot_max)) {
         if (auto fits = metadata::check_growth(state, records, snapshot_max); !fits) {
             return std::unexpected(Rejection{ErrorCode::kPolicyViolation, std::move(fits.error())});
         }
@@ -446,7 +446,7 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     const auto prepare = [&](const metadata::State& known) {
         batch = encode_change(known, decide(known), now, log_bytes, snapshot_max);
     };
-    if (is_large || log_bytes > metadata::tenant_bytes_max(snapshot_max)) {
+    if (is_large || log_bytes > metadata::unprivileged_bytes_max(snapshot_max)) {
         const metadata::Image image = before_fold_ != nullptr ? before_fold_ : replayer_.image();
         const Instant start = clock.now();
         co_await core_.ports.spawn.offload([&] { prepare(*image); });

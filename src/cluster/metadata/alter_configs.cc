@@ -227,7 +227,7 @@ class ConfigAlteration {
         }
         const ConfigMap broker = broker_.effective();
         DLOG_TRY(check_protection_change(author_, topic.configs, *next, rules_.now));
-        DLOG_TRY(check_tenant_author(author_, topic.configs, *next));
+        DLOG_TRY(check_may_change_copy(author_, topic.configs, *next));
         auto valid = keep_hash_ranges(topic, *next);
         if (valid) valid = check_topic_configs(*next, broker);
         if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);
@@ -388,7 +388,8 @@ class ConfigAlteration {
         };
         auto next = changed(replaces_all_ ? ConfigMap() : now, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
-        const auto check = check_group_configs(*next, broker_.effective(), rules_.settings);
+        const auto check =
+            check_group_configs(resource.name, *next, broker_.effective(), rules_.settings);
         if (!check) return reject(ErrorCode::kInvalidConfig, check.error());
         record_difference(now, *next, [&](const std::string& name, auto value) {
             GroupConfigRecord record;

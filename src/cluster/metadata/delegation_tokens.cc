@@ -6,6 +6,7 @@
 
 #include "access/principal.h"
 #include "access/rule.h"
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "digest/base64.h"
 #include "metadata/features.h"
@@ -58,6 +59,10 @@ std::optional<Rejection> token_request_fault(const CreateToken& request) {
             return Rejection{ErrorCode::kInvalidPrincipalType,
                              "Token owners and renewers must be User principals."};
         }
+        if (const auto tenant = access::tenant_of_principal(request.owner);
+            !tenant.empty() && tenant != access::tenant_of_principal(name))
+            return Rejection{ErrorCode::kInvalidRequest,
+                             "A renewer must belong to the owner's tenant."};
         if (name.size() > access::kNameBytesMax) {
             return Rejection{ErrorCode::kInvalidRequest, "A user name can have at most " +
                                                              std::to_string(access::kNameBytesMax) +

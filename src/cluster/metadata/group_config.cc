@@ -118,18 +118,19 @@ ConfigDefinition with_node_limits(const GroupConfigDefinition& entry, const Conf
     return definition;
 }
 
-std::expected<void, std::string> check_share_text(std::string_view name, const std::string& value) {
+std::expected<void, std::string> check_share_text(std::string_view tenant, std::string_view name,
+                                                  const std::string& value) {
     if (name == kShareOffsetReset && value != "earliest" && value != "latest" &&
         !reset_duration_of(value)) {
         return std::unexpected(std::string(name) +
                                " must be earliest, latest or a duration such as by_duration:PT1H.");
     }
     // Without Kafka's prefix, a setting could send copies to any topic that the consumers write.
+    const std::string prefix = access::in_tenant(tenant, "dlq.");
     if (name == kDeadLetterTopic && !value.empty() &&
-        (!value.starts_with(access::in_tenant(access::tenant_of(value), "dlq.")) ||
-         !check_topic_name(value))) {
-        return std::unexpected(std::string(name) +
-                               " must be a topic name that begins with \"dlq.\".");
+        (!value.starts_with(prefix) || !check_topic_name(value))) {
+        return std::unexpected(std::string(name) + " must be a topic name that begins with \"" +
+                               prefix + "\".");
     }
     return {};
 }
@@ -147,7 +148,8 @@ const GroupConfigDefinition* find_group_config(std::string_view name) {
     return found == std::end(kGroupConfigTable) ? nullptr : &*found;
 }
 
-std::expected<void, std::string> check_group_configs(const ConfigMap& configs,
+std::expected<void, std::string> check_group_configs(std::string_view group_id,
+                                                     const ConfigMap& configs,
                                                      const ConfigMap& node,
                                                      std::span<const BrokerSetting> settings) {
     for (const auto& [name, value] : configs) {
@@ -158,7 +160,7 @@ std::expected<void, std::string> check_group_configs(const ConfigMap& configs,
             return std::unexpected(unknown_config_text("group", name, known));
         }
         DLOG_TRY(check_config(with_node_limits(*entry, node, settings), value));
-        DLOG_TRY(check_share_text(name, value));
+        DLOG_TRY(check_share_text(access::tenant_of(group_id), name, value));
     }
     const auto in_effect = [&](std::string_view name) {
         return parse_integer(group_config_value(configs, node, settings, name)).value_or(0);

@@ -54,6 +54,7 @@ struct GroupConfigDefinition {
 
 /// Returns an error message if `configs` is invalid for a group on a node with the given settings.
 [[nodiscard]] std::expected<void, std::string> check_group_configs(
-    const ConfigMap& configs, const ConfigMap& node, std::span<const BrokerSetting> node_settings);
+    std::string_view group_id, const ConfigMap& configs, const ConfigMap& node,
+    std::span<const BrokerSetting> node_settings);
 
 }  // namespace dlog::metadata

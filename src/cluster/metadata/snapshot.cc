@@ -188,7 +188,7 @@ std::int64_t entry_bytes(const CatalogEntry& entry) {
 struct Growth {
     const State& state;
     std::int64_t bytes = 0;
-    bool is_by_tenant = false;
+    bool is_unprivileged = false;
 
     template <class Setting>
     void replace(const ConfigMap& settings, const Setting& record) {
@@ -197,25 +197,25 @@ struct Growth {
         if (old != settings.end()) bytes -= setting_bytes(old->first, old->second);
     }
     void operator()(const TopicRecord& record) {
-        is_by_tenant |= !is_internal_topic(record.name);
+        is_unprivileged |= !is_internal_topic(record.name);
         bytes += stored_bytes(record);
     }
     void operator()(const PartitionRecord& record) {
         const TopicPtr topic = state.topic(record.topic_id);
         if (topic != nullptr && record.partition < std::ssize(topic->partitions)) return;
-        is_by_tenant |= topic != nullptr;
+        is_unprivileged |= topic != nullptr;
         bytes += stored_bytes(record);
     }
     void operator()(const TopicConfigRecord& record) {
         const TopicPtr topic = state.topic(record.topic_id);
         if (topic == nullptr) return replace({}, record);
-        is_by_tenant = true;
+        is_unprivileged = true;
         replace(topic->configs, record);
     }
     void operator()(const CatalogEntryRecord& record) { bytes += stored_bytes(record); }
     /// A change is charged when it is prepared, because finishing it must not fail.
     void operator()(const PrepareRecord& record) {
-        is_by_tenant = true;
+        is_unprivileged = true;
         for (const auto& [id, next] : pending_change_of(record).topics) {
             const TopicPtr topic = state.topic(id);
             if (topic == nullptr) continue;
@@ -224,7 +224,7 @@ struct Growth {
         }
     }
     void operator()(const GroupConfigRecord& record) {
-        is_by_tenant = true;
+        is_unprivileged = true;
         const ConfigMap& settings = state.group_configs(record.group_id);
         if (record.value && !settings.contains(record.name)) bytes += std::ssize(record.group_id);
         replace(settings, record);
@@ -240,7 +240,7 @@ struct Growth {
     }
     void operator()(const DelegationTokenRecord& record) {
         if (record.is_removed || state.delegation_tokens().find(record.token_id) != nullptr) return;
-        is_by_tenant = true;
+        is_unprivileged = true;
         bytes += stored_bytes(record);
     }
     /// Users, roles, ACLs and quotas count towards the size limit. The remaining record types are
@@ -287,8 +287,8 @@ std::expected<void, std::string> check_growth(const State& state, std::span<cons
     Growth growth{state};
     for (const Record& record : change) std::visit(growth, record);
     if (growth.bytes <= 0) return {};
-    const std::int64_t limit =
-        growth.is_by_tenant ? tenant_bytes_max(snapshot_bytes_max) : snapshot_bytes_max / 8 * 7;
+    const std::int64_t limit = growth.is_unprivileged ? unprivileged_bytes_max(snapshot_bytes_max)
+                                                      : snapshot_bytes_max / 8 * 7;
     const std::int64_t size = snapshot_bytes(state) + growth.bytes;
     if (size <= limit) return {};
     return std::unexpected("The change would grow the cluster's metadata to " +

@@ -21,13 +21,13 @@ namespace dlog::metadata {
 [[nodiscard]] std::int64_t snapshot_bytes(const State& state);
 
 /// Topics, their settings, group settings and tokens may grow the metadata to this size.
-[[nodiscard]] constexpr std::int64_t tenant_bytes_max(std::int64_t snapshot_bytes_max) {
+[[nodiscard]] constexpr std::int64_t unprivileged_bytes_max(std::int64_t snapshot_bytes_max) {
     return snapshot_bytes_max / 4 * 3;
 }
 
 /// Rejects a change that brings a snapshot too close to `snapshot_bytes_max`. Users, ACLs, quotas
-/// and internal topics have a higher limit than `tenant_bytes_max`, so that an administrator can
-/// still act. Deletions and the cluster's own changes always pass.
+/// and internal topics have a higher limit than `unprivileged_bytes_max`, so that an administrator
+/// can still act. Deletions and the cluster's own changes always pass.
 [[nodiscard]] std::expected<void, std::string> check_growth(const State& state,
                                                             std::span<const Record> change,
                                                             std::int64_t snapshot_bytes_max);

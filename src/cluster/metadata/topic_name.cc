@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/tenant.h"
 #include "access/tunnel_topic.h"
 #include "base/ascii.h"
 #include "base/assert.h"
@@ -61,7 +62,9 @@ bool may_collide(std::string_view name) {
 
 std::string collision_key(std::string_view name) {
     std::string key(name);
-    std::ranges::replace(key, '.', '_');
+    // Otherwise a tenant could detect or take a name outside its namespace, such as `acme__x`.
+    const auto prefix_size = std::ssize(access::in_tenant(access::tenant_of(name)));
+    std::replace(key.begin() + prefix_size, key.end(), '.', '_');
     DLOG_ASSERT(key.size() == name.size(), key.size());
     return key;
 }

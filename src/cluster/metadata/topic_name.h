@@ -34,8 +34,8 @@ inline constexpr std::string_view kPendingSpansTopicName = "__pending_spans";
 /// True when `name` has a '.' or a '_', which metric names cannot tell apart.
 [[nodiscard]] bool may_collide(std::string_view name);
 
-/// Returns the name with every '.' replaced by '_'. Two topics with the same collision key cannot
-/// coexist.
+/// Returns the name with every '.' replaced by '_', except in a tenant's prefix. Two topics with
+/// the same collision key cannot coexist.
 [[nodiscard]] std::string collision_key(std::string_view name);
 
 /// Returns true for topics that are marked as internal in responses to clients.

@@ -24,6 +24,8 @@ TEST_CASE("a topic name has letters, digits, dots, underscores and hyphens") {
 TEST_CASE("names that differ only in dots and underscores have one collision key") {
     CHECK(collision_key("a.b_c") == collision_key("a_b.c"));
     CHECK(collision_key("a-b") != collision_key("a.b"));
+    CHECK(collision_key("acme..a.b") == collision_key("acme..a_b"));
+    CHECK(collision_key("acme..x") != collision_key("acme__x"));
     CHECK(may_collide("a.b"));
     CHECK(!may_collide("a-b"));
 }

@@ -270,7 +270,7 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     DLOG_TRY(check_protection_change(author, {}, *configs));
-    DLOG_TRY(check_tenant_author(author, {}, *configs));
+    DLOG_TRY(check_may_change_copy(author, {}, *configs));
     if (auto check = change_tiering(state, author, nullptr, *configs, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }

@@ -48,7 +48,7 @@ void add_led_partitions(node::Core& core, Measurements& sizes) {
         sizes[topic->tenant].disk_bytes +=
             replicated_bytes(*topic, status.size_bytes + closed_count * kClosedSegmentBytes +
                                          leaf_count * kMerkleLeafBytes);
-        sizes[topic->tenant].producers += std::ssize(partition->producers());
+        sizes[topic->tenant].producers += partition->producer_count();
     }
 }
 
@@ -132,18 +132,29 @@ bool Accounts::admit_coordination(const node::Core& core, std::string_view id,
                                              static_cast<std::int64_t>(request_bytes), limit);
 }
 
+Duration Accounts::charge(const node::Core& core, std::string_view tenant, Work work,
+                          Duration cost) {
+    if (tenant.empty()) return {};
+    const Instant now = core.ports.clock.now();
+    const std::lock_guard lock(of(core).mutex_);
+    Instant& paid_at = of(core).account_of(tenant).paid_at[work];
+    paid_at = std::max(paid_at, now) + cost;
+    return std::max(paid_at - now - seconds(1), Duration());
+}
+
+port::Task<void> Accounts::await_credit(node::Core* core, std::string_view tenant, Work work) {
+    // Another waiter may have used the credit during the pause.
+    for (;;) {
+        const Duration delay = charge(*core, tenant, work, {});
+        if (delay.ns == 0) co_return;
+        if (!co_await core->stopping.pause_for(core->ports.clock, delay)) co_return;
+    }
+}
+
 port::Task<void> Accounts::throttle(node::Core* core, std::string_view tenant, Work work,
                                     Duration cost, port::StopSignal* stopping) {
-    if (tenant.empty()) co_return;
-    const Instant now = core->ports.clock.now();
-    Duration ahead;
-    {
-        const std::lock_guard lock(of(*core).mutex_);
-        Instant& paid_at = of(*core).account_of(tenant).paid_at[work];
-        paid_at = std::max(paid_at, now) + cost;
-        ahead = paid_at - now - seconds(1);
-    }
-    if (ahead.ns > 0) (void)co_await stopping->pause_for(core->ports.clock, ahead);
+    if (const Duration delay = charge(*core, tenant, work, cost); delay.ns > 0)
+        (void)co_await stopping->pause_for(core->ports.clock, delay);
 }
 
 void Accounts::add_cpu_time(std::string_view tenant, Duration time) {

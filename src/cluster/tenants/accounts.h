@@ -53,8 +53,14 @@ class Accounts final : public node::Part {
     /// a tenant's, and is too long or `groups.bytes` is reached.
     [[nodiscard]] static bool admit_coordination(const node::Core& core, std::string_view id,
                                                  std::size_t request_bytes);
-    /// Charges work that takes `cost` at its allowed rate, and waits while the tenant is more than
-    /// a second ahead of that rate. It does nothing for an empty `tenant`.
+    /// Charges work that takes `cost` at its allowed rate. Returns the delay after which the tenant
+    /// is at most a second ahead of that rate. It is zero for an empty `tenant`.
+    static Duration charge(const node::Core& core, std::string_view tenant, Work work,
+                           Duration cost);
+    /// Waits until the delay is zero. It precedes work whose cost is known only afterward.
+    [[nodiscard]] static port::Task<void> await_credit(node::Core* core, std::string_view tenant,
+                                                       Work work);
+    /// Charges the work, and waits for the delay.
     [[nodiscard]] static port::Task<void> throttle(node::Core* core, std::string_view tenant,
                                                    Work work, Duration cost,
                                                    port::StopSignal* stopping);

@@ -95,7 +95,8 @@ contract::Result<duckdb::unique_ptr<duckdb::DataChunk>> RunningQuery::next() {
         is_finished_ = !rows;
         return rows;
     } catch (const std::exception& thrown) {
-        error = duckdb::ErrorData(thrown);
+        // In autocommit mode, the transaction commits after the last row.
+        error = session_.cause_of(duckdb::ErrorData(thrown));
     }
     is_finished_ = true;
     session_.discard_corrupt_stores(error);

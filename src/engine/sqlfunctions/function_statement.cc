@@ -233,9 +233,8 @@ class FunctionChange {
         const bool has_overload =
             value_or_raise(database_.find(name + std::string(names::kFunctionEnding))) != nullptr;
         for (const contract::TopicPtr& view : value_or_raise(database_.topics())) {
-            if (!ddl::calls_function(view->view, name) ||
-                !value_or_raise(database_.find(view->name)) ||
-                (has_overload && database_.column_names(view->view)))
+            if (!ddl::calls_function(*view, name) || !value_or_raise(database_.find(view->name)) ||
+                (has_overload && ddl::columns_of_relation(database_, view->name)))
                 continue;
             if (!cascades)
                 raise(sqlstate::kDependentObjectsStillExist,

@@ -259,6 +259,10 @@ bool Partition::is_duplicate(ByteView batch) const {
     return earlier && *earlier;
 }
 
+std::int64_t Partition::producer_count() const {
+    return std::ssize(log_.producers().states());
+}
+
 std::vector<ProducerStatus> Partition::producers() const {
     std::vector<ProducerStatus> producers;
     for (const auto& [id, state] : log_.producers().states()) {

@@ -169,6 +169,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] PartitionStatus status() const;
     /// Sorted by producer id.
     [[nodiscard]] std::vector<ProducerStatus> producers() const;
+    [[nodiscard]] std::int64_t producer_count() const;
     /// False if no known transaction has written to this partition.
     [[nodiscard]] bool has_transactions() const;
 

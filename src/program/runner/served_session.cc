@@ -68,8 +68,9 @@ void ServedSession::save() {
     home_.threads.add(queue_, [self = shared_from_this()] {
         const wire::Response saved{.bytes = self->conversation_->save(*self->session_),
                                    .next = wire::Next::kInput};
-        (void)self->home_.clients.send({.session = self->number_}, ipc::to_message(saved),
-                                       saved.bytes);
+        ipc::ToNode message = ipc::to_message(saved);
+        std::get<ipc::Piece>(message).application = self->activity().application;
+        (void)self->home_.clients.send({.session = self->number_}, message, saved.bytes);
     });
 }
 

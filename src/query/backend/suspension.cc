@@ -82,7 +82,7 @@ bool Backend::restore(contract::Session& session, ByteView state) {
     // The client already knows these values.
     wire::Output discarded;
     client_.report(discarded);
-    return true;
+    return node_.rest(session).has_value();
 }
 
 contract::Result<Backend::PreparedPtr> Backend::find_statement(Turn& turn, std::string_view name) {

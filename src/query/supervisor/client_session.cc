@@ -66,8 +66,6 @@ port::Task<void> ClientSession::suspend(port::Gate::Hold /*hold*/) {
         old->watch_end(nullptr);
         suspended_ = std::make_shared<SuspendedSession>(old->info(), old->privileges(),
                                                         std::move(state), watcher_);
-        for (const auto& [name, value] : client_->parameters)
-            if (name == "application_name") suspended_->info.activity.application = value;
         services_.suspended(home_.core())[suspended_->info.process] = suspended_;
         co_await old->close();
     }

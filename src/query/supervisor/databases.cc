@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/tenant.h"
 #include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
@@ -9,9 +10,9 @@
 #include "metadata/features.h"
 #include "names/databases.h"
 #include "names/names.h"
+#include "node/topic_access.h"
 #include "port/clock.h"
 #include "schema/object.h"
-#include "supervisor/privileges.h"
 #include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
@@ -26,7 +27,8 @@ contract::Result<std::string> select_known_database(const node::Core& core,
                                                     const access::Caller& caller,
                                                     std::string_view name, std::string_view user) {
     if (has_database(core, name)) {
-        if (Privileges(core, caller).may(access::Operation::kDescribe, names::database_topic(name)))
+        if (node::may_use_topic(core.view->state(), core.config.access, caller,
+                                access::Operation::kDescribe, names::database_topic(name)))
             return std::string(name);
     } else {
         if (name == user && access::tenant_of(caller).empty()) return std::string();

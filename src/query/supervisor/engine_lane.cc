@@ -6,6 +6,7 @@
 #include <variant>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/log.h"
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
@@ -43,7 +44,8 @@ EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home
       memory_(std::move(parts.memory)),
       notes_(std::move(parts.notes)),
       records_(shm::slots_in(memory_->bytes(), core.id().value)),
-      page_(core, shm::page_in(memory_->bytes(), core.id().value), home.services.observed()),
+      page_(core, shm::page_in(memory_->bytes(), core.id().value), home.services.observed(),
+            access::tenant_of(privileges)),
       loans_(std::move(parts.lender), shm::notes_in(notes_->bytes(), core.id().value)),
       privileges_(std::move(privileges)),
       used_at_(core.ports.clock.now()) {}

@@ -22,6 +22,7 @@ class EngineProcess {
         const std::lock_guard lock(mutex_);
         process_ = std::move(process);
         is_paused_ = false;
+        is_background_ = false;
         cpu_time_ = {};
         is_killed_ = false;
     }
@@ -45,9 +46,11 @@ class EngineProcess {
         const Duration total = std::max(process_->cpu_time(), cpu_time_);
         return total - std::exchange(cpu_time_, total);
     }
-    void set_throttled(bool is_background, bool is_paused) {
+    void set_background(bool is_background) {
         if (std::exchange(is_background_, is_background) != is_background)
             process_->set_background(is_background);
+    }
+    void set_paused(bool is_paused) {
         if (is_paused_.exchange(is_paused) != is_paused) process_->set_paused(is_paused);
     }
     /// Thread-safe.

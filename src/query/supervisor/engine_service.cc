@@ -95,16 +95,17 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
     } else if (auto* const request = std::get_if<wire::ApiRequest>(&kind)) {
         DLOG_CO_TRY_ASSIGN(request->database, co_await select_database(&core, caller, ""));
     }
+    // Computing privileges is slow with many ACLs. A tenant may spend a tenth of a core on it.
+    co_await tenants::Accounts::await_credit(&core, access::tenant_of(caller),
+                                             tenants::Work::kSessionStarts);
     const Instant began = core.ports.clock.exact_now();
     Privileges privileges(core, std::move(caller));
     ClientSession::FindLane find = [this, core = &core, name = privileges.name(),
                                     user = privileges.caller().principal.text()] {
         return lane_of(core, name, user);
     };
-    // Computing privileges is slow with many ACLs. A tenant may spend a tenth of a core on it.
-    co_await tenants::Accounts::throttle(&core, privileges.tenant(), tenants::Work::kSessionStarts,
-                                         (core.ports.clock.exact_now() - began) * 10,
-                                         &core.stopping);
+    tenants::Accounts::charge(core, privileges.tenant(), tenants::Work::kSessionStarts,
+                              (core.ports.clock.exact_now() - began) * 10);
     auto lane = co_await find();
     if (!lane) co_return std::unexpected(std::move(lane).error());
     co_return std::make_unique<ClientSession>(core.ports.spawn, std::move(find), *std::move(lane),
@@ -343,8 +344,10 @@ port::Task<void> EngineService::limit_cpu() {
                     clock.now(), used,
                     metadata::tenant_limit(first().view->state(), tenant, "sql.cpu.percent"));
                 tenants::Accounts::of(first()).add_cpu_time(tenant, used);
-                for (EngineProcess* const process : processes)
-                    process->set_throttled(budget.is_above_rate(), budget.is_exhausted());
+                for (EngineProcess* const process : processes) {
+                    process->set_background(budget.is_above_rate());
+                    process->set_paused(budget.is_exhausted());
+                }
             }
             next = std::min(next, budget.next_check());
         }

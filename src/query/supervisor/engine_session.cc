@@ -277,6 +277,8 @@ bool EngineSession::receive(FromEngine frame) {
     }
     if (!is_advancing_ || answer_ || loan_) return false;
     if (const auto* const piece = std::get_if<ipc::Piece>(&frame.message)) {
+        info_.activity.application =
+            piece->application.substr(0, contract::Activity::kTextBytesMax);
         answer_ = ipc::answer_in(*piece, std::move(frame.payload));
     } else if (const auto* const failed = std::get_if<ipc::Failed>(&frame.message)) {
         // For PostgreSQL clients, errors must arrive as protocol bytes, so Failed is invalid.

@@ -209,6 +209,11 @@ bool Privileges::includes(const Privileges& earlier) const {
            std::ranges::none_of(denying_, takes_away);
 }
 
+bool Privileges::is_current(const node::Core& core) const {
+    return core.view != nullptr && !metadata::is_deleted(core.view->state(), caller_) &&
+           rules_.is_unchanged_for(caller_, core.view->state().rules());
+}
+
 std::size_t count_sets_of_privileges(const node::Core& core) {
     if (core.view == nullptr) return 1;
     std::set<std::string> principals;

@@ -39,6 +39,8 @@ class Privileges {
     /// Returns false if a privilege of `earlier` has been lost: one of its allow ACLs was removed,
     /// or a new deny ACL restricts one.
     [[nodiscard]] bool includes(const Privileges& earlier) const;
+    /// True only if the same ACLs still apply to the caller. It is much faster than a new snapshot.
+    [[nodiscard]] bool is_current(const node::Core& core) const;
 
   private:
     void add_rules_of(const std::string& principal);

@@ -20,7 +20,8 @@ std::optional<wire::Error> Revocations::find(const Privileges& session,
     if (metadata::is_deleted(state, caller)) return termination("its user was deleted");
     if (!database.empty() && !has_database(core_, database))
         return termination("its database was dropped");
-    if (checked_ != nullptr && checked_->is_unchanged_for(caller, state.rules()))
+    if (checked_ != nullptr ? checked_->is_unchanged_for(caller, state.rules())
+                            : session.is_current(core_))
         return std::nullopt;
     auto current = std::ranges::find(current_, caller, &Privileges::caller);
     if (current == current_.end()) current = current_.emplace(current, core_, caller);

@@ -15,7 +15,7 @@ namespace dlog::supervisor {
 
 void SharedMemoryWriter::show_version() {
     if (core_.view == nullptr) return;
-    page_.set_topics_version(core_.part<subjects::TopicSubjects>().definitions_version());
+    page_.set_topics_version(core_.part<subjects::TopicSubjects>().definitions_version(tenant_));
     if (!is_listening()) core_.part<registry::Lookup>().changed().add(*this);
 }
 

@@ -5,6 +5,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "base/ids.h"
 #include "ipc/shm/page.h"
@@ -18,8 +20,9 @@ namespace dlog::supervisor {
 /// Belongs to its core. `page` and `observed` must outlive this object.
 class SharedMemoryWriter final : private port::Notifier::Listener {
   public:
-    SharedMemoryWriter(node::Core& core, shm::Page& page, ObservedTimes& observed)
-        : core_(core), page_(page), observed_(observed) {
+    SharedMemoryWriter(node::Core& core, shm::Page& page, ObservedTimes& observed,
+                       std::string_view tenant)
+        : core_(core), page_(page), observed_(observed), tenant_(tenant) {
         show_version();
     }
     SharedMemoryWriter(const SharedMemoryWriter&) = delete;
@@ -62,6 +65,8 @@ class SharedMemoryWriter final : private port::Notifier::Listener {
     node::Core& core_;
     shm::Page& page_;
     ObservedTimes& observed_;
+    /// The engine's tenant, or empty.
+    const std::string tenant_;
     /// Keyed by `shm::Page::place_of`.
     std::map<std::size_t, Follower> followers_;
 };

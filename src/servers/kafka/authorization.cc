@@ -88,7 +88,7 @@ bool demand(const Request& request, Operation operation, ResourceType type, std:
     return false;
 }
 
-/// The copies of a tenant's topics belong to the operator (metadata::check_tenant_author).
+/// The copies of a tenant's topics belong to the operator (metadata::check_may_change_copy).
 bool changes_tenant_copy(const Request& request, Operation operation, std::string_view name) {
     if ((operation != Operation::kAlter && operation != Operation::kDelete) ||
         access::tenant_of(*request.caller).empty())

@@ -121,7 +121,7 @@ std::string obstacle_of(const node::MetadataSnapshot& view, const node::TopicVie
                         const node::TopicView* packs) {
     if (std::string obstacle = setting_obstacle(view, topic); !obstacle.empty()) return obstacle;
     for (const auto& [id, other] : view.topics()) {
-        if (!other->is_hidden() &&
+        if (!other->is_hidden() && other->tenant.empty() &&
             schema::has_input(own_setting(*other, schema::kLiveInputsSetting), topic.topic->name))
             return "the live query " + other->topic->name + " reads it";
     }

@@ -5,6 +5,7 @@
 #include <ranges>
 #include <set>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/quotes.h"
@@ -292,7 +293,7 @@ Done follow_column(Database& database, const contract::Topic& table,
         return with_column_renamed(database, sql, table, columns, from, to);
     };
     const auto binds = [&](const contract::Topic& view) {
-        return database.column_names(view.view).has_value();
+        return columns_of_relation(database, view.name).has_value();
     };
     return follow(database, {table, concerns, rewrite, binds, table.name});
 }
@@ -312,8 +313,12 @@ Result<std::string> with_regclass_qualified(Database& database, std::string sql)
     return sql;
 }
 
-bool calls_function(std::string_view sql, const std::string& name) {
-    return !calls_of(sql, name).empty();
+Result<std::vector<std::string>> columns_of_relation(Database& database, const std::string& name) {
+    return database.column_names("TABLE public." + quoted(name));
+}
+
+bool calls_function(const contract::Topic& view, const std::string& name) {
+    return access::may_depend_on(view.name, name) && !calls_of(view.view, name).empty();
 }
 
 Done rename_function(Database& database, const contract::TopicPtr& function,
@@ -325,9 +330,7 @@ Done rename_function(Database& database, const contract::TopicPtr& function,
     if (other != nullptr)
         return fail(sqlstate::kDuplicateFunction, "function " + quoted(name) + " already exists");
     DLOG_TRY_ASSIGN(const std::string own_name, local_name(database, old));
-    const auto calls_it = [&](const contract::Topic& view) {
-        return calls_function(view.view, old);
-    };
+    const auto calls_it = [&](const contract::Topic& view) { return calls_function(view, old); };
     const auto rewrite = [&](std::string sql) {
         for (const names::Reference& call : calls_of(sql, old))
             sql.replace(call.begin, call.end - call.begin, quoted(name));

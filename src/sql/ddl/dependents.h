@@ -27,7 +27,12 @@ namespace dlog::ddl {
 /// Renames all overloads. A view can follow only a move to another schema. `name` is a full name.
 [[nodiscard]] Done rename_function(Database& database, const contract::TopicPtr& function,
                                    const std::string& name);
-[[nodiscard]] bool calls_function(std::string_view sql, const std::string& name);
+[[nodiscard]] bool calls_function(const contract::Topic& view, const std::string& name);
+
+/// Binds a table or view by its name. Never bind a stored view's text instead: that evaluates the
+/// arguments of its table functions with the session's privileges, and not with its author's.
+[[nodiscard]] Result<std::vector<std::string>> columns_of_relation(Database& database,
+                                                                   const std::string& name);
 
 /// Replaces the definition of a view or function, and keeps its authors, so that their SQL does not
 /// gain this user's privileges. Fails with 42501 if the user cannot name them as authors.

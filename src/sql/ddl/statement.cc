@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/databases.h"
+#include "ddl/dependents.h"
 #include "ddl/indexes.h"
 #include "ddl/schemas.h"
 #include "ddl/sequences.h"
@@ -42,8 +43,7 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
         DLOG_TRY_ASSIGN(Table table, load_table(database, names.first));
         Table columns{.name = table.name, .fields = table.fields};
         if (!table.topic->view.empty()) {
-            DLOG_TRY_ASSIGN(const auto listed,
-                            database.column_names("TABLE public." + quoted(table.name)));
+            DLOG_TRY_ASSIGN(const auto listed, columns_of_relation(database, table.name));
             for (const std::string& column : listed) columns.fields.push_back({column, ""});
         }
         DLOG_TRY_ASSIGN(const contract::Field* const field, columns.field(names.second));

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
@@ -271,6 +272,7 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
     std::vector<Dependent> all;
     std::vector<Dependent> in_tables;
     for (const contract::TopicPtr& topic : topics) {
+        if (!access::may_depend_on(topic->name, type.name)) continue;
         const auto add = [&](const std::string& kind, std::string_view name, bool has_copy) {
             all.push_back({kind + ' ' + quoted(name),
                            "DROP " + kind + " IF EXISTS " + quoted(name) + " CASCADE", has_copy});
@@ -332,6 +334,7 @@ Done update_copies(Database& database, const std::string& old_name, const UserTy
     const auto has_it = [&](const contract::Field& field) { return is_of_type(field, known); };
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
+        if (!access::may_depend_on(topic->name, old_name)) continue;
         if (std::ranges::any_of(topic->fields, has_it))
             DLOG_TRY(update_table(database, topic->name, known, type));
         auto domain = schema::parse_user_type(topic->name, topic->object);

@@ -119,7 +119,7 @@ Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlR
     if (!reader.take({"to"})) return syntax_error(reader);
     DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
     DLOG_TRY(expect_end(reader));
-    DLOG_TRY_ASSIGN(const auto before, database.column_names("TABLE public." + quoted(view->name)));
+    DLOG_TRY_ASSIGN(const auto before, columns_of_relation(database, view->name));
     if (std::ranges::count(before, from) == 0)
         return fail(sqlstate::kUndefinedColumn, "column " + quoted(from) + " does not exist");
     if (std::ranges::count(before, to) > 0)

@@ -391,7 +391,8 @@ TEST_CASE("the sweep deletes the new topics of an ended process, unless they are
         catalog.sweep();
     }
     SUBCASE("unreachable") {
-        catalog.ask(Sweep{.now = catalog.now, .lost_nodes = {NodeId(1)}}, catalog.defaults);
+        REQUIRE(catalog.ask(Sweep{.now = catalog.now, .lost_nodes = {NodeId(1)}}, catalog.defaults)
+                    .has_value());
     }
     SUBCASE("forgotten") {
         catalog.now = catalog.now + kCatalogDay;

@@ -7,7 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "access/tenant.h"
 #include "access/tunnel_topic.h"
 #include "base/assert.h"
 #include "base/result.h"
@@ -222,7 +221,7 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
         }
         const TopicPtr topic = state.topic(change.id);
         DLOG_TRY(check_version(topic.get(), change.expected_version));
-        DLOG_TRY(check_tenant_author(request.author, topic->configs, topic->configs));
+        DLOG_TRY(check_may_change_copy(request.author, topic->configs, topic->configs));
         TopicVersion next{.definition = {}, .configs = topic->configs};
         DLOG_TRY_ASSIGN(next.definition, next_definition(*topic, change));
         if (!keeps_name(*topic, next.definition) || truncates(*topic, next.definition))
@@ -353,10 +352,6 @@ std::expected<void, Rejection> check_name_is_free(const State& state, const std:
     if (holder->name == name) {
         return reject(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
     }
-    const std::string_view tenant = access::tenant_of(name);
-    if (state.tenants().contains(tenant) && tenant != access::tenant_of(holder->name))
-        return reject(ErrorCode::kInvalidTopicException,
-                      "The name '" + name + "' is not available.");
     return reject(ErrorCode::kInvalidTopicException,
                   "Topic '" + name + "' collides with existing topic '" + holder->name +
                       "': names that differ only in '.' and '_' cannot exist together.");

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/result.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/mirror_source.h"
@@ -35,19 +36,21 @@ std::optional<DomainCopy> defined_domain(const Definition& topic, const ConfigMa
     return comparable_domain(*std::move(type));
 }
 
-std::set<DomainCopy> domain_copies_in(const ConfigMap& configs) {
+std::set<DomainCopy> domain_copies_in(const Definition& topic, const ConfigMap& configs) {
     std::set<DomainCopy> copies;
     const auto columns = configs.find(schema::kSetting);
     if (columns == configs.end() || !columns->second.contains(" DOMAIN (")) return copies;
     for (schema::Column& column :
          schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
-        if (auto domain = schema::parse_domain(schema::split_domain(column.type)))
+        if (auto domain = schema::parse_domain(schema::split_domain(column.type));
+            domain && access::may_depend_on(topic.name, domain->name))
             copies.insert(comparable_domain(*std::move(domain)));
     return copies;
 }
 
 bool has_domain_copy(const Definition& topic, const ConfigMap& configs, const DomainCopy& copy) {
-    return topic.visibility == Visibility::kVisible && domain_copies_in(configs).contains(copy);
+    return topic.visibility == Visibility::kVisible &&
+           domain_copies_in(topic, configs).contains(copy);
 }
 
 std::expected<void, Rejection> check_no_copy_remains(const State& state,
@@ -98,9 +101,10 @@ std::expected<void, Rejection> check_domain_copies(const State& state,
         if (old && old != defined_domain(next.definition, next.configs))
             DLOG_TRY(check_no_copy_remains(state, change, *old));
         if (next.definition.visibility != Visibility::kVisible) continue;
-        std::set<DomainCopy> copies = domain_copies_in(next.configs);
+        std::set<DomainCopy> copies = domain_copies_in(next.definition, next.configs);
         if (topic->catalog.current.visibility != Visibility::kNew)
-            for (const DomainCopy& kept : domain_copies_in(topic->configs)) copies.erase(kept);
+            for (const DomainCopy& kept : domain_copies_in(topic->catalog.current, topic->configs))
+                copies.erase(kept);
         added.merge(copies);
     }
     for (const DomainCopy& copy : added) DLOG_TRY(check_copy_is_current(state, change, copy));

@@ -210,8 +210,8 @@ std::expected<void, Rejection> alter_tenant(const State& state, const AlteredRes
     return {};
 }
 
-std::expected<void, Rejection> check_tenant_author(const Author& author, const ConfigMap& present,
-                                                   const ConfigMap& next) {
+std::expected<void, Rejection> check_may_change_copy(const Author& author, const ConfigMap& present,
+                                                     const ConfigMap& next) {
     const auto caller = access::parse_caller(author.user);
     if (!caller || tenant_of(*caller).empty() ||
         (mirror_source_of(present).empty() && mirror_source_of(next).empty()))

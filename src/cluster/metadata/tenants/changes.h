@@ -26,8 +26,8 @@ inline constexpr std::string_view kTenantActionSetting = "action";
 [[nodiscard]] TenantRecord tenant_record(std::string tenant, const ConfigMap& settings);
 
 /// Rejects a tenant's change of a copy's settings, because its limits do not bind copies.
-[[nodiscard]] std::expected<void, Rejection> check_tenant_author(const Author& author,
-                                                                 const ConfigMap& present,
-                                                                 const ConfigMap& next);
+[[nodiscard]] std::expected<void, Rejection> check_may_change_copy(const Author& author,
+                                                                   const ConfigMap& present,
+                                                                   const ConfigMap& next);
 
 }  // namespace dlog::metadata

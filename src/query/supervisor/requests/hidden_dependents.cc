@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
@@ -119,6 +120,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
     };
     for (const auto& [id, other] : log.core().view->topics()) {
         if (id == topic.topic->id || other->is_hidden() ||
+            !access::may_depend_on(other->topic->name, name) ||
             log.may(access::Operation::kDescribe, other->topic->name) || !depends(*other))
             continue;
         return contract::fail(

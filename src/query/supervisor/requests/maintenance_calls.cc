@@ -25,7 +25,7 @@ bool is_one_of(const ipc::ToNode& message) {
 }  // namespace
 
 void MaintenanceCalls::offer(const Privileges& privileges) {
-    if (lane_.has_ended()) return;
+    if (lane_.has_ended() || (calls_ && calls_->privileges().is_current(lane_.core()))) return;
     if (calls_ &&
         Privileges(lane_.core(), calls_->privileges().caller()).includes(calls_->privileges()))
         return;

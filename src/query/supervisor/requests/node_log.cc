@@ -106,6 +106,21 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
     return static_cast<std::int32_t>(std::clamp<std::int64_t>(number.value_or(0), 0, INT32_MAX));
 }
 
+/// Adds the settings that every engine gets unchanged.
+void describe_sql_settings(const node::TopicView& view, ipc::TopicList::TopicData& topic) {
+    topic.schema = as_bytes(setting_of(view, schema::kSetting));
+    topic.view = as_bytes(setting_of(view, kViewSetting));
+    topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
+    topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
+    topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
+    topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
+    topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
+    topic.object = as_bytes(setting_of(view, schema::kObjectSetting));
+    topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
+    topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
+    topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
+}
+
 }  // namespace
 
 template <class NewTopic>
@@ -221,7 +236,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         topic.origin_id = id_text(origin->topic_id);
     }
     topic.partition_count = view.partition_count();
-    topic.schema = as_bytes(setting_of(view, schema::kSetting));
+    describe_sql_settings(view, topic);
     // A continuous query from an untrusted backup must not be able to add a WireGuard peer.
     topic.is_internal =
         view.is_internal ||
@@ -233,8 +248,6 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.deletions_ms = view.config.delete_retention_ms;
     topic.strategy = static_cast<std::int8_t>(view.config.compaction_strategy.kind);
     topic.strategy_source = as_bytes(view.config.compaction_strategy.source);
-    topic.view = as_bytes(setting_of(view, kViewSetting));
-    topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     // With kAlways, the engine would convert every record again, and publish a second table.
     topic.columns = static_cast<std::int8_t>(is_remote_iceberg_table(*core_.view, view)
                                                  ? contract::ColumnPolicy::kAuto
@@ -243,26 +256,18 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     if (!view.tenant.empty() && view.tenant != privileges_.tenant())
         topic.columns = static_cast<std::int8_t>(contract::ColumnPolicy::kNever);
     topic.cleanup_generation = view.topic->cleanup_generation;
-    topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
-    topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
-    topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
-    topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
     // A definition may contain secrets, so an engine gets only those that its user can call.
     if (const auto text = setting_of(view, schema::kPipelineSetting); !text.empty()) {
         const auto pipeline = schema::parse_pipeline(text);
         if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
             topic.pipeline = as_bytes(text);
     }
-    topic.object = as_bytes(setting_of(view, schema::kObjectSetting));
-    topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
     topic.allows_row_ids =
         metadata::parse_boolean(setting_of(view, schema::kRowIdsSetting)).value_or(false);
-    topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
     topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
     topic.needs_hashed_claims =
         core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
     topic.is_copy = view.config.is_copy;
-    topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
         topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
         topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
@@ -284,7 +289,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
 }
 
 std::int64_t NodeLog::version() const {
-    return core_.part<subjects::TopicSubjects>().definitions_version();
+    return core_.part<subjects::TopicSubjects>().definitions_version(privileges_.tenant());
 }
 
 ipc::TopicList NodeLog::empty_list() const {
@@ -408,7 +413,9 @@ port::Task<void> NodeLog::await_definitions(std::vector<std::string> names) {
 ipc::TopicList NodeLog::list_topics() const {
     ipc::TopicList list = empty_list();
     if (core_.view == nullptr) return list;
+    const std::string prefix = access::in_tenant(privileges_.tenant());
     for (const auto& [name, topic] : core_.view->state().topics()) {
+        if (!name.starts_with(prefix)) continue;
         const node::TopicView* const known = core_.view->find(topic->id);
         if (known == nullptr || known->is_hidden() || !may(Operation::kDescribe, name)) continue;
         list.topics.push_back(describe(*known));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
@@ -70,8 +71,13 @@ bool adds_row_ids(const node::Core& core, const std::string& topic,
 }
 
 port::Task<contract::Result<void>> check_unused_as_log(InternalClient* client, std::string topic) {
+    // Outside the existing tenants, a consumer with such a name may really read the topic.
+    const auto is_foreign = [&](std::string_view name) {
+        return !access::may_depend_on(name, topic) &&
+               client->core().view->state().tenants().contains(access::tenant_of(name));
+    };
     for (const auto& [id, view] : client->core().view->topics()) {
-        if (view->is_hidden()) continue;
+        if (view->is_hidden() || is_foreign(view->topic->name)) continue;
         if (live_query_uses(*view, topic))
             co_return used_as_log(topic, "a materialized view or continuous query");
         if (pipeline_uses(*view, topic)) co_return used_as_log(topic, "a function or trigger");
@@ -83,7 +89,7 @@ port::Task<contract::Result<void>> check_unused_as_log(InternalClient* client, s
     if (!groups) co_return std::unexpected(client->error_of(groups.error()));
     for (const client::GroupSummary& group : *groups) {
         // The group that shows a view's lag may outlive the view.
-        if (group.id.starts_with(schema::lag_group_of(""))) continue;
+        if (group.id.starts_with(schema::lag_group_of("")) || is_foreign(group.id)) continue;
         const auto reads = co_await group_reads(&client->cluster(), group, topic, deadline);
         if (!reads && reads.error().code != protocol::ErrorCode::kGroupIdNotFound)
             co_return std::unexpected(client->error_of(reads.error()));

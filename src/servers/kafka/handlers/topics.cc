@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/tenant.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -51,6 +52,14 @@ bool admit(const Request& request, const metadata::NewTopic& topic) {
 
 metadata::Rejection not_allowed() {
     return {ErrorCode::kTopicAuthorizationFailed, "Authorization failed."};
+}
+
+metadata::Rejection creation_denied(const access::Caller& caller, std::string_view name) {
+    metadata::Rejection rejection = not_allowed();
+    if (const std::string prefix = access::in_tenant(access::tenant_of(caller));
+        !name.starts_with(prefix))
+        rejection.message += " The names of your tenant's topics begin with '" + prefix + "'.";
+    return rejection;
 }
 
 /// The error for a denied deletion. A client that may describe the topic learns if it does not
@@ -186,7 +195,8 @@ port::Task<Response> handle_create_topics(Request request) {
         metadata::NewTopic topic = new_topic(asked);
         if (!may_change_topic(request, topic.name) ||
             !node::authorize_settings(core, *request.caller, topic)) {
-            refused.emplace_back(std::move(topic.name), std::unexpected(not_allowed()));
+            refused.emplace_back(topic.name,
+                                 std::unexpected(creation_denied(*request.caller, topic.name)));
         } else if (topic.name == "__tiers" && !is_from_node) {
             // Its creator would choose the durability of all remote segment lists, for good.
             refused.emplace_back(std::move(topic.name), std::unexpected(internal_topic()));

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "access/tenant.h"
 #include "autopilot/meters.h"
 #include "base/result.h"
 #include "kafka/gateway.h"
@@ -18,7 +17,6 @@
 #include "kafka/topic_traffic.h"
 #include "metadata/mirror_source.h"
 #include "metadata/settings/retention_lock.h"
-#include "metadata/tenants/settings.h"
 #include "node/errors.h"
 #include "partition/commit_times.h"
 #include "port/clock.h"
@@ -26,7 +24,6 @@
 #include "record/copy.h"
 #include "record/end_marker.h"
 #include "sealing/sealed_value.h"
-#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 
@@ -234,13 +231,6 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
     if (opens_too_many(*log, *run)) {
         co_return reject_copy(*part, ErrorCode::kInvalidRecord,
                               "The partition would have too many open transactions.");
-    }
-    // An operator's restore or mirror must be complete, even if its source was above the limit.
-    const metadata::State& state = owner->view->state();
-    if (!run->empty() && !topic->tenant.empty() && !access::tenant_of(*request->caller).empty() &&
-        !tenants::Accounts::of(*owner).admit_write(state, *topic, part->asked->records.size())) {
-        co_return reject_copy(*part, ErrorCode::kPolicyViolation,
-                              metadata::tenant_limit_error(state, topic->tenant, "disk.bytes"));
     }
     part->keeps_records = !metadata::check_unprotected(*topic->topic) &&
                           log->log_start_offset() < log->log_end_offset();
