@@ -158,6 +158,18 @@ class Application {
         co_return co_await alter_roles(plan->revocations);
     }
 
+    /// For a tenant at its limit, where additions fit only after removals. A DENY ACL stays until
+    /// its replacement exists.
+    Task<Result<void>> carry_out_revocations_first(AccessPlan plan) {
+        const auto allowing = std::ranges::partition(plan.removed, [](const access::Rule& rule) {
+            return rule.permission == access::Permission::kDeny;
+        });
+        DLOG_CO_TRY(co_await alter_rules(allowing, false));
+        plan.removed.erase(allowing.begin(), allowing.end());
+        DLOG_CO_TRY(co_await alter_roles(std::exchange(plan.revocations, {})));
+        co_return co_await carry_out(&plan);
+    }
+
     /// A tenant at its limit must not hold up the changes of others.
     Task<Result<void>> carry_out_by_tenant(const AccessPlan* plan) {
         std::map<std::string_view, AccessPlan> parts;
@@ -168,9 +180,12 @@ class Application {
             for (const access::Rule& rule : plan->*rules)
                 (parts[access::tenant_of_principal(rule.principal)].*rules).push_back(rule);
         for (const auto& [tenant, part] : parts) {
-            const Result<void> done = co_await carry_out(&part);
-            if (!done && (tenant.empty() || done.error().code != ErrorCode::kPolicyViolation))
-                co_return done;
+            Result<void> done = co_await carry_out(&part);
+            const auto is_at_limit = [&] {
+                return !done && !tenant.empty() && done.error().code == ErrorCode::kPolicyViolation;
+            };
+            if (is_at_limit()) done = co_await carry_out_revocations_first(part);
+            if (!done && !is_at_limit()) co_return done;
             DLOG_CO_TRY(
                 count(done, "the change of the ACLs and roles of " + std::string(tenant), 0));
         }
