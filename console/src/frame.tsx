@@ -46,6 +46,7 @@ const pages = new Map<string, Page>([
   ['audit', { name: 'Audit log', load: () => import('./pages/audit') }],
   ['access', { name: 'Access control', load: () => import('./pages/access') }],
   ['tenants', { name: 'Tenants', load: () => import('./pages/tenants') }],
+  ['compliance', { name: 'Compliance', load: () => import('./pages/compliance') }],
 ]);
 
 /// Loads a page's script. An upgraded node has different script names, and browsers do not retry a failed import. So on

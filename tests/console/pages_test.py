@@ -331,6 +331,7 @@ def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
         "Graphs": "CREATE GRAPH", "Actors": "dlog actor --help", "Federations": "dlog federation local",
         "Pipelines": "dlog trigger create", "Proofs": "verification=true", "Audit log": "dlog user add",
         "Access control": "No ACLs: all operations are allowed", "Tenants": "dlog tenant create",
+        "Compliance": "encryption.key is not set",
     }.items():
         window.page.get_by_role("navigation").get_by_role("link", name=page).click()
         window.shows(text)

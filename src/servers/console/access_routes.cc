@@ -12,10 +12,12 @@
 #include "access/entries.h"
 #include "access/host.h"
 #include "access/tenant.h"
+#include "assessment/findings.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
+#include "compliance/controls.h"
 #include "console/access_history.h"
 #include "console/record_search.h"
 #include "kafka/authorization.h"
@@ -259,6 +261,26 @@ Task<Response> get_tenants(const Request* request) {
         all.push_back(json_object({{"name", json_string(name)},
                                    {"usage", '{' + joined(figures, ",", figure_json) + '}'}}));
     co_return web::json_response(json_object({{"tenants", json_array(all)}}));
+}
+
+Task<Response> get_compliance(const Request* request) {
+    constexpr Duration kNodeTimeout = seconds(3);
+    const auto findings = co_await assessment::collect_findings(request->cluster, "", kNodeTimeout);
+    if (!findings) co_return web::rejection_of(findings.error());
+    std::vector<std::string> frameworks;
+    for (std::size_t i = 0; i < compliance::kFrameworks.size(); ++i) {
+        std::vector<std::string> results;
+        for (const auto& [control, clauses] : compliance::kControls) {
+            if (clauses[i].empty()) continue;
+            results.push_back(
+                json_object({{"control", json_string(control)},
+                             {"clause", json_string(clauses[i])},
+                             {"finding", json_string(findings->at(std::string(control)))}}));
+        }
+        frameworks.push_back(json_object({{"title", json_string(compliance::kFrameworks[i].title)},
+                                          {"results", json_array(results)}}));
+    }
+    co_return web::json_response(json_object({{"frameworks", json_array(frameworks)}}));
 }
 
 }  // namespace dlog::console

@@ -15,5 +15,7 @@ namespace dlog::console {
 [[nodiscard]] port::Task<http::Response> test_access(const Request* request);
 /// `GET /v1/tenants`: the usage and limits of the tenants that the user may see.
 [[nodiscard]] port::Task<http::Response> get_tenants(const Request* request);
+/// `GET /v1/compliance`: the controls of `dlog compliance report`, with their clauses and findings.
+[[nodiscard]] port::Task<http::Response> get_compliance(const Request* request);
 
 }  // namespace dlog::console

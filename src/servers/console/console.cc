@@ -59,6 +59,7 @@ constexpr Entry kEntries[] = {
     {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},
     {"GET", "/v1/tenants", get_tenants},
+    {"GET", "/v1/compliance", get_compliance},
 };
 
 Task<Response> serve_route(Context* context, const Entry* entry, http::Request message,
