@@ -113,7 +113,8 @@ oidc::Result<void> renew_if_due(const std::string& path) {
 }
 
 /// Shows the code, and polls until the user has confirmed it (RFC 8628 §3.3 to §3.5).
-oidc::Result<sasl::Json> authorize_device(const oidc::Endpoints& provider, const sasl::Json& sso) {
+oidc::Result<sasl::Json> authorize_device(const oidc::Endpoints& provider, const sasl::Json& sso,
+                                          double timeout_s) {
     if (provider.device_authorization.empty())
         return unexpected("the identity provider does not support the device flow");
     http::Fields form;
@@ -131,7 +132,7 @@ oidc::Result<sasl::Json> authorize_device(const oidc::Endpoints& provider, const
     std::fprintf(stderr, "Open %s in a browser, and confirm the code %s.\n", printable(url).c_str(),
                  printable(text("user_code")).c_str());
     double interval_s = std::clamp(device.number("interval").value_or(5), 1.0, 60.0);
-    for (double left_s = device.number("expires_in").value_or(600); left_s > 0;
+    for (double left_s = std::min(timeout_s, device.number("expires_in").value_or(600)); left_s > 0;
          left_s -= interval_s) {
         std::this_thread::sleep_for(std::chrono::duration<double>(interval_s));
         auto tokens = request_json(provider.token,
@@ -145,7 +146,7 @@ oidc::Result<sasl::Json> authorize_device(const oidc::Endpoints& provider, const
             return tokens;
         }
     }
-    return unexpected("the code has expired: run `dlog login` again");
+    return unexpected("the code was not confirmed in time: run `dlog login` again");
 }
 
 std::string login_profile(const Invocation& invocation) {
@@ -177,7 +178,13 @@ oidc::Result<void> sign_on(const Invocation& invocation, const std::string& name
     if (!issuer) return unexpected("the node has no single sign-on: start it with --sso-client-id");
     const auto discover = [&](const port::Ports& ports) { return oidc::discover(ports, *issuer); };
     DLOG_TRY_ASSIGN(const auto provider, wait_for_provider<oidc::Endpoints>(discover));
-    DLOG_TRY_ASSIGN(const sasl::Json tokens, authorize_device(provider, sso));
+    // The default of --timeout-ms is too short for a person.
+    constexpr std::int64_t kTimeoutMsMax = 86'400'000;
+    DLOG_TRY_ASSIGN(const std::int64_t given_ms,
+                    whole_number("timeout-ms", invocation.option("timeout-ms"), 1, kTimeoutMsMax));
+    const Duration timeout =
+        milliseconds(invocation.is_given("timeout-ms") ? given_ms : kTimeoutMsMax);
+    DLOG_TRY_ASSIGN(const sasl::Json tokens, authorize_device(provider, sso, timeout.seconds()));
     const LoginGrant grant{sso.text("client_id").value_or(""), provider.token, provider.revocation};
     DLOG_TRY(grant.write(token_path, tokens));
     return write_profile(name, settings);
