@@ -177,8 +177,7 @@ Task<void> read_last_step_snapshot(Clients& clients, StepHistory& steps, Applica
     }
 }
 
-Task<void> check_plain_cuts(Clients& clients, const std::vector<Target>& targets,
-                            std::uint64_t seed) {
+Task<void> check_plain_cuts(Clients& clients, std::vector<Target>& targets, std::uint64_t seed) {
     Random random(seed);
     while (clients.is_producing) {
         co_await port::sleep_for(clients.ports.clock, milliseconds(random.between(1, 50)));

@@ -23,7 +23,7 @@ port::Task<void> read_last_step_snapshot(Clients& clients, StepHistory& steps,
                                          ApplicationsPlan plan);
 
 /// Checks the cuts of partitions without transactions, until the clients stop producing.
-port::Task<void> check_plain_cuts(Clients& clients, const std::vector<Target>& targets,
+port::Task<void> check_plain_cuts(Clients& clients, std::vector<Target>& targets,
                                   std::uint64_t seed);
 
 }  // namespace dlog::simtest

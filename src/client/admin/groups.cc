@@ -118,6 +118,12 @@ port::Task<Result<GroupDescription>> describe_assigned(Cluster& cluster, std::st
 }
 
 /// A member is assigned the partitions that its active tasks read.
+std::vector<std::int32_t> partitions_below(std::vector<std::int32_t> partitions,
+                                           std::int64_t count) {
+    std::erase_if(partitions, [&](std::int32_t partition) { return partition >= count; });
+    return partitions;
+}
+
 port::Task<Result<GroupDescription>> describe_streams(Cluster& cluster, std::string group,
                                                       Instant deadline) {
     protocol::StreamsGroupDescribeRequest request;
@@ -147,9 +153,8 @@ port::Task<Result<GroupDescription>> describe_streams(Cluster& cluster, std::str
                 // A task has no partition in an input that has fewer than the other inputs.
                 const auto shape = co_await cluster.shape_of(at->second, deadline);
                 if (!shape) continue;
-                auto& assigned = description.members.back().assigned[at->second] = tasks.partitions;
-                std::erase_if(assigned,
-                              [&](auto n) { return n >= std::ssize((*shape)->partitions); });
+                description.members.back().assigned[at->second] =
+                    partitions_below(tasks.partitions, std::ssize((*shape)->partitions));
             }
         }
     }

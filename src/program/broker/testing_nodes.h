@@ -176,6 +176,8 @@ inline void at_leader(Nodes& nodes, std::int32_t asked, std::function<Task<bool>
         bool is_done = false;
         const std::int32_t leader = leader_of(nodes, asked, "t");
         if (leader > 0) {
+            // `run` keeps the closure alive.
+            // NOLINTNEXTLINE(cppcoreguidelines-avoid-capturing-lambda-coroutines)
             nodes.run(leader, [&](Wire& wire) -> Task<void> { is_done = co_await script(wire); });
         }
         if (is_done) return;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::int64_t kInt32Max = INT32_MAX;
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> node_keys() {
     return {
         // The node
@@ -139,6 +140,7 @@ std::vector<ConfigKey> node_keys() {
     };
 }
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> listener_keys() {
     return {
         {.name = "listen",
@@ -292,6 +294,7 @@ std::vector<ConfigKey> wireguard_keys() {
     };
 }
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> cluster_keys() {
     return {
         {.name = "cluster.nodes",
@@ -418,6 +421,7 @@ std::vector<ConfigKey> backup_keys() {
     };
 }
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> tier_keys() {
     return {
         {.name = "tier.url",

@@ -3,6 +3,7 @@
 namespace dlog::server {
 
 /// Client authentication settings, for listeners that require it.
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> authentication_keys() {
     return {
         {.name = "sasl.enabled.mechanisms",
@@ -80,6 +81,7 @@ std::vector<ConfigKey> authentication_keys() {
 }
 
 /// Settings for LDAP authentication.
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<ConfigKey> ldap_keys() {
     return {
         {.name = "ldap.url",

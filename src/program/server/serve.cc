@@ -230,12 +230,17 @@ publisher::Settings publisher_settings(const Config& config) {
             .snapshot_retention = milliseconds(config.integer("iceberg.snapshot.retention.ms"))};
 }
 
+/// Starts the node's child processes.
+struct Launchers {
+    supervisor::EngineRunner sql;
+    subprocess::Launcher helpers;
+};
+
 /// Owns the broker and the services around it, and serves HTTP. Runs on core 0.
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
-           supervisor::EngineRunner sql, const Config& settings,
-           std::shared_ptr<observe::LogTap> log_tap, const subprocess::Launcher& launcher)
+           Launchers launchers, const Config& settings, std::shared_ptr<observe::LogTap> log_tap)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
@@ -245,20 +250,21 @@ class Server {
           tokens_(config.sign_in.tokens),
           node_(cores_, std::move(config),
                 {.peers = pointers_to(peer_nets_), .encrypting = pointers_to(client_nets_)}),
-          sql_(node_.cores(), inner_access(node_), std::move(sql)),
+          sql_(node_.cores(), inner_access(node_), std::move(launchers.sql)),
           publisher_(publisher::add_publisher(*node_.cores()[0], publisher_settings(settings),
                                               inner_access(node_), sql_)),
           telemetry_(*node_.cores()[0], make_otlp_config(settings), security_.otlp,
                      [this] { return node_.is_ready(); }),
           alerts_(*node_.cores()[0], sql_, telemetry_.store(), std::move(security_.alerts)),
           packer_(*node_.cores()[0]),
-          pipelines_(pipelines::add_service(*node_.cores()[0],
-                                            pipeline_settings(settings, cores_[0], launcher))),
+          pipelines_(pipelines::add_service(
+              *node_.cores()[0], pipeline_settings(settings, cores_[0], launchers.helpers))),
           console_(*node_.cores()[0], process_cpu_time),
           observer_(make_observer(settings, std::move(log_tap), *node_.cores()[0],
                                   telemetry_.store(), [this] { return all_metrics_text(); })),
           http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {
-        node_.cores()[0]->part<registry::Lookup>().service().compiler().set_launcher(launcher);
+        node_.cores()[0]->part<registry::Lookup>().service().compiler().set_launcher(
+            launchers.helpers);
         if (security_.wireguard) wireguard_.emplace(*node_.cores()[0], http_, *security_.wireguard);
     }
 
@@ -543,9 +549,10 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
         running->server->cancel_start();
         running->reactor.request_stop();
     };
-    running->server = std::make_unique<Server>(
-        std::move(cores), std::move(node_config), std::move(security), std::move(sql), *config,
-        running->log_tap, subprocess_launcher(running->reactor));
+    running->server =
+        std::make_unique<Server>(std::move(cores), std::move(node_config), std::move(security),
+                                 Launchers{std::move(sql), subprocess_launcher(running->reactor)},
+                                 *config, running->log_tap);
     if (running->is_to_stop) running->server->cancel_start();
     // A cluster node may wait indefinitely for its peers, which must not block system boot.
     if (config->is_set("cluster.nodes")) {

@@ -158,7 +158,7 @@ port::Task<client::Result<void>> Sampler::pass(Term* term, Range range, Step ste
     client::Result<void> done;
     while (done && from < end && leads()) {
         auto pieces = co_await fetcher.poll(term->cluster.default_deadline());
-        if (!pieces) done = unexpected(std::move(pieces).error());
+        if (!pieces) done = unexpected(pieces.error());
         if (!pieces || pieces->empty()) continue;
         const client::Fetched& piece = pieces->front();
         if (piece.error) {

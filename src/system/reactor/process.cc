@@ -1,17 +1,17 @@
 #include "reactor/process.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
 #include <signal.h>
 #include <spawn.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <dirent.h>
-#include <sched.h>
-#include <sys/resource.h>
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>

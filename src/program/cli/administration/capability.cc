@@ -79,7 +79,7 @@ int print_macaroon(const std::expected<Macaroon, std::string>& macaroon) {
     return write_out(macaroon->text() + "\n") ? kOk : kFailed;
 }
 
-port::Task<int> issue_capability(Session& session, const Invocation& invocation) {
+port::Task<int> issue_capability(Session& session, Invocation invocation) {
     client::TokenOptions options;
     if (invocation.is_given("owner")) options.owner = principal_text(invocation.option("owner"));
     const auto token = co_await client::create_token(session.cluster, options, session.deadline());

@@ -3,6 +3,7 @@
 
 namespace dlog::cli {
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<Command> graph_commands() {
     return {
         {.name = "cypher",
