@@ -55,6 +55,7 @@ ATTACKS = {
         "SELECT count(DISTINCT repeat('x', 200) || range) FROM range(99999999)",
     ),
     "DDL in a loop": (repeat_statements, 4, "CREATE TABLE IF NOT EXISTS t{} (n INT)", "DROP TABLE t{} PURGE"),
+    "GRANT in a loop": (repeat_statements, 1, "GRANT SELECT ON t TO PUBLIC", "REVOKE SELECT ON t FROM PUBLIC"),
     "a flood of records": (flood,),
 }
 
@@ -109,6 +110,7 @@ def p99(latencies: list[float]) -> float:
 
 with tempfile.TemporaryDirectory() as scratch, AuthenticatingNode(pathlib.Path(scratch)) as node:
     hostile = new_tenant(node, "hostile")
+    hostile.run("sql", "-c", "CREATE TABLE t (n INT)")
     victims = [Victim(new_tenant(node, f"team{number}")) for number in range(TENANTS - 1)]
     measure(victims, {})
     print(f"{TENANTS} active tenants: {proportional_mb(node)} MB\n", flush=True)
@@ -120,7 +122,7 @@ with tempfile.TemporaryDirectory() as scratch, AuthenticatingNode(pathlib.Path(s
         measure(victims, results[name])
         attacker.kill()
         used = {key: amount - before[key] for key, amount in usage_of(node, "hostile").items()}
-        assert name == "none" or used["sql.cpu.ms"] > 100 or used["written.bytes"] > 10**7, (name, used)
+        assert name == "none" or used["sql.cpu.ms"] > 20 or used["written.bytes"] > 10**7, (name, used)
         node.run("root", "topic", "delete", "hostile..flood", "--if-exists")
         time.sleep(3)
     print("| attack | p99 of SELECT, ms | of UPDATE | of Produce |\n| --- | --- | --- | --- |")

@@ -15,7 +15,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from dlog_command import dlog, dlog_at
 from node import BINARY, Node, NodeCluster, files_below
-from protected_nodes import MARKER, files_with_marker, new_key
+from protected_nodes import MARKER, files_with_marker, files_without_key_id, new_key
 from sql_clients import connect
 from tiering import create_tiered, remote_segments, tier_settings, wait_until_remote_only
 from waiting import eventually
@@ -112,10 +112,7 @@ def test_a_marker_is_in_no_file_unless_encryption_is_off(tmp_path, is_encrypted)
             assert any(place in path for path in found), place
         return
     assert found == []
-    # This also covers the files that are compressed, or that contain no marker.
-    key_id = json.loads(dlog_at(None, "encryption", "status", node.data, "--json", *option))[0]["id"]
-    files = [path for path in files_below(node.data) if path.is_file() and path.parent.name != "encryption-keys"]
-    assert [path.name for path in files if path.read_bytes()[:4][::-1].hex() not in (key_id, "")] == ["lock"]
+    assert files_without_key_id(node) == ["lock"]
     dlog_at(None, "log", "check", node.data, *option)
     dlog_at(None, "audit", node.data, "--state", tmp_path / "auditor", *option)
     dlog_at(None, "tier", "verify", tmp_path / "tier", *option)

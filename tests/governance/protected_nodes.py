@@ -1,6 +1,7 @@
 """Nodes with master keys and users, and a search for plaintext in their files."""
 
 import base64
+import json
 import os
 import pathlib
 
@@ -26,6 +27,16 @@ def new_key(path: pathlib.Path) -> str:
 def files_with_marker(folder: pathlib.Path) -> list[str]:
     files = [path for path in files_below(folder) if path.is_file()]
     return [str(path.relative_to(folder)) for path in files if MARKER.encode() in path.read_bytes()]
+
+
+def files_without_key_id(node: Node) -> list[str]:
+    """Names the unencrypted files of a node with one data key, even if they are compressed or contain no marker."""
+    status = dlog_at(
+        None, "encryption", "status", node.data, "--json", "--encryption-key", node.settings["encryption-key"]
+    )
+    key_id = json.loads(status)[0]["id"]
+    files = [path for path in files_below(node.data) if path.is_file() and path.parent.name != "encryption-keys"]
+    return [path.name for path in files if path.read_bytes()[:4][::-1].hex() not in (key_id, "")]
 
 
 def as_owner(node: Node, *words: object, **options) -> str:

@@ -5,9 +5,13 @@ import http.client
 import json
 
 import psycopg
+from confluent_kafka import AcknowledgeType, ShareConsumer
 from node import Node
 from protected_nodes import PASSWORD, as_owner
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
+
+FAST_ASSIGNMENT = {"group-share-heartbeat-interval-ms": "500"}
 
 
 class User:
@@ -49,6 +53,19 @@ def new_tenant(node: Node, name: str, *settings: str) -> User:
     options = [f"--config={one}" for one in settings]
     as_owner(node, "tenant", "create", name, "--password-file", "-", *options, text=PASSWORD)
     return User(node, f"{name}..admin")
+
+
+def dead_letter(user: User, group: str, topic: str, dead_letters: str) -> str:
+    """Rejects the only record of `topic` in a new share group, and returns the content of the dead-letter topic."""
+    settings = (f"errors.deadletterqueue.topic.name={dead_letters}", "errors.deadletterqueue.copy.record.enable=true")
+    user.run("config", "set", "--group", group, "share.auto.offset.reset=earliest", *settings)
+    with ShareConsumer(user.kafka | {"group.id": group, "share.acknowledgement.mode": "explicit"}) as consumer:
+        consumer.subscribe([topic])
+        (record,) = eventually(lambda: list(consumer.poll(0.1)), "the record is delivered")
+        consumer.acknowledge(record, AcknowledgeType.REJECT)
+        consumer.commit_sync(PATIENCE_S)
+        eventually(lambda: dead_letters in user.run("topic", "list"), "the dead-letter topic is created")
+        return eventually(lambda: user.run("consume", dead_letters), "the dead letter is written")
 
 
 def usage_of(node: Node, tenant: str) -> dict[str, int]:

@@ -70,6 +70,8 @@ def test_a_full_tenant_frees_its_own_space(node):
         # The rejection may have counted the batches in flight twice.
         as_owner(node, "tenant", "alter", "full", "-c", "disk.bytes=200KiB")
         assert "disk.bytes" in admin.run("produce", "full..t", text="{}\n", code=1)
+        with pytest.raises(errors.ConfigurationLimitExceeded):
+            sql.execute("NOTIFY jobs")
         assert usage_of(node, "full")["disk.bytes"] < 5 << 20
         sql.execute("DROP TABLE large PURGE")
         eventually(lambda: sql.execute("INSERT INTO t VALUES (1)"), ignoring=errors.ConfigurationLimitExceeded)

@@ -63,10 +63,53 @@ def test_a_tenant_sees_no_foreign_name_whatever_the_acls_allow(node, acme, rival
         ("tenant", "alter", "rival", "-c", "disk.bytes=-1"),
     ):
         assert "AUTHORIZATION_FAILED" in rival.run(*command, code=1)
+    assert "begin with 'rival..'" in rival.run("topic", "create", "outside", code=1)
+    rival.http("/v1/compliance", status=403)
     client, every_acl = AdminClient(rival.kafka), AclBindingFilter("ANY", None, "ANY", None, None, "ANY", "ANY")
     deleted = client.delete_acls([every_acl])[every_acl].result()
     assert deleted and all(acl.name.startswith("rival..") for acl in deleted)
     assert "acme..administrators" in as_owner(node, "acl", "list")
+
+
+def forge(user: User, topic: str, settings: dict[str, str]) -> None:
+    """Unlike SQL, CreateTopics does not add the tenant's prefix to the names in a definition."""
+    user.run("topic", "create", topic, *(f"--config={name}={text}" for name, text in settings.items()))
+
+
+def test_an_operators_ddl_does_not_run_a_tenants_view_with_its_own_privileges(node, acme, rival):
+    with acme.connect() as victim, rival.connect() as hostile, User(node, "root").connect() as operator:
+        victim.execute("CREATE SEQUENCE ids START 4711")
+        hostile.execute("CREATE TABLE t (a INT); CREATE FUNCTION f(x INT) RETURNS INT RETURN x")
+        hostile.execute("CREATE FUNCTION f(x INT, y INT) RETURNS INT RETURN x")
+        query = """SELECT "rival..f"(a) AS x FROM "rival..t", range(setval('"acme..ids"', 9))"""
+        forge(rival, "rival..v", {"view": query})
+        for statement in ('ALTER TABLE "rival..t" RENAME a TO b', 'DROP FUNCTION "rival..f"(INT, INT)'):
+            with pytest.raises(errors.DependentObjectsStillExist):
+                operator.execute(statement)
+        assert value(victim, "SELECT nextval('ids')") == 4711
+
+
+def test_forged_definitions_neither_block_nor_follow_foreign_objects(node, acme, rival):
+    for user, prefix in ((User(node, "root"), ""), (acme, "acme..")):
+        with user.connect() as sql:
+            sql.execute("CREATE TYPE status AS ENUM ('new'); CREATE DOMAIN d AS INT")
+            sql.execute("CREATE FUNCTION f() RETURNS INT RETURN 1; CREATE TABLE t AS SELECT 1 AS a")
+            stem = f"rival..{prefix.strip('.')}"
+            columns = f"a DLOG_ENUM('{prefix}status', 'new'), b INTEGER DOMAIN ('{prefix}d' 'INTEGER')"
+            forge(rival, f"{stem}copies", {"schema": columns})
+            forge(rival, f"{stem}caller", {"view": f'SELECT "{prefix}f"() AS a'})
+            table = {"cleanup.policy": "compact", "model": "table", "schema": "id INT"}
+            forge(rival, f"{stem}reader", table | {"live.query": "SELECT 1 AS id", "live.inputs": f"{prefix}t"})
+            for statement in (
+                "ALTER TYPE status ADD VALUE 'confidential'",
+                "ALTER DOMAIN d SET NOT NULL",
+                "DROP TYPE status",
+                "DROP FUNCTION f",
+                "UPDATE t SET a = 2",
+            ):
+                sql.execute(statement)
+            assert "confidential" not in rival.run("topic", "describe", f"{stem}copies")
+    assert "INVALID_REQUEST" in rival.run("token", "create", "--renewer", acme.name, code=1)
 
 
 def test_an_administrator_manages_users_in_sql(node, acme):
