@@ -131,7 +131,7 @@ def test_a_master_key_in_a_transit_engine(tmp_path, monkeypatch):
 
 @pytest.mark.full
 def test_a_master_key_in_aws_kms(tmp_path, monkeypatch):
-    require_installed(moto := ROOT / ".cache/moto/bin/moto_server", "aws")
+    require_installed(moto := ROOT / ".cache/moto/bin/moto_server", "/usr/bin/aws")
     port = free_port()
     # Debian's client is too old for the variable AWS_ENDPOINT_URL.
     private_file(tmp_path / "aws", '#!/bin/sh\nexec /usr/bin/aws --endpoint-url "$AWS_ENDPOINT_URL" "$@"\n').chmod(

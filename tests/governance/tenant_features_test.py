@@ -115,6 +115,7 @@ def test_a_mirror_replaces_an_acl_of_a_tenant_at_its_limit(node, acme, target):
     with subprocess.Popen([BINARY, *mirror_command(node, target)]) as running:
         try:
             eventually(lambda: "acme" in as_owner(target, "tenant", "list"))
+            eventually(lambda: "acme..old" in as_owner(target, "acl", "list"))
             change_acl(acme, "delete", "old")
             change_acl(acme, "add", "new")
             wanted = as_owner(node, "acl", "list")

@@ -112,6 +112,34 @@ def test_forged_definitions_neither_block_nor_follow_foreign_objects(node, acme,
     assert "INVALID_REQUEST" in rival.run("token", "create", "--renewer", acme.name, code=1)
 
 
+def test_an_operator_does_not_copy_foreign_values_into_a_tenants_table(node, acme, rival):
+    acme.run("sql", "-c", "CREATE TYPE e AS ENUM ('new', 'confidential'); CREATE SEQUENCE ids")
+    forge(rival, "rival..labels", {"schema": 'a INT, b VARCHAR DEFAULT enum_range(NULL::"acme..e")::text'})
+    forge(rival, "rival..counter", {"schema": """a BIGINT DEFAULT nextval('"acme..ids"')"""})
+    forge(rival, "rival..copy", {"schema": "a DLOG_ENUM('acme..e', 'new')"})
+    with User(node, "root").connect() as sql:
+        for statement in (
+            'INSERT INTO "rival..labels" (a) VALUES (1)',
+            'CREATE TABLE "rival..like" (LIKE "rival..counter" INCLUDING ALL)',
+        ):
+            with pytest.raises(errors.InsufficientPrivilege):
+                sql.execute(statement)
+        sql.execute('DROP TABLE "rival..copy"')
+        sql.execute('UNDROP TABLE "rival..copy"')
+    assert "confidential" not in rival.run("topic", "describe", "rival..copy")
+
+
+def test_only_a_database_without_a_tenant_can_use_an_outside_domain(node, acme):
+    with User(node, "root").connect() as sql:
+        sql.execute("CREATE DATABASE shop")
+        sql.execute('CREATE DOMAIN d AS INT; CREATE TABLE "shop..t" (n d)')
+        sql.execute("ALTER DOMAIN d ADD CHECK (value > 0)")
+        with pytest.raises(errors.CheckViolation):
+            sql.execute('INSERT INTO "shop..t" VALUES (-1)')
+        with pytest.raises(psycopg.Error, match="outside the table's tenant"):
+            sql.execute('CREATE TABLE "acme..t" (n d)')
+
+
 def test_an_administrator_manages_users_in_sql(node, acme):
     with acme.connect() as admin:
         assert value(admin, "SELECT current_database()") == "acme"

@@ -117,13 +117,13 @@ port::Task<Result<GroupDescription>> describe_assigned(Cluster& cluster, std::st
     co_return description;
 }
 
-/// A member is assigned the partitions that its active tasks read.
 std::vector<std::int32_t> partitions_below(std::vector<std::int32_t> partitions,
                                            std::int64_t count) {
     std::erase_if(partitions, [&](std::int32_t partition) { return partition >= count; });
     return partitions;
 }
 
+/// A member is assigned the partitions that its active tasks read.
 port::Task<Result<GroupDescription>> describe_streams(Cluster& cluster, std::string group,
                                                       Instant deadline) {
     protocol::StreamsGroupDescribeRequest request;

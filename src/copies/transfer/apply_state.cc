@@ -158,15 +158,31 @@ class Application {
         co_return co_await alter_roles(plan->revocations);
     }
 
-    /// For a tenant at its limit, where additions fit only after removals. A DENY ACL stays until
-    /// its replacement exists.
+    /// For a tenant at its limit, where additions fit only after removals. A DENY ACL, and a role
+    /// that has one, stay until their replacements exist.
     Task<Result<void>> carry_out_revocations_first(AccessPlan plan) {
-        const auto allowing = std::ranges::partition(plan.removed, [](const access::Rule& rule) {
+        const auto denies = [](const access::Rule& rule) {
             return rule.permission == access::Permission::kDeny;
-        });
+        };
+        const auto allowing = std::ranges::partition(plan.removed, denies);
         DLOG_CO_TRY(co_await alter_rules(allowing, false));
         plan.removed.erase(allowing.begin(), allowing.end());
-        DLOG_CO_TRY(co_await alter_roles(std::exchange(plan.revocations, {})));
+        std::set<std::string> denied;
+        for (const access::Rule& rule : *present_.rules)
+            if (denies(rule)) denied.insert(rule.principal);
+        const auto awaits_replacement = [&](const RoleStep& revoked) {
+            const auto replaces = [&](const RoleStep& granted) {
+                return denied.contains("Role:" + granted.role) &&
+                       (revoked.member.empty() || granted.member == revoked.member);
+            };
+            return denied.contains("Role:" + revoked.role) &&
+                   (std::ranges::any_of(plan.added, denies) ||
+                    std::ranges::any_of(plan.grants, replaces));
+        };
+        std::vector<RoleStep> early;
+        for (const RoleStep& step : std::exchange(plan.revocations, {}))
+            (awaits_replacement(step) ? plan.revocations : early).push_back(step);
+        DLOG_CO_TRY(co_await alter_roles(std::move(early)));
         co_return co_await carry_out(&plan);
     }
 

@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "changefeed/changefeed.h"
@@ -63,7 +62,7 @@ bool forms_cycle(contract::Log& log, const std::vector<std::string>& written,
         const std::string& output =
             definition && !definition->target.empty() ? definition->target : topic->name;
         for (const schema::LiveInput& input : schema::parse_inputs(topic->live.inputs)) {
-            if (!access::may_depend_on(topic->name, input.topic)) continue;
+            if (!topic->may_depend_on(input.topic)) continue;
             feeds.emplace(input.topic, output);
             feeds.emplace(input.topic, schema::errors_topic_of(topic->name));
         }

@@ -336,6 +336,7 @@ class PassedChecks : public duckdb::ClientContextState {
         if (passed.size() >= kPassedMax) passed.clear();
         auto& checked = passed[table->name + ' ' + expression];
         if (checked.lock() == table) return;
+        const TenantTypesOnly scope(*table);
         check();
         checked = table;
     }
@@ -369,6 +370,7 @@ void check_row_expression(duckdb::ClientContext& context, const contract::TopicP
 GenerationPtr generation_of(duckdb::ClientContext& context, const contract::Topic& table,
                             std::size_t field) {
     const contract::Field& column = table.fields.at(field);
+    const TenantTypesOnly scope(table);
     try {
         return Generation::of(context, table, field, [&](auto& own_context, const auto& inputs) {
             return bind_generation(own_context, table, column, inputs);

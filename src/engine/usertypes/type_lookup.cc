@@ -39,8 +39,16 @@ bool is_builtin_type(const std::string& name) {
            pgcatalog::parse_type(ddl::quoted(lower_ascii(name))).has_value();
 }
 
+/// It is not in the ClientContext, because a generated column is bound in a context of its own.
+thread_local const contract::Topic* confining_table = nullptr;
+
 std::optional<schema::UserType> stored_type(contract::Log& log, const std::string& name) {
     const contract::TopicPtr topic = value_or_raise(log.find(name));
+    if (topic && !topic->object.empty() && confining_table != nullptr &&
+        !confining_table->may_depend_on(topic->name))
+        raise(sqlstate::kInsufficientPrivilege,
+              "permission denied: " + ddl::quoted(confining_table->name) +
+                  " may not use the type " + ddl::quoted(name) + ", which is outside its tenant");
     return topic ? schema::parse_user_type(topic->name, topic->object) : std::nullopt;
 }
 
@@ -145,6 +153,13 @@ void run_domain_call(duckdb::DataChunk& input, duckdb::ExpressionState& state,
 }
 
 }  // namespace
+
+TenantTypesOnly::TenantTypesOnly(const contract::Topic& table)
+    : outer_(std::exchange(confining_table, &table)) {}
+
+TenantTypesOnly::~TenantTypesOnly() {
+    confining_table = outer_;
+}
 
 duckdb::optional_ptr<duckdb::CatalogEntry> find_type_entry(duckdb::ClientContext& context,
                                                            duckdb::SchemaCatalogEntry& schema,

@@ -10,6 +10,19 @@
 
 namespace dlog::duck {
 
+/// While it exists, this thread's lookups throw 42501 for a type outside the table's tenant. An
+/// operator's INSERT could otherwise write the labels of a foreign enum into the table.
+class TenantTypesOnly {
+  public:
+    explicit TenantTypesOnly(const contract::Topic& table);
+    ~TenantTypesOnly();
+    TenantTypesOnly(const TenantTypesOnly&) = delete;
+    TenantTypesOnly& operator=(const TenantTypesOnly&) = delete;
+
+  private:
+    const contract::Topic* const outer_;
+};
+
 /// Returns the entry of an enum, or null. It is valid until the next call. Throws 0A000 for a
 /// domain, whose constraints the binder would ignore.
 duckdb::optional_ptr<duckdb::CatalogEntry> find_type_entry(duckdb::ClientContext& context,

@@ -120,6 +120,7 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .owner = text_in(message.live_owner),
                    .is_copy = message.is_copy};
     topic->authors = text_in(message.authors);
+    topic->tenant_prefix = message.tenant_prefix;
     topic->needs_hashed_claims = message.needs_hashed_claims;
     topic->version = message.version;
     topic->defined_ns = message.defined_ns;

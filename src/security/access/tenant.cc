@@ -15,7 +15,6 @@ constexpr std::size_t kTenantNameBytesMax = 40;
 }  // namespace
 
 bool is_tenant_name(std::string_view name) {
-    // Topic names collide if they differ only in '.' and '_', so `a__b` would overlap with `a`.
     bool may_separate = false;
     for (const char c : name) {
         const bool is_plain = (c >= 'a' && c <= 'z') || is_digit(c);

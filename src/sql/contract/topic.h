@@ -144,6 +144,8 @@ struct Topic {
     std::int64_t defined_ns = 0;
     /// A user name. Empty if the topic is older than the versioned catalog.
     std::string owner = {};
+    /// Such as `acme..`. Empty unless the topic belongs to an existing tenant.
+    std::string tenant_prefix = {};
     /// The offset in each partition before which TRUNCATE has removed the rows. May be shorter than
     /// the partition count.
     std::vector<std::int64_t> start_offsets = {};
@@ -174,6 +176,10 @@ struct Topic {
     }
     [[nodiscard]] std::string_view object_definition() const {
         return std::string_view(object).substr(std::min(object_kind().size() + 1, object.size()));
+    }
+    /// False for an object outside the topic's tenant (access::may_depend_on).
+    [[nodiscard]] bool may_depend_on(std::string_view other) const {
+        return other.starts_with(tenant_prefix);
     }
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
     /// A materialized view is keyed, although none of its columns is part of the key.

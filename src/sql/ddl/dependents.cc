@@ -5,7 +5,6 @@
 #include <ranges>
 #include <set>
 
-#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/quotes.h"
@@ -195,7 +194,10 @@ std::string followed_definition(const contract::Topic& topic, const Renaming& re
     const auto concerns = [&](const std::string& query) {
         schema::AuthorList authors;
         authors.add(query, schema::AuthorList(topic.authors).of(topic.object));
-        return renaming.concerns({.name = topic.name, .view = query, .authors = authors.text()});
+        return renaming.concerns({.name = topic.name,
+                                  .view = query,
+                                  .authors = authors.text(),
+                                  .tenant_prefix = topic.tenant_prefix});
     };
     for (routines::Routine& routine : *overloads) {
         if (routine.result_table == renaming.table.name &&
@@ -318,7 +320,7 @@ Result<std::vector<std::string>> columns_of_relation(Database& database, const s
 }
 
 bool calls_function(const contract::Topic& view, const std::string& name) {
-    return access::may_depend_on(view.name, name) && !calls_of(view.view, name).empty();
+    return view.may_depend_on(name) && !calls_of(view.view, name).empty();
 }
 
 Done rename_function(Database& database, const contract::TopicPtr& function,

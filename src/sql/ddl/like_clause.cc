@@ -64,6 +64,9 @@ Result<ColumnDefinition> column_like(Database& database, Table& source,
     if (identity != nullptr && parts.contains("identity")) {
         DLOG_TRY_ASSIGN(column.identity, identity_like(database, *identity));
     }
+    // The session's user becomes the author of the copy, and may have more privileges.
+    if (identity == nullptr && parts.contains(field.is_generated() ? "generated" : "defaults"))
+        DLOG_TRY(database.check_default(source.topic, field));
     if (identity == nullptr && parts.contains("defaults"))
         column.field.default_value = field.default_value;
     if (parts.contains("generated")) {

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
@@ -272,7 +271,7 @@ Result<std::vector<Dependent>> dependents_of(Database& database, const UserType&
     std::vector<Dependent> all;
     std::vector<Dependent> in_tables;
     for (const contract::TopicPtr& topic : topics) {
-        if (!access::may_depend_on(topic->name, type.name)) continue;
+        if (!topic->may_depend_on(type.name)) continue;
         const auto add = [&](const std::string& kind, std::string_view name, bool has_copy) {
             all.push_back({kind + ' ' + quoted(name),
                            "DROP " + kind + " IF EXISTS " + quoted(name) + " CASCADE", has_copy});
@@ -334,7 +333,7 @@ Done update_copies(Database& database, const std::string& old_name, const UserTy
     const auto has_it = [&](const contract::Field& field) { return is_of_type(field, known); };
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
-        if (!access::may_depend_on(topic->name, old_name)) continue;
+        if (!topic->may_depend_on(old_name)) continue;
         if (std::ranges::any_of(topic->fields, has_it))
             DLOG_TRY(update_table(database, topic->name, known, type));
         auto domain = schema::parse_user_type(topic->name, topic->object);
@@ -542,7 +541,7 @@ Done refresh_types(Database& database, const std::string& table) {
     DLOG_TRY_ASSIGN(const Table restored, read_table(database, table));
     for (const contract::Field& field : restored.fields) {
         for (const auto& copy : {schema::enum_of(field.type), schema::parse_domain(field.domain)}) {
-            if (!copy) continue;
+            if (!copy || !restored.topic->may_depend_on(copy->name)) continue;
             DLOG_TRY_ASSIGN(const auto stored, find_stored_type(database, copy->name));
             if (stored) DLOG_TRY(update_table(database, table, stored->type, stored->type));
         }

@@ -36,21 +36,26 @@ std::optional<DomainCopy> defined_domain(const Definition& topic, const ConfigMa
     return comparable_domain(*std::move(type));
 }
 
-std::set<DomainCopy> domain_copies_in(const Definition& topic, const ConfigMap& configs) {
+std::set<DomainCopy> domain_copies_in(const ConfigMap& configs) {
     std::set<DomainCopy> copies;
     const auto columns = configs.find(schema::kSetting);
     if (columns == configs.end() || !columns->second.contains(" DOMAIN (")) return copies;
     for (schema::Column& column :
          schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
-        if (auto domain = schema::parse_domain(schema::split_domain(column.type));
-            domain && access::may_depend_on(topic.name, domain->name))
+        if (auto domain = schema::parse_domain(schema::split_domain(column.type)))
             copies.insert(comparable_domain(*std::move(domain)));
     return copies;
 }
 
-bool has_domain_copy(const Definition& topic, const ConfigMap& configs, const DomainCopy& copy) {
-    return topic.visibility == Visibility::kVisible &&
-           domain_copies_in(topic, configs).contains(copy);
+bool leaves_tenant(const State& state, const Definition& topic, const DomainCopy& copy) {
+    return !access::may_depend_on(topic.name, copy.first) &&
+           state.tenants().contains(access::tenant_of(topic.name));
+}
+
+bool has_domain_copy(const State& state, const Definition& topic, const ConfigMap& configs,
+                     const DomainCopy& copy) {
+    return topic.visibility == Visibility::kVisible && !leaves_tenant(state, topic, copy) &&
+           domain_copies_in(configs).contains(copy);
 }
 
 std::expected<void, Rejection> check_no_copy_remains(const State& state,
@@ -58,12 +63,12 @@ std::expected<void, Rejection> check_no_copy_remains(const State& state,
                                                      const DomainCopy& old) {
     for (const auto& [id, other] : state.pending_changes())
         for (const PendingTopic& one : other->topics)
-            if (has_domain_copy(one.next.definition, one.next.configs, old))
+            if (has_domain_copy(state, one.next.definition, one.next.configs, old))
                 return reject(kCatalogConflict,
                               "A table that uses the domain '" + old.first + "' is being changed.");
     for (const auto& [name, topic] : state.topics()) {
         if (topic->configs.contains(kMirrorSourceSetting) ||
-            !has_domain_copy(topic->catalog.current, topic->configs, old) ||
+            !has_domain_copy(state, topic->catalog.current, topic->configs, old) ||
             std::ranges::count(change.topics, topic->id, &PendingTopic::id) > 0)
             continue;
         return reject(protocol::ErrorCode::kInvalidUpdateVersion,
@@ -84,7 +89,7 @@ std::expected<void, Rejection> check_copy_is_current(const State& state,
         return {};
     // A restored table can have a definition of its own, which LIKE copies.
     for (const auto& [name, topic] : state.topics())
-        if (has_domain_copy(topic->catalog.current, topic->configs, copy)) return {};
+        if (has_domain_copy(state, topic->catalog.current, topic->configs, copy)) return {};
     return reject(protocol::ErrorCode::kInvalidUpdateVersion,
                   "the domain '" + copy.first + "' was changed or dropped concurrently");
 }
@@ -101,10 +106,13 @@ std::expected<void, Rejection> check_domain_copies(const State& state,
         if (old && old != defined_domain(next.definition, next.configs))
             DLOG_TRY(check_no_copy_remains(state, change, *old));
         if (next.definition.visibility != Visibility::kVisible) continue;
-        std::set<DomainCopy> copies = domain_copies_in(next.definition, next.configs);
+        std::set<DomainCopy> copies = domain_copies_in(next.configs);
         if (topic->catalog.current.visibility != Visibility::kNew)
-            for (const DomainCopy& kept : domain_copies_in(topic->catalog.current, topic->configs))
-                copies.erase(kept);
+            for (const DomainCopy& kept : domain_copies_in(topic->configs)) copies.erase(kept);
+        for (const DomainCopy& copy : copies)
+            if (leaves_tenant(state, next.definition, copy))
+                return reject(protocol::ErrorCode::kInvalidConfig,
+                              "The domain '" + copy.first + "' is outside the table's tenant.");
         added.merge(copies);
     }
     for (const DomainCopy& copy : added) DLOG_TRY(check_copy_is_current(state, change, copy));

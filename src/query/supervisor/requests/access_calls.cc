@@ -153,7 +153,8 @@ grants::Tables AccessCalls::tables(bool is_only_known) const {
         table.is_sequence = !options.empty();
         if (table.is_sequence)
             table.owner = schema::parse_sequence(options).value_or(schema::Sequence()).owner_table;
-        if (!access::may_depend_on(view->topic->name, table.owner)) table.owner.clear();
+        if (!view->tenant.empty() && !access::may_depend_on(view->topic->name, table.owner))
+            table.owner.clear();
     }
     return tables;
 }

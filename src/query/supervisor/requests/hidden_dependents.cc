@@ -120,7 +120,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
     };
     for (const auto& [id, other] : log.core().view->topics()) {
         if (id == topic.topic->id || other->is_hidden() ||
-            !access::may_depend_on(other->topic->name, name) ||
+            (!other->tenant.empty() && !access::may_depend_on(other->topic->name, name)) ||
             log.may(access::Operation::kDescribe, other->topic->name) || !depends(*other))
             continue;
         return contract::fail(

@@ -268,6 +268,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.needs_hashed_claims =
         core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
     topic.is_copy = view.config.is_copy;
+    topic.tenant_prefix = access::in_tenant(view.tenant);
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
         topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
         topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
