@@ -23,9 +23,7 @@ class CpuBudget {
         debt_ = Duration{static_cast<std::int64_t>(
             std::max(static_cast<double>((debt_ + used).ns) - earned_ns, 0.0))};
         charged_at_ = now;
-        // Below one core, even the start of an engine exceeds the rate, and takes long to repay.
-        const std::int64_t tolerance_ns = kBurst.ns / (percent < 100 ? 2 : 10);
-        is_above_rate_ = debt_.ns > (is_above_rate_ ? 0 : tolerance_ns);
+        is_above_rate_ = debt_.ns > (is_above_rate_ ? 0 : kBurst.ns / 2);
     }
     /// The tenant should now use only CPU time that nobody else wants.
     [[nodiscard]] bool is_above_rate() const { return is_above_rate_; }
