@@ -205,8 +205,7 @@ class Judge {
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
                                                   std::string_view sql, Judge& judge) {
     check_parse_cost(sql);
-    // The text is later embedded in statements, so it must not close an enclosing parenthesis.
-    // Parsing it here without any parentheses ensures that.
+    // Parsed without parentheses, so that it cannot close those that later statements add.
     duckdb::Parser parser(context.GetParserOptions());
     const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
     const PostgresSql written(query);
@@ -325,8 +324,7 @@ duckdb::unique_ptr<duckdb::LogicalOperator> bind_generation(
     return plan;
 }
 
-/// Caches passed checks, so that a session does not repeat them at each write. The log returns a
-/// new `Topic` after each change of settings or ACLs, which invalidates the entry.
+/// A session's passed checks. A change of settings or ACLs yields a new `Topic`, which misses.
 class PassedChecks : public duckdb::ClientContextState {
   public:
     static void run_once(duckdb::ClientContext& context, const contract::TopicPtr& table,
