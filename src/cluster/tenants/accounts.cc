@@ -143,7 +143,7 @@ Duration Accounts::charge(const node::Core& core, std::string_view tenant, Work 
 }
 
 port::Task<void> Accounts::await_credit(node::Core* core, std::string_view tenant, Work work) {
-    // Another waiter may have used the credit during the pause.
+    // Recheck after each delay, because concurrent requests also consume the quota.
     for (;;) {
         const Duration delay = charge(*core, tenant, work, {});
         if (delay.ns == 0) co_return;

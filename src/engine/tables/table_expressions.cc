@@ -205,7 +205,7 @@ class Judge {
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
                                                   std::string_view sql, Judge& judge) {
     check_parse_cost(sql);
-    // Parsed without parentheses, so that it cannot close those that later statements add.
+    // Other statements embed the text. Parsing it alone rejects unbalanced parentheses.
     duckdb::Parser parser(context.GetParserOptions());
     const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
     const PostgresSql written(query);
@@ -324,7 +324,7 @@ duckdb::unique_ptr<duckdb::LogicalOperator> bind_generation(
     return plan;
 }
 
-/// A session's passed checks. A change of settings or ACLs yields a new `Topic`, which misses.
+/// Caches a session's passed checks. A change of settings or ACLs invalidates the entry.
 class PassedChecks : public duckdb::ClientContextState {
   public:
     static void run_once(duckdb::ClientContext& context, const contract::TopicPtr& table,

@@ -277,7 +277,7 @@ bool EngineSession::receive(FromEngine frame) {
     }
     if (!is_advancing_ || answer_ || loan_) return false;
     if (const auto* const piece = std::get_if<ipc::Piece>(&frame.message)) {
-        // Only a suspended session's copy of this is read.
+        // pg_stat_activity uses this value only while the session is suspended.
         info_.activity.application =
             piece->application.substr(0, contract::Activity::kTextBytesMax);
         answer_ = ipc::answer_in(*piece, std::move(frame.payload));
