@@ -122,7 +122,8 @@ with tempfile.TemporaryDirectory() as scratch, AuthenticatingNode(pathlib.Path(s
         measure(victims, results[name])
         attacker.kill()
         used = {key: amount - before[key] for key, amount in usage_of(node, "hostile").items()}
-        assert name == "none" or used["sql.cpu.ms"] > 20 or used["written.bytes"] > 10**7, (name, used)
+        cpu_ms_min = 20 if name == "GRANT in a loop" else 100
+        assert name == "none" or used["sql.cpu.ms"] > cpu_ms_min or used["written.bytes"] > 10**7, (name, used)
         node.run("root", "topic", "delete", "hostile..flood", "--if-exists")
         time.sleep(3)
     print("| attack | p99 of SELECT, ms | of UPDATE | of Produce |\n| --- | --- | --- | --- |")
