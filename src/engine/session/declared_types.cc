@@ -1,4 +1,4 @@
-#include "tables/declared_types.h"
+#include "session/declared_types.h"
 
 #include <algorithm>
 

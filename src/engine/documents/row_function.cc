@@ -1,4 +1,4 @@
-#include "tables/row_function.h"
+#include "documents/row_function.h"
 
 #include <string>
 #include <utility>
