@@ -110,6 +110,22 @@ def test_a_tenant_at_its_acl_limit_does_not_block_the_mirror_of_others(node, acm
     assert "4711" in User(target, rival.name).http("/v1/sql", "FROM t")
 
 
+def test_a_mirror_copies_a_deny_beyond_the_acl_limit(node, acme, target):
+    mirror(node, target)
+    change_acl(acme, "delete", "old")
+    acme.run("acl", "add", "--deny=acme..ann", "--operation=read", "--topic=acme..salaries")
+    as_owner(node, "role", "create", "acme..readers")
+    as_owner(node, "role", "grant", "acme..readers", "User:acme..ann")
+    mirror(node, target)
+    assert "acme..salaries" in as_owner(target, "acl", "list")
+    assert as_owner(target, "role", "list") == as_owner(node, "role", "list")
+    with acme.connect() as sql:
+        sql.execute("CREATE TABLE t (n INT)")
+        for statement in ("GRANT readers TO admin", "GRANT SELECT ON t TO readers"):
+            with pytest.raises(psycopg.errors.ConfigurationLimitExceeded, match="acls.max"):
+                sql.execute(statement)
+
+
 @pytest.mark.full  # Only a running mirror replicates deletions, once a minute.
 def test_a_mirror_replaces_an_acl_of_a_tenant_at_its_limit(node, acme, target):
     with subprocess.Popen([BINARY, *mirror_command(node, target)]) as running:

@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/log.h"
@@ -99,13 +100,31 @@ Rejection undecided() {
     return {ErrorCode::kRequestTimedOut, "The change timed out; it may still be committed."};
 }
 
+/// An operator's ACLs and roles are exempt from the limits of tenants. A tenant could otherwise
+/// block a DENY, and with it all later steps of a mirror or restore.
+bool is_exempt_change(const metadata::CreateAcls& request) {
+    return request.is_from_operator;
+}
+
+bool is_exempt_change(const metadata::AlterConfigs& request) {
+    const std::string principal = request.author.principal();
+    const bool is_operator = request.author.is_super ||
+                             (!principal.empty() && access::tenant_of_principal(principal).empty());
+    return is_operator &&
+           std::ranges::all_of(request.resources, [](const metadata::AlteredResource& resource) {
+               return resource.type == metadata::ConfigResource::kRole;
+           });
+}
+
+bool is_exempt_change(const auto& /*request*/) {
+    return false;
+}
+
 /// Encodes a change as one record batch. The buffer is empty if there are no records.
 std::expected<Buffer, Rejection> encode_change(const metadata::State& state,
                                                const std::vector<Record>& records, Timestamp now,
                                                std::int64_t log_bytes, std::int64_t snapshot_max) {
     if (records.empty()) return Buffer();
-    if (auto fits = metadata::check_tenant_limits(state, records); !fits)
-        return metadata::reject(ErrorCode::kPolicyViolation, std::move(fits.error()));
     record::BatchBuilder builder(record::BatchSpec{});
     for (const Record& one : records) {
         const auto bytes = metadata::encode_record(one);
@@ -434,7 +453,7 @@ Controller::Outcome Controller::check_leadership() const {
     return {};
 }
 
-port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large,
+port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large, bool is_exempt,
                                                    Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     const std::int64_t snapshot_max = snapshot_bytes_max(core_.config);
@@ -444,7 +463,12 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     const Offset decided_at = folded_;
     std::expected<Buffer, Rejection> batch;
     const auto prepare = [&](const metadata::State& known) {
-        batch = encode_change(known, decide(known), now, log_bytes, snapshot_max);
+        const std::vector<Record> records = decide(known);
+        if (auto fits = metadata::check_tenant_limits(known, records, is_exempt); !fits) {
+            batch = metadata::reject(ErrorCode::kPolicyViolation, std::move(fits.error()));
+            return;
+        }
+        batch = encode_change(known, records, now, log_bytes, snapshot_max);
     };
     if (is_large || log_bytes > metadata::unprivileged_bytes_max(snapshot_max)) {
         const metadata::Image image = before_fold_ != nullptr ? before_fold_ : replayer_.image();
@@ -494,7 +518,7 @@ metadata::Defaults Controller::defaults() const {
 }
 
 template <class Decide>
-auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now)
+auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now, bool is_exempt)
     -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>> {
     const Instant deadline = core_.ports.clock.now() + kChangePatience;
     co_await begin_change(deadline);
@@ -515,7 +539,7 @@ auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now
         reply.emplace(std::move(decision.reply));
         return std::move(decision.records);
     };
-    Outcome outcome = co_await commit(records_of, is_large, deadline);
+    Outcome outcome = co_await commit(records_of, is_large, is_exempt, deadline);
     end_change();
     co_return std::pair{*std::move(reply), std::move(outcome)};
 }
@@ -573,8 +597,8 @@ port::Task<Controller::ReplyTo<Request>> Controller::change(Request request) {
     HybridTime now;
     co_return told(co_await decide_and_commit(
         [&](const auto& known, const auto&) { return metadata::decide(known, request); },
-        is_large_change(request),
-        std::is_same_v<Request, metadata::DeleteTopics> ? &now : nullptr));
+        is_large_change(request), std::is_same_v<Request, metadata::DeleteTopics> ? &now : nullptr,
+        is_exempt_change(request)));
 }
 
 port::Task<metadata::CreateTopicsReply> Controller::change(metadata::CreateTopics request) {
@@ -619,7 +643,8 @@ port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfig
                                 "A topic's definition was changed concurrently; retry."});
         return decision;
     };
-    co_return told(co_await decide_and_commit(decide, is_large_change(request)));
+    co_return told(co_await decide_and_commit(decide, is_large_change(request), nullptr,
+                                              is_exempt_change(request)));
 }
 
 port::Task<Rejection> Controller::change(metadata::CreateHidden request) {

@@ -122,15 +122,17 @@ class Controller {
     using Decider = std::function<std::vector<metadata::Record>(const metadata::State&)>;
     /// Commits the records returned by `decide` and waits until they are applied and published to
     /// every core. Returns kRequestTimedOut if the deadline passes first; the change may still
-    /// commit later. For a large change, `decide` runs in the compute pool.
-    [[nodiscard]] port::Task<Outcome> commit(Decider decide, bool is_large, Instant deadline);
+    /// commit later. For a large change, `decide` runs in the compute pool. An exempt change may
+    /// exceed the limits of tenants.
+    [[nodiscard]] port::Task<Outcome> commit(Decider decide, bool is_large, bool is_exempt,
+                                             Instant deadline);
     [[nodiscard]] port::Task<partition::Result<void>> await_commit(partition::Admitted change,
                                                                    Instant deadline);
     /// Calls `decide(state, defaults)` after all earlier changes have ended, possibly on another
     /// thread. Before that, sets `*now` to a timestamp above those of all earlier changes.
     template <class Decide>
     [[nodiscard]] auto decide_and_commit(Decide decide, bool is_large = false,
-                                         HybridTime* now = nullptr)
+                                         HybridTime* now = nullptr, bool is_exempt = false)
         -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>>;
 
     node::Core& core_;

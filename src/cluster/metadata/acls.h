@@ -20,6 +20,8 @@ struct CreateAcls {
         access::RuleNumbers numbers;
     };
     std::vector<Creation> creations;
+    /// The caller belongs to no tenant, so the ACLs may exceed the tenants' limits.
+    bool is_from_operator = false;
 };
 
 /// One result per ACL, in request order. The code is kNone also if the ACL already exists.

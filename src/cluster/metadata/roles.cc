@@ -5,6 +5,7 @@
 
 #include "access/principal.h"
 #include "access/rules.h"
+#include "access/tenant.h"
 #include "base/text.h"
 #include "metadata/controller.h"
 #include "metadata/features.h"
@@ -63,6 +64,9 @@ Decision<Rejection> grant_or_revoke(const access::NameSet& members, const AlterR
                          request.member + " does not have the role '" + request.role + "'.");
     }
     if (!is_revoked && is_member) return {};
+    if (!is_revoked &&
+        request.member == access::every_user_of(access::tenant_of_principal(request.member)))
+        return rejection(ErrorCode::kInvalidRequest, "A role member cannot be a wildcard.");
     RoleMemberRecord record;
     record.role = request.role;
     record.member = request.member;

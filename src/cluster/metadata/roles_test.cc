@@ -58,7 +58,7 @@ TEST_CASE_FIXTURE(RolesFixture, "names that nobody could use are refused") {
     }
     CHECK(alter(RoleChange::kCreate, std::string(1000, 'a')) == ErrorCode::kNone);
     CHECK(alter(RoleChange::kCreate, "r") == ErrorCode::kNone);
-    for (const char* member : {"", "ann", "User:", "User:*", "Role:r"}) {
+    for (const char* member : {"", "ann", "User:", "User:*", "User:acme..*", "Role:r"}) {
         CHECK(alter(RoleChange::kGrant, "r", member) == ErrorCode::kInvalidRequest);
     }
     CHECK(alter(static_cast<RoleChange>(4), "r") == ErrorCode::kInvalidRequest);

@@ -192,7 +192,8 @@ std::map<std::string, TenantCounts, std::less<>> count_tenants(const State& stat
 }
 
 std::expected<void, std::string> check_tenant_limits(const State& state,
-                                                     std::span<const Record> change) {
+                                                     std::span<const Record> change,
+                                                     bool is_exempt) {
     if (change.empty() || std::holds_alternative<SnapshotRecord>(change.front()) ||
         std::holds_alternative<FinishRecord>(change.front()))
         return {};
@@ -209,7 +210,7 @@ std::expected<void, std::string> check_tenant_limits(const State& state,
             "dlog acl add --allow USER --operation all --cluster --topic '*' --group '*' "
             "--transactional-id '*'");
     }
-    if (alters_tenant) return {};
+    if (alters_tenant || is_exempt) return {};
     ChangedTenants changed{state, *after};
     for (const Record& record : change) {
         DLOG_TRY(check_tenant_databases(state, *after, record));

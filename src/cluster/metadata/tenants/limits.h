@@ -24,7 +24,9 @@ using TenantCounts = std::map<std::string_view, std::int64_t>;
 
 /// Returns an error message if the change increases an amount beyond its limit, sets a forbidden
 /// topic setting, removes a tenant's database, or leaves tenants in a cluster without its own ACLs.
+/// With `is_exempt`, only the last of these is checked.
 [[nodiscard]] std::expected<void, std::string> check_tenant_limits(const State& state,
-                                                                   std::span<const Record> change);
+                                                                   std::span<const Record> change,
+                                                                   bool is_exempt = false);
 
 }  // namespace dlog::metadata

@@ -137,7 +137,8 @@ port::Task<Response> handle_create_acls(Request request) {
         }
         co_return respond(request, response);
     }
-    metadata::CreateAcls wanted;
+    metadata::CreateAcls wanted{.creations = {},
+                                .is_from_operator = access::tenant_of(*request.caller).empty()};
     for (auto& asked : body->creations) {
         wanted.creations.push_back({.names = {.resource_name = std::move(asked.resource_name),
                                               .principal = std::move(asked.principal),
