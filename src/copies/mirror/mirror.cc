@@ -13,6 +13,7 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/sequence.h"
+#include "transfer/access_plan.h"
 #include "transfer/catalog.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
@@ -508,17 +509,22 @@ port::Task<Result<void>> Mirror::update_users() {
     // Node settings are specific to each cluster's hardware, so they are not copied.
     state.node_settings.reset();
     for (const std::string& note : state.notes) say_once(note);
-    if (users_ == nullptr ||
+    if (users_ == nullptr) users_ = std::make_unique<transfer::ClusterState>();
+    if (has_unapplied_users_ ||
         transfer::cluster_state_json(*users_) != transfer::cluster_state_json(state)) {
+        // A call that fails may still have added some of them.
+        transfer::merge_access(*users_, state);
+        has_unapplied_users_ = true;
         DLOG_CO_TRY_ASSIGN(const transfer::AppliedState applied,
                            at_target(co_await transfer::apply_cluster_state(
-                               sites_.target, state, sites_.target.default_deadline(),
-                               users_ == nullptr ? transfer::ClusterState() : *users_)));
+                               sites_.target, state, sites_.target.default_deadline(), *users_)));
         for (const std::string& note : applied.notes) say_once(note);
         if (applied.changes > 0) {
             sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
         }
-        users_ = std::make_unique<transfer::ClusterState>(std::move(state));
+        has_unapplied_users_ = applied.is_incomplete;
+        if (applied.has_pending_removals) transfer::merge_access(state, *users_);
+        *users_ = std::move(state);
     }
     users_due_ = now + kUsersInterval;
     co_return Result<void>();

@@ -136,7 +136,8 @@ class Mirror {
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;
     std::map<Duty, Error> errors_;
-    std::unique_ptr<transfer::ClusterState> users_;  ///< The state that was last applied.
+    std::unique_ptr<transfer::ClusterState> users_;  ///< All that may have been applied.
+    bool has_unapplied_users_ = false;
     Instant users_due_ = {};
     transfer::MissingSchemas missing_schemas_;
     /// The end offsets of each mirror topic at the last check for missing schemas.

@@ -1,11 +1,13 @@
 #include "transfer/access_plan.h"
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <utility>
 
-#include "access/rules.h"
+#include "access/tenant.h"
 #include "base/assert.h"
 #include "base/text.h"
 
@@ -17,6 +19,28 @@ using access::Rules;
 using client::RoleChange;
 
 namespace {
+
+/// What separates two states, in no particular order.
+struct AccessDifference {
+    std::vector<RoleStep> roles;
+    std::vector<Rule> added;
+    std::vector<Rule> removed;
+    Notes notes;
+};
+
+/// The stages of a plan, in their order.
+enum Stage : std::uint8_t {
+    kPrepare,
+    kRemoveAllows,
+    kAddDenies,
+    kGrantDenyingRoles,
+    kRevokeDenyingRoles,
+    kRemoveDenies,
+    kAddAllows,
+    kGrantOtherRoles,
+    kCleanUp,
+    kStageCount,
+};
 
 /// Skips invalid ACLs.
 Rules rules_of(const ClusterState& state) {
@@ -36,36 +60,39 @@ bool has_member(const Rules& rules, const std::string& role, const std::string& 
     return members != nullptr && members->find(member) != nullptr;
 }
 
-void plan_additions(const ClusterState& wanted, Rules& next, AccessPlan& plan) {
+void plan_additions(const ClusterState& wanted, Rules& next, AccessDifference& difference) {
     for (const client::Role& role : wanted.roles.value_or(std::vector<client::Role>())) {
         if (next.roles().find(role.name) == nullptr) {
-            plan.grants.push_back({RoleChange::kCreate, role.name});
+            difference.roles.push_back({RoleChange::kCreate, role.name});
             next.add_role(role.name);
         }
         for (const std::string& member : role.members) {
-            if (has_member(next, role.name, member)) continue;
-            plan.grants.push_back({RoleChange::kGrant, role.name, member});
+            // Earlier versions accepted a tenant's wildcard as a member, which matches nobody.
+            if (has_member(next, role.name, member) ||
+                member == access::every_user_of(access::tenant_of_principal(member)))
+                continue;
+            difference.roles.push_back({RoleChange::kGrant, role.name, member});
             next.add_member(role.name, member);
         }
     }
     for (const Rule& rule : wanted.rules.value_or(std::vector<Rule>())) {
         if (const auto checked = access::check_rule(rule); !checked) {
-            plan.notes.push_back("the ACL \"" + printable(rule.text()) +
-                                 "\" is left out: " + printable(checked.error()));
+            difference.notes.push_back("the ACL \"" + printable(rule.text()) +
+                                       "\" is left out: " + printable(checked.error()));
         } else if (!next.contains(rule)) {
-            plan.added.push_back(rule);
+            difference.added.push_back(rule);
             next.add(rule);
         }
     }
 }
 
 void plan_removals(const ClusterState& wanted, const ClusterState& earlier, Rules& next,
-                   AccessPlan& plan) {
+                   AccessDifference& difference) {
     const Rules kept = rules_of(wanted);
     if (wanted.rules && earlier.rules) {
         for (const Rule& rule : *earlier.rules) {
             if (!access::check_rule(rule) || kept.contains(rule) || !next.contains(rule)) continue;
-            plan.removed.push_back(rule);
+            difference.removed.push_back(rule);
             next.remove(rule);
         }
     }
@@ -73,14 +100,14 @@ void plan_removals(const ClusterState& wanted, const ClusterState& earlier, Rule
     for (const client::Role& role : *earlier.roles) {
         if (next.roles().find(role.name) == nullptr) continue;
         if (kept.roles().find(role.name) == nullptr) {
-            plan.revocations.push_back({RoleChange::kDelete, role.name});
+            difference.roles.push_back({RoleChange::kDelete, role.name});
             next.remove_role(role.name);
             continue;
         }
         for (const std::string& member : role.members) {
             if (has_member(kept, role.name, member) || !has_member(next, role.name, member))
                 continue;
-            plan.revocations.push_back({RoleChange::kRevoke, role.name, member});
+            difference.roles.push_back({RoleChange::kRevoke, role.name, member});
             next.remove_member(role.name, member);
         }
     }
@@ -114,32 +141,156 @@ std::optional<std::string> find_lost_right(const Rules& now, const Rules& next,
     return std::nullopt;
 }
 
-/// The order matters, because the ACLs may take several requests, and a cluster allows all access
-/// only until it has its first ACL.
-void order_additions(const Rules& next, const access::Caller& caller, std::vector<Rule>& added) {
-    std::set<std::string> own = {caller.principal.text(), std::string(access::kEveryUser)};
-    for (const std::string& role : next.roles_of(caller)) {
-        own.insert(std::string(access::kRoleType) + ":" + role);
+bool is_deny(const Rule& rule) {
+    return rule.permission == access::Permission::kDeny;
+}
+
+std::string role_principal(const std::string& role) {
+    return std::string(access::kRoleType) + ':' + role;
+}
+
+std::set<std::string> denied_principals(const Rules& rules) {
+    std::set<std::string> principals;
+    for (const Rule& rule : rules.matching({}))
+        if (is_deny(rule)) principals.insert(rule.principal);
+    return principals;
+}
+
+std::vector<AccessStage> order_changes(const AccessDifference& difference, const Rules& now,
+                                       const Rules& next, const client::CallerReport& caller) {
+    // A cluster allows everything until its first ACL, which must therefore admit the caller.
+    const bool is_open = caller.privileges == access::Reason::kNoRulesAtAll;
+    std::set<std::string> own;
+    if (!access::is_super_user(caller.privileges)) own.insert(caller.caller.principal.text());
+    if (is_open) {
+        own.emplace(access::kEveryUser);
+        for (const std::string& role : next.roles_of(caller.caller))
+            own.insert(role_principal(role));
     }
-    std::ranges::sort(added, {}, [&](const Rule& rule) {
-        return std::pair(!own.contains(rule.principal),
-                         rule.permission == access::Permission::kAllow);
-    });
+    const std::set<std::string> denied_now = denied_principals(now);
+    const std::set<std::string> denied_next = denied_principals(next);
+    const auto stage_of = [&](const RoleStep& step) {
+        const std::string role = role_principal(step.role);
+        if (step.change == RoleChange::kRevoke || step.change == RoleChange::kDelete)
+            return denied_now.contains(role) ? kRevokeDenyingRoles : kRemoveAllows;
+        if (step.change == RoleChange::kCreate || is_open || own.contains(step.member))
+            return kPrepare;
+        return denied_next.contains(role) ? kGrantDenyingRoles : kGrantOtherRoles;
+    };
+    std::vector<AccessStage> stages(kStageCount);
+    for (const RoleStep& step : difference.roles) stages[stage_of(step)].roles.push_back(step);
+    for (const Rule& rule : difference.added) {
+        const Stage for_allow = own.contains(rule.principal) ? kPrepare : kAddAllows;
+        stages[is_deny(rule) ? kAddDenies : for_allow].added.push_back(rule);
+    }
+    for (const Rule& rule : difference.removed)
+        stages[is_deny(rule) ? kRemoveDenies : kRemoveAllows].removed.push_back(rule);
+    return stages;
+}
+
+bool may_overlap(const Rule& left, const Rule& right) {
+    const auto covers = [](const std::string& pattern, const std::string& name) {
+        return pattern == access::kWildcard || name.starts_with(pattern);
+    };
+    return left.resource_type == right.resource_type &&
+           (covers(left.resource_name, right.resource_name) ||
+            covers(right.resource_name, left.resource_name));
+}
+
+/// If one role allows what another denies, there may be no safe order in which to change the
+/// members of both. Such an ALLOW is therefore absent meanwhile. Only the ACLs of `wanted` qualify,
+/// because a retry restores no others.
+void suspend_conflicting_allows(const Rules& now, const Rules& wanted,
+                                std::vector<AccessStage>& stages) {
+    std::set<std::string> changing;
+    for (const Stage stage : {kGrantDenyingRoles, kRevokeDenyingRoles})
+        for (const RoleStep& step : stages[stage].roles) changing.insert(role_principal(step.role));
+    std::vector<Rule> denies;
+    for (const Rules* const rules : {&now, &wanted})
+        for (const Rule& rule : rules->matching({}))
+            if (is_deny(rule) && changing.contains(rule.principal)) denies.push_back(rule);
+    for (const Rule& rule : wanted.matching({})) {
+        const auto conflicts = [&](const Rule& deny) {
+            return deny.principal != rule.principal && may_overlap(deny, rule);
+        };
+        if (is_deny(rule) || !changing.contains(rule.principal) || !now.contains(rule) ||
+            std::ranges::none_of(denies, conflicts))
+            continue;
+        stages[kRemoveAllows].removed.push_back(rule);
+        stages[kAddAllows].added.push_back(rule);
+    }
+}
+
+/// Whether `predicate` holds for the state after any stage.
+bool passes_through(Rules rules, const std::vector<AccessStage>& stages, const auto& predicate) {
+    for (const AccessStage& stage : stages) {
+        for (const RoleStep& step : stage.roles) step.apply_to(rules);
+        for (const Rule& rule : stage.added) rules.add(rule);
+        for (const Rule& rule : stage.removed) rules.remove(rule);
+        if (predicate(rules)) return true;
+    }
+    return false;
+}
+
+/// A cluster without ACLs may be open, so one that grants nothing bridges the replacement of all.
+void keep_closed(const Rules& now, Rules next, std::vector<AccessStage>& stages) {
+    const Rule placeholder{.resource_name = "__acl_placeholder",
+                           .permission = access::Permission::kDeny};
+    next.remove(placeholder);
+    // A cluster with tenants also rejects the removal of the last ACL outside them.
+    const bool is_needed =
+        std::ranges::any_of(std::array{&Rules::size, &Rules::size_outside_tenants}, [&](auto size) {
+            const auto is_empty = [&](const Rules& rules) { return (rules.*size)() == 0; };
+            return !is_empty(now) && !is_empty(next) && passes_through(now, stages, is_empty);
+        });
+    if (is_needed) stages[kPrepare].added.push_back(placeholder);
+    if (is_needed || (now.contains(placeholder) && next.size_outside_tenants() > 0))
+        stages[kCleanUp].removed.push_back(placeholder);
+}
+
+/// Gives the caller a temporary ACL if the one that lets it change ACLs is being replaced. Returns
+/// false if a DENY would still lock it out halfway.
+bool keep_authorized(const Rules& now, const access::Caller& caller,
+                     std::vector<AccessStage>& stages) {
+    const Rule bridge{.resource_type = ResourceType::kCluster,
+                      .resource_name = std::string(access::kClusterName),
+                      .principal = caller.principal.text(),
+                      .operation = access::Operation::kAlter};
+    const auto is_locked_out = [&](const Rules& rules) {
+        return rules.size() > 0 &&
+               !rules.may({}, caller, bridge.operation, bridge.resource_type, bridge.resource_name);
+    };
+    if (is_locked_out(now) || !passes_through(now, stages, is_locked_out)) return true;
+    std::erase(stages[kRemoveAllows].removed, bridge);
+    stages[kPrepare].added.push_back(bridge);
+    stages[kCleanUp].removed.push_back(bridge);
+    return !passes_through(now, stages, is_locked_out);
 }
 
 }  // namespace
+
+void RoleStep::apply_to(Rules& rules) const {
+    if (change == RoleChange::kCreate) rules.add_role(role);
+    if (change == RoleChange::kDelete) rules.remove_role(role);
+    if (change == RoleChange::kGrant) rules.add_member(role, member);
+    if (change == RoleChange::kRevoke) rules.remove_member(role, member);
+}
 
 AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                        const ClusterState& earlier, const client::CallerReport& caller) {
     DLOG_ASSERT(present.rules && present.roles);
     const Rules now = rules_of(present);
     Rules next = now;
-    AccessPlan plan;
-    plan_additions(wanted, next, plan);
-    plan_removals(wanted, earlier, next, plan);
-    order_additions(next, caller.caller, plan.added);
+    AccessDifference difference;
+    plan_additions(wanted, next, difference);
+    plan_removals(wanted, earlier, next, difference);
+    AccessPlan plan{order_changes(difference, now, next, caller), std::move(difference.notes)};
+    suspend_conflicting_allows(now, rules_of(wanted), plan.stages);
+    keep_closed(now, next, plan.stages);
     if (access::is_super_user(caller.privileges)) return plan;
-    const auto lost = find_lost_right(now, next, caller);
+    auto lost = find_lost_right(now, next, caller);
+    if (!lost && !keep_authorized(now, caller.caller, plan.stages))
+        lost = "alter on the cluster during the change";
     if (!lost) return plan;
     AccessPlan nothing;
     nothing.notes.push_back(
@@ -147,6 +298,27 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
         " would lose the privilege " + *lost +
         ": apply them as a super user, or through the socket in a node's data directory");
     return nothing;
+}
+
+void merge_access(ClusterState& state, const ClusterState& other) {
+    Rules all = rules_of(state);
+    AccessDifference unused;
+    plan_additions(other, all, unused);
+    state.rules = all.matching({});
+    state.roles.emplace();
+    all.roles().visit_all([&](std::string_view name, const access::NameSet& members) {
+        state.roles->push_back({std::string(name), {}});
+        return members.visit_all([&](std::string_view member, std::monostate) {
+            state.roles->back().members.emplace_back(member);
+            return true;
+        });
+    });
+    if (!other.credentials) return;
+    if (!state.credentials) state.credentials.emplace();
+    std::set<std::pair<std::string, sasl::ScramMechanism>> known;
+    for (const Credential& one : *state.credentials) known.emplace(one.user, one.mechanism);
+    for (const Credential& one : *other.credentials)
+        if (!known.contains({one.user, one.mechanism})) state.credentials->push_back(one);
 }
 
 }  // namespace dlog::transfer

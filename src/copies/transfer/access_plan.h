@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "access/rule.h"
+#include "access/rules.h"
 #include "client/admin/access.h"
 #include "transfer/cluster_state.h"
 
@@ -15,16 +15,20 @@ struct RoleStep {
     std::string role;
     std::string member = {};
     bool operator==(const RoleStep&) const = default;
+    void apply_to(access::Rules& rules) const;
 };
 
-/// The steps run in the order of these fields, so the client gains its new privileges before it
-/// loses old ones.
+/// The changes run in the order of these fields.
+struct AccessStage {
+    std::vector<RoleStep> roles = {};
+    std::vector<access::Rule> added = {};
+    std::vector<access::Rule> removed = {};
+};
+
+/// The changes are not atomic, and any may fail. So access first only shrinks and then only grows:
+/// no copied ACL ever gives anybody but the caller what both the old and the new state deny.
 struct AccessPlan {
-    std::vector<RoleStep> grants;
-    /// Ordered with the client's own ACLs first, and DENY before ALLOW.
-    std::vector<access::Rule> added;
-    std::vector<access::Rule> removed;
-    std::vector<RoleStep> revocations;
+    std::vector<AccessStage> stages;
     Notes notes;
 };
 
@@ -33,5 +37,9 @@ struct AccessPlan {
 [[nodiscard]] AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                                      const ClusterState& earlier,
                                      const client::CallerReport& caller);
+
+/// Adds the ACLs, roles and users of `other` to `state`. After an incomplete application, the next
+/// one must be able to remove those of both.
+void merge_access(ClusterState& state, const ClusterState& other);
 
 }  // namespace dlog::transfer

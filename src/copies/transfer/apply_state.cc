@@ -4,7 +4,6 @@
 #include <span>
 #include <utility>
 
-#include "access/tenant.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -78,7 +77,7 @@ class Application {
     Task<Result<AppliedState>> run() {
         DLOG_CO_TRY_ASSIGN(caller_, co_await client::describe_caller(cluster_, deadline_));
         DLOG_CO_TRY_ASSIGN(present_, co_await read_cluster_state(cluster_, deadline_, false));
-        // A raised limit must precede the ACLs and users that need it.
+        // A raised limit must precede the users that need it.
         DLOG_CO_TRY(co_await apply_tenants(/*are_new=*/false));
         // Apply the ACLs before creating users, because a cluster without ACLs would give them full
         // access.
@@ -118,8 +117,8 @@ class Application {
                                  " may not read those of this cluster");
     }
 
-    // The functions below apply ACLs and roles. An error here aborts the whole call, because a
-    // partial set may allow too much.
+    // The functions below apply ACLs and roles. An error here aborts the whole call, because later
+    // steps and new users rely on each DENY.
 
     Task<Result<void>> alter_roles(std::vector<RoleStep> steps) {
         for (const RoleStep& step : steps) {
@@ -130,6 +129,7 @@ class Application {
                                             altered.error().code == ErrorCode::kResourceNotFound);
             if (!altered && !is_so) co_return altered;
             if (altered) ++outcome_.changes;
+            deadline_ = std::max(deadline_, cluster_.default_deadline());
         }
         co_return Result<void>();
     }
@@ -152,58 +152,10 @@ class Application {
     }
 
     Task<Result<void>> carry_out(const AccessPlan* plan) {
-        DLOG_CO_TRY(co_await alter_roles(plan->grants));
-        DLOG_CO_TRY(co_await alter_rules(plan->added, true));
-        DLOG_CO_TRY(co_await alter_rules(plan->removed, false));
-        co_return co_await alter_roles(plan->revocations);
-    }
-
-    /// For a tenant at its limit, where additions fit only after removals. A DENY ACL, and a role
-    /// that has one, stay until their replacements exist.
-    Task<Result<void>> carry_out_revocations_first(AccessPlan plan) {
-        const auto denies = [](const access::Rule& rule) {
-            return rule.permission == access::Permission::kDeny;
-        };
-        const auto allowing = std::ranges::partition(plan.removed, denies);
-        DLOG_CO_TRY(co_await alter_rules(allowing, false));
-        plan.removed.erase(allowing.begin(), allowing.end());
-        std::set<std::string> denied;
-        for (const access::Rule& rule : *present_.rules)
-            if (denies(rule)) denied.insert(rule.principal);
-        const auto awaits_replacement = [&](const RoleStep& revoked) {
-            const auto replaces = [&](const RoleStep& granted) {
-                return denied.contains("Role:" + granted.role) &&
-                       (revoked.member.empty() || granted.member == revoked.member);
-            };
-            return denied.contains("Role:" + revoked.role) &&
-                   (std::ranges::any_of(plan.added, denies) ||
-                    std::ranges::any_of(plan.grants, replaces));
-        };
-        std::vector<RoleStep> early;
-        for (const RoleStep& step : std::exchange(plan.revocations, {}))
-            (awaits_replacement(step) ? plan.revocations : early).push_back(step);
-        DLOG_CO_TRY(co_await alter_roles(std::move(early)));
-        co_return co_await carry_out(&plan);
-    }
-
-    /// A tenant at its limit must not hold up the changes of others.
-    Task<Result<void>> carry_out_by_tenant(const AccessPlan* plan) {
-        std::map<std::string_view, AccessPlan> parts;
-        for (const auto steps : {&AccessPlan::grants, &AccessPlan::revocations})
-            for (const RoleStep& step : plan->*steps)
-                (parts[access::tenant_of(step.role)].*steps).push_back(step);
-        for (const auto rules : {&AccessPlan::added, &AccessPlan::removed})
-            for (const access::Rule& rule : plan->*rules)
-                (parts[access::tenant_of_principal(rule.principal)].*rules).push_back(rule);
-        for (const auto& [tenant, part] : parts) {
-            Result<void> done = co_await carry_out(&part);
-            const auto is_at_limit = [&] {
-                return !done && !tenant.empty() && done.error().code == ErrorCode::kPolicyViolation;
-            };
-            if (is_at_limit()) done = co_await carry_out_revocations_first(part);
-            if (!done && !is_at_limit()) co_return done;
-            DLOG_CO_TRY(
-                count(done, "the change of the ACLs and roles of " + std::string(tenant), 0));
+        for (const AccessStage& stage : plan->stages) {
+            DLOG_CO_TRY(co_await alter_roles(stage.roles));
+            DLOG_CO_TRY(co_await alter_rules(stage.added, true));
+            DLOG_CO_TRY(co_await alter_rules(stage.removed, false));
         }
         co_return Result<void>();
     }
@@ -211,12 +163,14 @@ class Application {
     Task<Result<void>> apply_access() {
         if (!present_.rules || !present_.roles) {
             note_unreadable("ACLs and roles");
+            outcome_.has_pending_removals = true;
             co_return Result<void>();
         }
         const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
         outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
         if (!plan.notes.empty()) outcome_.is_incomplete = true;
-        const auto done = co_await carry_out_by_tenant(&plan);
+        const auto done = co_await carry_out(&plan);
+        outcome_.has_pending_removals = !done || plan.stages.empty();
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
         co_return count(done, "the change of ACLs and roles");
     }
@@ -279,8 +233,9 @@ class Application {
                 return !gone.contains({user.name, mechanism.first});
             });
             if (user.mechanisms.empty() || is_caller(user.name)) continue;
-            DLOG_CO_TRY(count(co_await client::delete_user(cluster_, user, deadline_),
-                              "the removal of user " + user.name));
+            const auto deleted = co_await client::delete_user(cluster_, user, deadline_);
+            if (!deleted) outcome_.has_pending_removals = true;
+            DLOG_CO_TRY(count(deleted, "the removal of user " + user.name));
         }
         co_return Result<void>();
     }
@@ -434,7 +389,7 @@ class Application {
     client::Cluster& cluster_;
     ClusterState wanted_;
     const ClusterState earlier_;
-    const Instant deadline_;
+    Instant deadline_;
     ClusterState present_;
     client::CallerReport caller_;
     AppliedState outcome_;

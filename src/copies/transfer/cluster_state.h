@@ -80,6 +80,8 @@ struct AppliedState {
     Notes notes = {};
     /// The cluster has rejected a change, or the caller lacks a privilege. `notes` has the details.
     bool is_incomplete = false;
+    /// ACLs, roles or users of `earlier` may remain, so the next call needs them too.
+    bool has_pending_removals = false;
 };
 
 /// Adds everything in `state` to the cluster, and replaces values that differ. It removes only what
@@ -87,7 +89,8 @@ struct AppliedState {
 /// source, or the target's own state to make the two identical. Safe to retry.
 ///
 /// It never locks out the calling client, whose own password is left unchanged. If the new ACLs and
-/// roles would cost the client a privilege, none of them is applied, and a note says so.
+/// roles would cost the client a privilege, none of them is applied, and a note says so. Each
+/// change of a role renews the deadline.
 [[nodiscard]] port::Task<Result<AppliedState>> apply_cluster_state(client::Cluster& cluster,
                                                                    ClusterState state,
                                                                    Instant deadline,

@@ -1,6 +1,7 @@
 // Tests of the parts of this module that need no cluster.
 #include <doctest/doctest.h>
 
+#include <random>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,106 @@ client::CallerReport ann(access::Reason privileges) {
 
 const Rule kBobReads{.resource_name = "t", .principal = "User:bob", .operation = Operation::kRead};
 
+/// All changes of the plan, each kind in its order.
+AccessStage flattened(const AccessPlan& plan) {
+    AccessStage all;
+    for (const AccessStage& stage : plan.stages) {
+        all.roles.insert(all.roles.end(), stage.roles.begin(), stage.roles.end());
+        all.added.insert(all.added.end(), stage.added.begin(), stage.added.end());
+        all.removed.insert(all.removed.end(), stage.removed.begin(), stage.removed.end());
+    }
+    return all;
+}
+
+/// Generates up to `density` / 8 of the possible ACLs, and also adds the result to `rules`.
+ClusterState random_access(std::mt19937& random, unsigned density, access::Rules& rules) {
+    ClusterState state = state_of({});
+    std::vector<std::string> principals = {"User:*", "User:bob"};
+    for (const std::string role : {"a", "b", "c"}) {
+        if (random() % 8 == 0) continue;
+        principals.insert(principals.end(), 2, "Role:" + role);
+        state.roles->push_back({role, {}});
+        rules.add_role(role);
+        for (const char* const member : {"User:bob", "Group:staff"}) {
+            if (random() % 3 != 0) continue;
+            state.roles->back().members.emplace_back(member);
+            rules.add_member(role, member);
+        }
+    }
+    for (const std::string& principal : principals) {
+        for (const char* const topic : {"t", "u", "*"}) {
+            if (random() % 8 >= density) continue;
+            rules.add({.resource_name = topic,
+                       .principal = principal,
+                       .permission = random() % 3 == 0 ? Permission::kDeny : Permission::kAllow});
+        }
+    }
+    state.rules = rules.matching({});
+    return state;
+}
+
+/// The topics that bob may read, as a bit mask.
+unsigned readable_topics(const access::Rules& rules) {
+    const access::Caller bob{.principal = {.name = "bob"}, .groups = {"staff"}};
+    const auto may_read = [&](const char* topic) {
+        return rules.may({.is_open_without_rules = true}, bob, Operation::kRead,
+                         ResourceType::kTopic, topic);
+    };
+    return (may_read("t") ? 1U : 0U) | (may_read("u") ? 2U : 0U);
+}
+
+TEST_CASE("no step of a plan allows what both the old and the new state deny") {
+    for (unsigned seed = 0; seed < 5000; ++seed) {
+        CAPTURE(seed);
+        std::mt19937 random(seed);
+        access::Rules rules;
+        access::Rules goal;
+        const ClusterState present = random_access(random, 1 + seed % 3, rules);
+        const ClusterState wanted = random_access(random, 1 + seed % 3, goal);
+        const unsigned permitted = readable_topics(rules) | readable_topics(goal);
+        unsigned seen = 0;
+        const auto apply = [&](const auto& changes, const auto& change) {
+            for (const auto& one : changes) {
+                change(one);
+                seen |= readable_topics(rules);
+            }
+        };
+        const AccessPlan plan = plan_access(present, wanted, present, ann(access::Reason::kOwner));
+        for (const AccessStage& stage : plan.stages) {
+            apply(stage.roles, [&](const RoleStep& step) { step.apply_to(rules); });
+            apply(stage.added, [&](const Rule& rule) { rules.add(rule); });
+            apply(stage.removed, [&](const Rule& rule) { rules.remove(rule); });
+        }
+        REQUIRE((seen & ~permitted) == 0);
+        REQUIRE(rules.matching({}) == goal.matching({}));
+        REQUIRE(readable_topics(rules) == readable_topics(goal));
+    }
+}
+
+TEST_CASE("a removal that was not applied is planned again") {
+    ClusterState present = state_of({kBobReads}, {{"readers", {"User:bob"}}});
+    present.credentials = {{.user = "bob", .scram = {}}};
+    const ClusterState wanted = state_of({}, {{"readers", {}}});
+    ClusterState earlier = wanted;
+    for (int attempt = 0; attempt < 2; ++attempt) merge_access(earlier, present);
+    const AccessStage all =
+        flattened(plan_access(present, wanted, earlier, ann(access::Reason::kOwner)));
+    CHECK(all.removed == std::vector{kBobReads});
+    CHECK(all.roles == std::vector<RoleStep>{{client::RoleChange::kRevoke, "readers", "User:bob"}});
+    CHECK(earlier.credentials == present.credentials);
+}
+
+TEST_CASE("a temporary ACL authorizes the client while its own are replaced") {
+    const ClusterState present = state_of(all_privileges_of("User:ann"));
+    const ClusterState wanted =
+        state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
+    const AccessPlan plan = plan_access(present, wanted, present, ann(access::Reason::kNoRule));
+    REQUIRE(plan.notes.empty());
+    CHECK(plan.stages.front().added.back().principal == "User:ann");
+    CHECK(plan.stages.front().added == plan.stages.back().removed);
+    CHECK(plan_access(wanted, present, wanted, ann(access::Reason::kNoRule)).notes.empty());
+}
+
 TEST_CASE("a pipeline's copy is aligned only at one snapshot with its input and all outputs") {
     using Names = std::vector<std::string>;
     const std::string function = "output=out\nmodule=" + std::string(64, 'a') + " 1";
@@ -71,23 +172,24 @@ TEST_CASE("rules that would close an open cluster to their client are not applie
     const ClusterState wanted = state_of({kBobReads}, {{"readers", {"User:bob"}}});
     const AccessPlan plan =
         plan_access(state_of({}), wanted, {}, ann(access::Reason::kNoRulesAtAll));
-    CHECK(plan.added.empty());
-    CHECK(plan.grants.empty());
+    CHECK(plan.stages.empty());
     REQUIRE(plan.notes.size() == 1);
     CHECK(plan.notes[0].contains("User:ann would lose"));
-    CHECK(plan_access(state_of({}), wanted, {}, ann(access::Reason::kSuperUser)).added.size() == 1);
+    CHECK(flattened(plan_access(state_of({}), wanted, {}, ann(access::Reason::kSuperUser)))
+              .added.size() == 1);
 }
 
 TEST_CASE("the client's own rules come first, also those that it has by a new role") {
     std::vector<Rule> rules = {kBobReads, kBobReads};
     rules[1].permission = Permission::kDeny;
     for (const Rule& rule : all_privileges_of("Role:admins")) rules.push_back(rule);
-    const AccessPlan plan = plan_access(state_of({}), state_of(rules, {{"admins", {"User:ann"}}}),
-                                        {}, ann(access::Reason::kNoRulesAtAll));
+    const AccessStage plan =
+        flattened(plan_access(state_of({}), state_of(rules, {{"admins", {"User:ann"}}}), {},
+                              ann(access::Reason::kNoRulesAtAll)));
     REQUIRE(plan.added.size() == 5);
     CHECK(plan.added[2].principal == "Role:admins");
     CHECK(plan.added[3].permission == Permission::kDeny);
-    CHECK(plan.grants.size() == 2);
+    CHECK(plan.roles.size() == 2);
 }
 
 TEST_CASE("neither a denial nor the end of a role takes a right from the client") {
@@ -95,19 +197,21 @@ TEST_CASE("neither a denial nor the end of a role takes a right from the client"
         state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
     const auto caller = ann(access::Reason::kNoRule);
     const Rule denial{.resource_name = "secret", .permission = Permission::kDeny};
-    CHECK(plan_access(present, state_of({denial}), {}, caller).added.empty());
-    CHECK(plan_access(present, state_of({kBobReads}), {}, caller).added.size() == 1);
+    CHECK(plan_access(present, state_of({denial}), {}, caller).stages.empty());
+    CHECK(flattened(plan_access(present, state_of({kBobReads}), {}, caller)).added.size() == 1);
     const ClusterState without_ann = state_of(*present.rules, {{"admins", {}}});
-    CHECK(plan_access(present, without_ann, present, caller).revocations.empty());
-    CHECK(plan_access(present, without_ann, present, ann(access::Reason::kOwner)).revocations ==
-          std::vector<RoleStep>{{client::RoleChange::kRevoke, "admins", "User:ann"}});
+    CHECK(plan_access(present, without_ann, present, caller).stages.empty());
+    CHECK(
+        flattened(plan_access(present, without_ann, present, ann(access::Reason::kOwner))).roles ==
+        std::vector<RoleStep>{{client::RoleChange::kRevoke, "admins", "User:ann"}});
 }
 
 TEST_CASE("a part that could not be read removes nothing") {
     const ClusterState present = state_of({kBobReads}, {{"readers", {}}});
-    const AccessPlan plan = plan_access(present, {}, present, ann(access::Reason::kOwner));
+    const AccessStage plan =
+        flattened(plan_access(present, {}, present, ann(access::Reason::kOwner)));
     CHECK(plan.removed.empty());
-    CHECK(plan.revocations.empty());
+    CHECK(plan.roles.empty());
 }
 
 TEST_CASE("JSON keeps names that are not UTF-8, and refuses what is damaged or newer") {
