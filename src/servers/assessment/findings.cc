@@ -9,6 +9,7 @@
 #include "base/split.h"
 #include "base/trim.h"
 #include "client/admin/admin.h"
+#include "client/outcome.h"
 #include "compliance/controls.h"
 #include "port/clock.h"
 #include "protocol/messages/describe_configs.h"
@@ -28,9 +29,7 @@ port::Task<client::Result<Findings>> request_findings(
     DLOG_CO_TRY_ASSIGN(auto response, co_await connection->call(request, {.deadline = deadline}));
     Findings findings;
     for (const auto& result : response->results) {
-        if (result.error_code != protocol::ErrorCode::kNone)
-            co_return std::unexpected(
-                client::broker_error(result.error_code, result.error_message.value_or("")));
+        DLOG_CO_TRY(client::outcome(result.error_code, result.error_message));
         for (const auto& entry : result.configs) findings[entry.name] = entry.value.value_or("");
     }
     co_return findings;
