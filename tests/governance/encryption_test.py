@@ -53,7 +53,7 @@ def write_markers(node: Node) -> None:
     dlog(node, "topic", "create", "verified", "--config", "verification=true")
     for topic in ("tiered", "verified"):
         dlog(node, "produce", topic, text=LINES)
-    dlog(node, "consume", "verified", "--group", MARKER, "-n", 1)
+    dlog(node, "consume", "verified", "--group", f"group-{MARKER}", "-n", 1)
     with connect(node) as connection:
         for statement in STATEMENTS:
             connection.execute(statement)
@@ -97,7 +97,8 @@ def test_a_marker_is_in_no_file_unless_encryption_is_off(tmp_path, is_encrypted)
         check_markers(node)
         assert any(path.exists() and path.stat().st_ino == inode for path, inode in stores.items())
         node.stop()
-        node.log_file.unlink()  # It has names, such as that of the group.
+        # The log may have names, but no values.
+        node.log_file.write_text(node.log_file.read_text().replace(f"group-{MARKER}", ""))
         found = files_with_marker(tmp_path)
     if not is_encrypted:
         places = [
@@ -164,6 +165,16 @@ def test_a_wrong_missing_or_unexpected_key_stops_the_start_and_changes_nothing(t
     files_below(node.data, "*.a")[0].write_text("corrupt")
     with Node(tmp_path / "encrypted", {"encryption-key": key}) as node:
         assert dlog(node, "consume", "t") == LINES
+
+
+def test_a_metric_reports_a_rotation_that_the_node_cannot_unwrap(tmp_path):
+    key, other = new_key(tmp_path / "key"), new_key(tmp_path / "other")
+    with Node(tmp_path, {"encryption-key": key}) as node:
+        for keys, errors in ((f"{other},{key}", 1), (f"{key},{other}", 0)):
+            dlog_at(None, "encryption", "rotate", node.data, "--encryption-key", keys)
+            eventually(lambda: node.metric("dlog_encryption_key_errors"), equals=errors)
+            dlog(node, "produce", "t", text="one\n")
+        assert dlog(node, "consume", "t") == "one\none\n"
 
 
 def test_a_rotation_that_is_killed_at_each_step_loses_nothing(tmp_path):

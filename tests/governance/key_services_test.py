@@ -95,6 +95,16 @@ def test_a_master_key_in_an_hsm(tmp_path, hsm_key):
     check_master_key(tmp_path, *keys, lambda: without_tokens(tmp_path), "no token matches")
 
 
+def test_a_master_key_behind_a_command(tmp_path):
+    (tmp_path / "tokens").mkdir()
+    secret = private_file(tmp_path / "tokens/secret", "passphrase")
+    cipher = f"openssl enc -aes-256-cbc -pbkdf2 -a -A -pass file:{secret}"
+    command = private_file(tmp_path / "kms", f'#!/bin/sh\n[ "$1" = wrap ] && exec {cipher}\nexec {cipher} -d\n')
+    command.chmod(0o700)
+    keys = f"command:{command}", new_key(tmp_path / "key")
+    check_master_key(tmp_path, *keys, lambda: without_tokens(tmp_path), "tokens/secret")
+
+
 def test_receipts_are_signed_by_keys_that_stay_in_an_hsm(tmp_path, hsm_key):
     receipt = tmp_path / "receipt"
     with NodeCluster(

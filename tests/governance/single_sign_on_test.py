@@ -39,6 +39,7 @@ class Provider(http.server.ThreadingHTTPServer):
         return code
 
     def redeem(self, form: dict) -> dict:
+        self.last_form = form
         self.polls += "device_code" in form
         if self.polls == 1:
             return {"error": "authorization_pending"}
@@ -168,6 +169,28 @@ def test_login_renews_its_token_until_the_logout(node, provider, tmp_path, monke
     dlog_at(None, "logout")
     assert provider.grants == {}
     assert "dlog login" in dlog_at(None, "whoami", "--profile", "sso", code=2)
+
+
+def test_only_the_console_uses_the_confidential_client(node, provider, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    node.stop()
+    secret = private_file(tmp_path / "secret", "confidential\n")
+    node.settings |= {"sso-client-secret-file": str(secret), "sso-device-client-id": "terminal"}
+    node.start()
+    browser = Browser(node)
+    assert browser.send("POST", "/v1/sso/finish", **browser.authorize(provider))[0] == 200
+    assert provider.last_form["client_secret"] == "confidential"
+    dlog(node, "login", f"http://127.0.0.1:{node.http_port}")
+    assert provider.last_form["client_id"] == "terminal"
+    assert "client_secret" not in provider.last_form
+
+
+def test_login_times_out_without_a_confirmation(node, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    # The timeout allows one poll, and the provider confirms only the second.
+    output = dlog(node, "login", f"http://127.0.0.1:{node.http_port}", "--timeout-ms", "500", code=1)
+    assert "not confirmed in time" in output
+    assert list((tmp_path / "dlog").rglob("sso*")) == []
 
 
 def test_signing_out_revokes_a_copied_cookie_on_all_nodes(tmp_path):

@@ -9,7 +9,7 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 from node import NodeCluster
 from protected_nodes import AuthenticatingNode, as_owner
 from psycopg import errors
-from tenant_clients import new_tenant, usage_of, value
+from tenant_clients import User, new_tenant, usage_of, value
 from waiting import eventually
 
 
@@ -58,6 +58,26 @@ def test_views_users_and_connections_are_limited(node):
         admin.http("/v1/whoami", status=429)
         admin.run("topic", "list", "--timeout-ms", 500, code=1)
     eventually(admin.connect, ignoring=psycopg.OperationalError).close()
+
+
+def test_metrics_report_usage_and_limits(node):
+    new_tenant(node, "billed", "topics.max=7").run("produce", "billed..t", text="x" * 1000 + "\n")
+
+    def metric(name: str, labels: str = "") -> str:
+        series = f'dlog_tenant_{name}{{tenant="billed"{labels}}} '
+        return User(node, "root").http("/metrics").partition(series)[2].partition("\n")[0]
+
+    eventually(lambda: metric("usage", ',resource="topics"'), equals="2")  # with the database
+    assert metric("limit", ',resource="topics"') == "7"
+    assert float(metric("written_bytes_total")) > 0
+
+
+def test_a_query_fails_beyond_the_tenants_memory(node):
+    query = "SELECT len(list(range)) FROM range(20000000)"
+    with new_tenant(node, "modest", "sql.memory.bytes=128MiB").connect() as sql, pytest.raises(errors.OutOfMemory):
+        sql.execute(query)
+    with new_tenant(node, "ample", "sql.memory.bytes=2GiB").connect() as sql:
+        assert value(sql, query) == 20_000_000
 
 
 def test_a_full_tenant_frees_its_own_space(node):
