@@ -148,7 +148,10 @@ void LiveSession::skip_failed_records(std::set<std::string> topics, ResultCheck 
 }
 
 void LiveSession::require_known_schemas() {
-    pinned_->on_unknown_schema([active = guards_](SourceRecord record, std::int32_t id) {
+    // The guards own the log, so a strong reference would leak both after a failed refresh.
+    const duckdb::weak_ptr<RecordGuards> guards = guards_;
+    pinned_->on_unknown_schema([guards](SourceRecord record, std::int32_t id) {
+        const auto active = guards.lock();
         if (active && active->may_skip(record.topic))
             return active->note(std::move(record), sqlstate::kInvalidBinaryRepresentation, false);
         raise(sqlstate::kObjectNotInPrerequisiteState,
