@@ -268,12 +268,16 @@ TEST_CASE("behind an open transaction, each record is read once and updates take
     }
     // Compacting the overlay interrupts a read, so a few records may be read again.
     CHECK(table.log->records_read() < kRounds * kUpdates * 11 / 10);
-    const std::size_t bytes = table.engine->table_memory().tail_bytes;
-    CHECK(bytes > 0);
     CHECK(table.sql("SELECT n FROM t WHERE id = 0") == "");
-    for (int i = 0; i < kRounds * kUpdates; ++i) table.put(1, 0);
-    CHECK(table.sql("SELECT n FROM t WHERE id = 1") == "0\n");
-    CHECK(table.engine->table_memory().tail_bytes < bytes * 3 / 2);
+    // One statement replaces all overlays, so the result does not depend on when idle ones expire.
+    const auto bytes_after = [&](int updates) {
+        for (int i = 0; i < updates; ++i) table.put(1, 0);
+        CHECK(table.sql("SELECT n FROM t WHERE id = 1") == "0\n");
+        return table.engine->table_memory().tail_bytes;
+    };
+    const std::size_t bytes = bytes_after(kRounds * kUpdates);
+    CHECK(bytes > 0);
+    CHECK(bytes_after(2 * kRounds * kUpdates) < bytes * 3 / 2);
 }
 
 TEST_CASE("concurrent statements that share overlays see whole transactions") {
