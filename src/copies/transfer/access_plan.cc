@@ -20,7 +20,7 @@ using client::RoleChange;
 
 namespace {
 
-/// What separates two states, in no particular order.
+/// Lists the role and ACL changes between two states. `order_changes` assigns them to stages.
 struct AccessDifference {
     std::vector<RoleStep> roles;
     std::vector<Rule> added;
@@ -232,7 +232,7 @@ bool passes_through(Rules rules, const std::vector<AccessStage>& stages, const a
     return false;
 }
 
-/// A cluster without ACLs may be open, so one that grants nothing bridges the replacement of all.
+/// Adds a temporary DENY while all ACLs are replaced, because a cluster without ACLs may be open.
 void keep_closed(const Rules& now, Rules next, std::vector<AccessStage>& stages) {
     const Rule placeholder{.resource_name = "__acl_placeholder",
                            .permission = access::Permission::kDeny};
