@@ -248,23 +248,14 @@ void keep_closed(const Rules& now, Rules next, std::vector<AccessStage>& stages)
         stages[kCleanUp].removed.push_back(placeholder);
 }
 
-/// Gives the caller a temporary ACL if the one that lets it change ACLs is being replaced. Returns
-/// false if a DENY would still lock it out halfway.
-bool keep_authorized(const Rules& now, const access::Caller& caller,
-                     std::vector<AccessStage>& stages) {
-    const Rule bridge{.resource_type = ResourceType::kCluster,
-                      .resource_name = std::string(access::kClusterName),
-                      .principal = caller.principal.text(),
-                      .operation = access::Operation::kAlter};
+/// Whether the caller would lose the privilege to change ACLs before the plan is complete.
+bool locks_out_halfway(const Rules& now, const access::Caller& caller,
+                       const std::vector<AccessStage>& stages) {
     const auto is_locked_out = [&](const Rules& rules) {
-        return rules.size() > 0 &&
-               !rules.may({}, caller, bridge.operation, bridge.resource_type, bridge.resource_name);
+        return rules.size() > 0 && !rules.may({}, caller, access::Operation::kAlter,
+                                              ResourceType::kCluster, access::kClusterName);
     };
-    if (is_locked_out(now) || !passes_through(now, stages, is_locked_out)) return true;
-    std::erase(stages[kRemoveAllows].removed, bridge);
-    stages[kPrepare].added.push_back(bridge);
-    stages[kCleanUp].removed.push_back(bridge);
-    return !passes_through(now, stages, is_locked_out);
+    return !is_locked_out(now) && passes_through(now, stages, is_locked_out);
 }
 
 }  // namespace
@@ -289,7 +280,7 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     keep_closed(now, next, plan.stages);
     if (access::is_super_user(caller.privileges)) return plan;
     auto lost = find_lost_right(now, next, caller);
-    if (!lost && !keep_authorized(now, caller.caller, plan.stages))
+    if (!lost && locks_out_halfway(now, caller.caller, plan.stages))
         lost = "alter on the cluster during the change";
     if (!lost) return plan;
     AccessPlan nothing;

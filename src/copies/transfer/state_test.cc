@@ -88,31 +88,55 @@ unsigned readable_topics(const access::Rules& rules) {
     return (may_read("t") ? 1U : 0U) | (may_read("u") ? 2U : 0U);
 }
 
-TEST_CASE("no step of a plan allows what both the old and the new state deny") {
+/// Returns the state before the plan, and after each single change.
+std::vector<access::Rules> states_during(const AccessPlan& plan, access::Rules rules) {
+    std::vector<access::Rules> states = {rules};
+    const auto apply = [&](const auto& changes, const auto& change) {
+        for (const auto& one : changes) {
+            change(one);
+            states.push_back(rules);
+        }
+    };
+    for (const AccessStage& stage : plan.stages) {
+        apply(stage.roles, [&](const RoleStep& step) { step.apply_to(rules); });
+        apply(stage.added, [&](const Rule& rule) { rules.add(rule); });
+        apply(stage.removed, [&](const Rule& rule) { rules.remove(rule); });
+    }
+    return states;
+}
+
+ClusterState state_with(const access::Rules& rules) {
+    ClusterState state = state_of(rules.matching({}));
+    for (const char* const role : {"a", "b", "c"}) {
+        const access::NameSet* const members = rules.roles().find(role);
+        if (members == nullptr) continue;
+        state.roles->push_back({role, {}});
+        for (const char* const member : {"User:bob", "Group:staff"})
+            if (members->find(member) != nullptr) state.roles->back().members.emplace_back(member);
+    }
+    return state;
+}
+
+TEST_CASE("no step of a plan or its retry allows what both the old and the new state deny") {
     for (unsigned seed = 0; seed < 5000; ++seed) {
         CAPTURE(seed);
         std::mt19937 random(seed);
         access::Rules rules;
         access::Rules goal;
-        const ClusterState present = random_access(random, 1 + seed % 3, rules);
+        ClusterState earlier = random_access(random, 1 + seed % 3, rules);
         const ClusterState wanted = random_access(random, 1 + seed % 3, goal);
+        merge_access(earlier, wanted);
         const unsigned permitted = readable_topics(rules) | readable_topics(goal);
-        unsigned seen = 0;
-        const auto apply = [&](const auto& changes, const auto& change) {
-            for (const auto& one : changes) {
-                change(one);
-                seen |= readable_topics(rules);
-            }
-        };
-        const AccessPlan plan = plan_access(present, wanted, present, ann(access::Reason::kOwner));
-        for (const AccessStage& stage : plan.stages) {
-            apply(stage.roles, [&](const RoleStep& step) { step.apply_to(rules); });
-            apply(stage.added, [&](const Rule& rule) { rules.add(rule); });
-            apply(stage.removed, [&](const Rule& rule) { rules.remove(rule); });
+        for (int attempt = 0; attempt < 2; ++attempt) {
+            const auto states = states_during(
+                plan_access(state_with(rules), wanted, earlier, ann(access::Reason::kOwner)),
+                rules);
+            for (const access::Rules& state : states)
+                REQUIRE((readable_topics(state) & ~permitted) == 0);
+            REQUIRE(cluster_state_json(state_with(states.back())) == cluster_state_json(wanted));
+            // The retry starts wherever this attempt was interrupted.
+            rules = states[random() % states.size()];
         }
-        REQUIRE((seen & ~permitted) == 0);
-        REQUIRE(rules.matching({}) == goal.matching({}));
-        REQUIRE(readable_topics(rules) == readable_topics(goal));
     }
 }
 
@@ -129,14 +153,14 @@ TEST_CASE("a removal that was not applied is planned again") {
     CHECK(earlier.credentials == present.credentials);
 }
 
-TEST_CASE("a temporary ACL authorizes the client while its own are replaced") {
+TEST_CASE("a plan is rejected if the client could not complete it") {
     const ClusterState present = state_of(all_privileges_of("User:ann"));
     const ClusterState wanted =
         state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
     const AccessPlan plan = plan_access(present, wanted, present, ann(access::Reason::kNoRule));
-    REQUIRE(plan.notes.empty());
-    CHECK(plan.stages.front().added.back().principal == "User:ann");
-    CHECK(plan.stages.front().added == plan.stages.back().removed);
+    CHECK(plan.stages.empty());
+    REQUIRE(plan.notes.size() == 1);
+    CHECK(plan.notes[0].contains("alter on the cluster during the change"));
     CHECK(plan_access(wanted, present, wanted, ann(access::Reason::kNoRule)).notes.empty());
 }
 
