@@ -45,6 +45,20 @@ wire::Error no_room(std::string_view tenant) {
                           "tenant's sql.engines.max, or the node's sql.tenant.engines.max."};
 }
 
+/// Charges the CPU time that a tenant's engines have used, and pauses or resumes them.
+void charge_cpu(node::Core& core, std::string_view tenant,
+                const std::vector<EngineProcess*>& processes, tenants::CpuBudget& budget) {
+    Duration used;
+    for (EngineProcess* const process : processes) used = used + process->take_cpu_time();
+    budget.charge(core.ports.clock.now(), used,
+                  metadata::tenant_limit(core.view->state(), tenant, "sql.cpu.percent"));
+    tenants::Accounts::of(core).add_cpu_time(tenant, used);
+    for (EngineProcess* const process : processes) {
+        process->set_background(budget.is_above_rate());
+        process->set_paused(budget.is_exhausted());
+    }
+}
+
 }  // namespace
 
 EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess access,
@@ -336,19 +350,7 @@ port::Task<void> EngineService::limit_cpu() {
         for (const auto& [tenant, processes] : running) {
             // The budget outlives the engines, so that a restart does not refill it.
             tenants::CpuBudget& budget = cpu_budgets_[std::string(tenant)];
-            if (budget.next_check() <= clock.now()) {
-                Duration used;
-                for (EngineProcess* const process : processes)
-                    used = used + process->take_cpu_time();
-                budget.charge(
-                    clock.now(), used,
-                    metadata::tenant_limit(first().view->state(), tenant, "sql.cpu.percent"));
-                tenants::Accounts::of(first()).add_cpu_time(tenant, used);
-                for (EngineProcess* const process : processes) {
-                    process->set_background(budget.is_above_rate());
-                    process->set_paused(budget.is_exhausted());
-                }
-            }
+            if (budget.next_check() <= clock.now()) charge_cpu(first(), tenant, processes, budget);
             next = std::min(next, budget.next_check());
         }
         (void)co_await changed_.wait_until(clock, next);
