@@ -523,6 +523,7 @@ port::Task<Result<void>> Mirror::update_users() {
             sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
         }
         has_unapplied_users_ = applied.is_incomplete;
+        transfer::keep_unread_parts(state, *users_);
         if (applied.has_pending_removals) transfer::merge_access(state, *users_);
         *users_ = std::move(state);
     }

@@ -86,9 +86,8 @@ void plan_additions(const ClusterState& wanted, Rules& next, AccessDifference& d
     }
 }
 
-void plan_removals(const ClusterState& wanted, const ClusterState& earlier, Rules& next,
-                   AccessDifference& difference) {
-    const Rules kept = rules_of(wanted);
+void plan_removals(const ClusterState& wanted, const Rules& kept, const ClusterState& earlier,
+                   Rules& next, AccessDifference& difference) {
     if (wanted.rules && earlier.rules) {
         for (const Rule& rule : *earlier.rules) {
             if (!access::check_rule(rule) || kept.contains(rule) || !next.contains(rule)) continue;
@@ -183,8 +182,13 @@ std::vector<AccessStage> order_changes(const AccessDifference& difference, const
         const Stage for_allow = own.contains(rule.principal) ? kPrepare : kAddAllows;
         stages[is_deny(rule) ? kAddDenies : for_allow].added.push_back(rule);
     }
-    for (const Rule& rule : difference.removed)
-        stages[is_deny(rule) ? kRemoveDenies : kRemoveAllows].removed.push_back(rule);
+    for (const Rule& rule : difference.removed) {
+        // The caller may need its old ACL on the cluster until the last change.
+        const bool is_own =
+            own.contains(rule.principal) && rule.resource_type == ResourceType::kCluster;
+        const Stage for_allow = is_own ? kCleanUp : kRemoveAllows;
+        stages[is_deny(rule) ? kRemoveDenies : for_allow].removed.push_back(rule);
+    }
     return stages;
 }
 
@@ -233,18 +237,26 @@ bool passes_through(Rules rules, const std::vector<AccessStage>& stages, const a
 }
 
 /// Adds a temporary DENY while all ACLs are replaced, because a cluster without ACLs may be open.
-void keep_closed(const Rules& now, Rules next, std::vector<AccessStage>& stages) {
+/// `now` and `wanted` can already contain it, from a plan that was not completed.
+void keep_closed(const Rules& now, const Rules& wanted, const Rules& next,
+                 std::vector<AccessStage>& stages) {
     const Rule placeholder{.resource_name = "__acl_placeholder",
                            .permission = access::Permission::kDeny};
-    next.remove(placeholder);
+    for (AccessStage& stage : stages) {
+        std::erase(stage.added, placeholder);
+        std::erase(stage.removed, placeholder);
+    }
+    const bool is_kept = wanted.contains(placeholder) ||
+                         (next.contains(placeholder) && next.size_outside_tenants() == 1);
     // A cluster with tenants also rejects the removal of the last ACL outside them.
     const bool is_needed =
         std::ranges::any_of(std::array{&Rules::size, &Rules::size_outside_tenants}, [&](auto size) {
             const auto is_empty = [&](const Rules& rules) { return (rules.*size)() == 0; };
             return !is_empty(now) && !is_empty(next) && passes_through(now, stages, is_empty);
         });
-    if (is_needed) stages[kPrepare].added.push_back(placeholder);
-    if (is_needed || (now.contains(placeholder) && next.size_outside_tenants() > 0))
+    if (!now.contains(placeholder) && (is_needed || is_kept))
+        stages[kPrepare].added.push_back(placeholder);
+    if (!is_kept && (is_needed || now.contains(placeholder)))
         stages[kCleanUp].removed.push_back(placeholder);
 }
 
@@ -271,13 +283,14 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                        const ClusterState& earlier, const client::CallerReport& caller) {
     DLOG_ASSERT(present.rules && present.roles);
     const Rules now = rules_of(present);
+    const Rules wanted_rules = rules_of(wanted);
     Rules next = now;
     AccessDifference difference;
     plan_additions(wanted, next, difference);
-    plan_removals(wanted, earlier, next, difference);
+    plan_removals(wanted, wanted_rules, earlier, next, difference);
     AccessPlan plan{order_changes(difference, now, next, caller), std::move(difference.notes)};
-    suspend_conflicting_allows(now, rules_of(wanted), plan.stages);
-    keep_closed(now, next, plan.stages);
+    suspend_conflicting_allows(now, wanted_rules, plan.stages);
+    keep_closed(now, wanted_rules, next, plan.stages);
     if (access::is_super_user(caller.privileges)) return plan;
     auto lost = find_lost_right(now, next, caller);
     if (!lost && locks_out_halfway(now, caller.caller, plan.stages))
@@ -287,7 +300,7 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     nothing.notes.push_back(
         "NO ACL AND NO ROLE WAS APPLIED, because " + printable(caller.caller.principal.text()) +
         " would lose the privilege " + *lost +
-        ": apply them as a super user, or through the socket in a node's data directory");
+        ": grant it to that user directly on the target cluster, or apply them as a super user");
     return nothing;
 }
 
@@ -310,6 +323,19 @@ void merge_access(ClusterState& state, const ClusterState& other) {
     for (const Credential& one : *state.credentials) known.emplace(one.user, one.mechanism);
     for (const Credential& one : *other.credentials)
         if (!known.contains({one.user, one.mechanism})) state.credentials->push_back(one);
+}
+
+void keep_unread_parts(ClusterState& state, const ClusterState& earlier) {
+    const auto keep = [&](auto part) {
+        if (!(state.*part)) state.*part = earlier.*part;
+    };
+    keep(&ClusterState::rules);
+    keep(&ClusterState::roles);
+    keep(&ClusterState::credentials);
+    keep(&ClusterState::quotas);
+    keep(&ClusterState::group_settings);
+    keep(&ClusterState::client_metrics);
+    keep(&ClusterState::tenants);
 }
 
 }  // namespace dlog::transfer

@@ -110,6 +110,9 @@ class Application {
         return {};
     }
 
+    /// A long series of changes must not time out while it makes progress.
+    void renew_deadline() { deadline_ = std::max(deadline_, cluster_.default_deadline()); }
+
     void note_unreadable(std::string_view part) {
         outcome_.is_incomplete = true;
         outcome_.notes.push_back(std::string(part) +
@@ -129,7 +132,7 @@ class Application {
                                             altered.error().code == ErrorCode::kResourceNotFound);
             if (!altered && !is_so) co_return altered;
             if (altered) ++outcome_.changes;
-            deadline_ = std::max(deadline_, cluster_.default_deadline());
+            renew_deadline();
         }
         co_return Result<void>();
     }
@@ -147,6 +150,7 @@ class Application {
                 DLOG_CO_TRY(co_await client::delete_rules(cluster_, std::move(filters), deadline_));
             }
             outcome_.changes += static_cast<std::int32_t>(part.size());
+            renew_deadline();
         }
         co_return Result<void>();
     }
@@ -170,7 +174,7 @@ class Application {
         outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
         if (!plan.notes.empty()) outcome_.is_incomplete = true;
         const auto done = co_await carry_out(&plan);
-        outcome_.has_pending_removals = !done || plan.stages.empty();
+        outcome_.has_pending_removals = !done || plan.is_rejected();
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
         co_return count(done, "the change of ACLs and roles");
     }
@@ -236,6 +240,7 @@ class Application {
             const auto deleted = co_await client::delete_user(cluster_, user, deadline_);
             if (!deleted) outcome_.has_pending_removals = true;
             DLOG_CO_TRY(count(deleted, "the removal of user " + user.name));
+            renew_deadline();
         }
         co_return Result<void>();
     }

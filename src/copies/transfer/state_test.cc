@@ -74,6 +74,8 @@ ClusterState random_access(std::mt19937& random, unsigned density, access::Rules
                        .permission = random() % 3 == 0 ? Permission::kDeny : Permission::kAllow});
         }
     }
+    if (random() % 8 == 0)
+        rules.add({.resource_name = "__acl_placeholder", .permission = Permission::kDeny});
     state.rules = rules.matching({});
     return state;
 }
@@ -153,15 +155,30 @@ TEST_CASE("a removal that was not applied is planned again") {
     CHECK(earlier.credentials == present.credentials);
 }
 
-TEST_CASE("a plan is rejected if the client could not complete it") {
-    const ClusterState present = state_of(all_privileges_of("User:ann"));
-    const ClusterState wanted =
-        state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
-    const AccessPlan plan = plan_access(present, wanted, present, ann(access::Reason::kNoRule));
-    CHECK(plan.stages.empty());
-    REQUIRE(plan.notes.size() == 1);
-    CHECK(plan.notes[0].contains("alter on the cluster during the change"));
-    CHECK(plan_access(wanted, present, wanted, ann(access::Reason::kNoRule)).notes.empty());
+TEST_CASE("a removal is planned after a round that could not read the source") {
+    const ClusterState present = state_of({kBobReads});
+    ClusterState earlier;
+    keep_unread_parts(earlier, present);
+    CHECK(flattened(plan_access(present, state_of({}), earlier, ann(access::Reason::kOwner)))
+              .removed == std::vector{kBobReads});
+}
+
+TEST_CASE("the client's privileges can be replaced only if it has an ACL of its own") {
+    const auto caller = ann(access::Reason::kNoRule);
+    const auto by_role = [](const std::string& role) {
+        return state_of(all_privileges_of("Role:" + role), {{role, {"User:ann"}}});
+    };
+    const ClusterState direct = state_of(all_privileges_of("User:ann"));
+    const ClusterState wanted = by_role("new");
+    CHECK(flattened(plan_access(direct, wanted, direct, caller)).added == wanted.rules);
+    CHECK_FALSE(plan_access(wanted, direct, wanted, caller).is_rejected());
+
+    ClusterState present = by_role("old");
+    const AccessPlan plan = plan_access(present, wanted, by_role("old"), caller);
+    REQUIRE(plan.is_rejected());
+    CHECK(plan.notes.at(0).contains("alter on the cluster during the change"));
+    merge_access(present, direct);
+    CHECK_FALSE(plan_access(present, wanted, by_role("old"), caller).is_rejected());
 }
 
 TEST_CASE("a pipeline's copy is aligned only at one snapshot with its input and all outputs") {
@@ -196,7 +213,7 @@ TEST_CASE("rules that would close an open cluster to their client are not applie
     const ClusterState wanted = state_of({kBobReads}, {{"readers", {"User:bob"}}});
     const AccessPlan plan =
         plan_access(state_of({}), wanted, {}, ann(access::Reason::kNoRulesAtAll));
-    CHECK(plan.stages.empty());
+    CHECK(plan.is_rejected());
     REQUIRE(plan.notes.size() == 1);
     CHECK(plan.notes[0].contains("User:ann would lose"));
     CHECK(flattened(plan_access(state_of({}), wanted, {}, ann(access::Reason::kSuperUser)))
@@ -221,10 +238,10 @@ TEST_CASE("neither a denial nor the end of a role takes a right from the client"
         state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
     const auto caller = ann(access::Reason::kNoRule);
     const Rule denial{.resource_name = "secret", .permission = Permission::kDeny};
-    CHECK(plan_access(present, state_of({denial}), {}, caller).stages.empty());
+    CHECK(plan_access(present, state_of({denial}), {}, caller).is_rejected());
     CHECK(flattened(plan_access(present, state_of({kBobReads}), {}, caller)).added.size() == 1);
     const ClusterState without_ann = state_of(*present.rules, {{"admins", {}}});
-    CHECK(plan_access(present, without_ann, present, caller).stages.empty());
+    CHECK(plan_access(present, without_ann, present, caller).is_rejected());
     CHECK(
         flattened(plan_access(present, without_ann, present, ann(access::Reason::kOwner))).roles ==
         std::vector<RoleStep>{{client::RoleChange::kRevoke, "admins", "User:ann"}});
