@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import time
 
 import psycopg
 import pytest
@@ -132,6 +133,29 @@ def test_an_engine_above_its_cpu_share_is_paused_and_can_still_be_cancelled(node
         assert b"canceling statement" in sql.pgconn.get_result().error_message
         assert sql.pgconn.get_result() is None and value(sql, "SELECT 1") == 1
     assert usage_of(node, "busy")["sql.cpu.ms"] >= 500
+
+
+def test_changes_beyond_the_burst_are_delayed(node):
+    admin = new_tenant(node, "hasty", "changes.per.second=1")
+    with admin.connect() as sql:
+        began = time.monotonic()
+        for number in range(14):
+            sql.execute(f"CREATE ROLE r{number}")
+        # The burst admits 10 changes. A slow machine cannot violate a lower bound.
+        assert time.monotonic() - began >= 3
+
+
+def test_tenants_take_turns_at_the_nodes_last_engine(tmp_path):
+    with AuthenticatingNode(tmp_path, {"sql-tenant-engines-max": "1"}) as node:
+        first, second = new_tenant(node, "first"), new_tenant(node, "second")
+        with first.connect() as sql:
+            with sql.transaction():
+                sql.execute("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
+                with pytest.raises(psycopg.OperationalError, match="all SQL engines"):
+                    second.connect()
+            with second.connect() as other:
+                assert value(other, "SELECT count(*) FROM pg_tables WHERE tablename = 't'") == 0
+            assert value(sql, "SELECT n FROM t") == 1
 
 
 def test_the_disk_limit_counts_all_replicas_and_survives_a_dead_node(tmp_path):

@@ -36,8 +36,8 @@ constexpr Duration kRestartPauseMax = seconds(60);
 
 wire::Error no_room(std::string_view tenant) {
     return {.sqlstate = sqlstate::kTooManyConnections,
-            .message = "all SQL engines of this " +
-                       std::string(tenant.empty() ? "node" : "tenant") +
+            .message = "all SQL engines " +
+                       std::string(tenant.empty() ? "of this node" : "available to this tenant") +
                        " are in use by users with other privileges",
             .hint = tenant.empty()
                         ? "Try again later, or raise sql.engines.max."
