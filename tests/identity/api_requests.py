@@ -62,7 +62,8 @@ REQUESTS: dict[str, tuple[int | None, dict]] = {
                                             "ProducerId": -1, "ProducerEpoch": -1}),
     "OffsetForLeaderEpoch": (None, {"ReplicaId": -1, "Topics": [
         {"Topic": TOPIC, "Partitions": [{"Partition": 0, "CurrentLeaderEpoch": -1}]}]}),
-    "AddPartitionsToTxn": (3, {"V3AndBelowTransactionalId": TRANSACTIONAL_ID, "V3AndBelowTopics": [HERE]}),
+    "AddPartitionsToTxn": (3, {"V3AndBelowTransactionalId": TRANSACTIONAL_ID, "V3AndBelowTopics": [HERE],
+                               "V3AndBelowProducerId": PRODUCER["ProducerId"]}),
     "AddPartitionsToTxn/brokers": (None, {"Transactions": [
         {"TransactionalId": TRANSACTIONAL_ID, **PRODUCER, "Topics": [HERE]}]}),
     "AddOffsetsToTxn": (None, {"TransactionalId": TRANSACTIONAL_ID, **PRODUCER, "GroupId": GROUP}),

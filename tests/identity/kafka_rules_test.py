@@ -37,6 +37,8 @@ ALLOW, DENY = AclPermissionType.ALLOW, AclPermissionType.DENY
 MEANT = {
     "UpdateFeatures": "INVALID_UPDATE_VERSION",  # transaction.version follows dlog.version
 }
+# A group that has only offsets can become a share group here, which is how one is restored.
+ONLY_IN_KAFKA = dict.fromkeys(("AlterShareGroupOffsets", "DeleteShareGroupOffsets"), "GROUP_ID_NOT_FOUND")
 
 
 def rule(resource: tuple, operation: AclOperation, permission: AclPermissionType) -> AclBinding:
@@ -173,6 +175,8 @@ def test_the_same_rules_refuse_the_same(sides, title):
     ours, theirs = dlog.answers(versions), kafka.answers(versions)
     differences = [
         f"{request} tells {ours[request]} and in Kafka {theirs[request]}"
-        for request in REQUESTS if [e for e in ours[request] if e != MEANT.get(request)] != theirs[request]
+        for request in REQUESTS
+        if [e for e in ours[request] if e != MEANT.get(request)]
+        != [e for e in theirs[request] if e != ONLY_IN_KAFKA.get(request)]
     ]
     assert not differences, "\n".join(differences)
