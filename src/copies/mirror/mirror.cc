@@ -510,8 +510,10 @@ port::Task<Result<void>> Mirror::update_users() {
     state.node_settings.reset();
     for (const std::string& note : state.notes) say_once(note);
     if (users_ == nullptr) users_ = std::make_unique<transfer::ClusterState>();
+    transfer::ClusterState known = state;
+    transfer::keep_unread_parts(known, *users_);
     if (has_unapplied_users_ ||
-        transfer::cluster_state_json(*users_) != transfer::cluster_state_json(state)) {
+        transfer::cluster_state_json(*users_) != transfer::cluster_state_json(known)) {
         // A call that fails may still have added some of them.
         transfer::merge_access(*users_, state);
         has_unapplied_users_ = true;
@@ -523,9 +525,8 @@ port::Task<Result<void>> Mirror::update_users() {
             sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
         }
         has_unapplied_users_ = applied.is_incomplete;
-        transfer::keep_unread_parts(state, *users_);
-        if (applied.has_pending_removals) transfer::merge_access(state, *users_);
-        *users_ = std::move(state);
+        if (applied.has_pending_removals) transfer::merge_access(known, *users_);
+        *users_ = std::move(known);
     }
     users_due_ = now + kUsersInterval;
     co_return Result<void>();

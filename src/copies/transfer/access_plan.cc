@@ -86,11 +86,12 @@ void plan_additions(const ClusterState& wanted, Rules& next, AccessDifference& d
     }
 }
 
-void plan_removals(const ClusterState& wanted, const Rules& kept, const ClusterState& earlier,
-                   Rules& next, AccessDifference& difference) {
+void plan_removals(const ClusterState& wanted, const Rules& wanted_rules,
+                   const ClusterState& earlier, Rules& next, AccessDifference& difference) {
     if (wanted.rules && earlier.rules) {
         for (const Rule& rule : *earlier.rules) {
-            if (!access::check_rule(rule) || kept.contains(rule) || !next.contains(rule)) continue;
+            if (!access::check_rule(rule) || wanted_rules.contains(rule) || !next.contains(rule))
+                continue;
             difference.removed.push_back(rule);
             next.remove(rule);
         }
@@ -98,13 +99,13 @@ void plan_removals(const ClusterState& wanted, const Rules& kept, const ClusterS
     if (!wanted.roles || !earlier.roles) return;
     for (const client::Role& role : *earlier.roles) {
         if (next.roles().find(role.name) == nullptr) continue;
-        if (kept.roles().find(role.name) == nullptr) {
+        if (wanted_rules.roles().find(role.name) == nullptr) {
             difference.roles.push_back({RoleChange::kDelete, role.name});
             next.remove_role(role.name);
             continue;
         }
         for (const std::string& member : role.members) {
-            if (has_member(kept, role.name, member) || !has_member(next, role.name, member))
+            if (has_member(wanted_rules, role.name, member) || !has_member(next, role.name, member))
                 continue;
             difference.roles.push_back({RoleChange::kRevoke, role.name, member});
             next.remove_member(role.name, member);
@@ -184,9 +185,9 @@ std::vector<AccessStage> order_changes(const AccessDifference& difference, const
     }
     for (const Rule& rule : difference.removed) {
         // The caller may need its old ACL on the cluster until the last change.
-        const bool is_own =
+        const bool is_own_cluster_rule =
             own.contains(rule.principal) && rule.resource_type == ResourceType::kCluster;
-        const Stage for_allow = is_own ? kCleanUp : kRemoveAllows;
+        const Stage for_allow = is_own_cluster_rule ? kCleanUp : kRemoveAllows;
         stages[is_deny(rule) ? kRemoveDenies : for_allow].removed.push_back(rule);
     }
     return stages;
@@ -246,6 +247,7 @@ void keep_closed(const Rules& now, const Rules& wanted, const Rules& next,
         std::erase(stage.added, placeholder);
         std::erase(stage.removed, placeholder);
     }
+    // A leftover placeholder stays while it is the only ACL outside tenants.
     const bool is_kept = wanted.contains(placeholder) ||
                          (next.contains(placeholder) && next.size_outside_tenants() == 1);
     // A cluster with tenants also rejects the removal of the last ACL outside them.
@@ -292,16 +294,22 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     suspend_conflicting_allows(now, wanted_rules, plan.stages);
     keep_closed(now, wanted_rules, next, plan.stages);
     if (access::is_super_user(caller.privileges)) return plan;
-    auto lost = find_lost_right(now, next, caller);
-    if (!lost && locks_out_halfway(now, caller.caller, plan.stages))
-        lost = "alter on the cluster during the change";
-    if (!lost) return plan;
-    AccessPlan nothing;
-    nothing.notes.push_back(
-        "NO ACL AND NO ROLE WAS APPLIED, because " + printable(caller.caller.principal.text()) +
-        " would lose the privilege " + *lost +
-        ": grant it to that user directly on the target cluster, or apply them as a super user");
-    return nothing;
+    std::string loss;
+    if (const auto lost = find_lost_right(now, next, caller)) {
+        loss = *lost +
+               ": apply them as a super user, or through the socket in a node's data directory";
+    } else if (locks_out_halfway(now, caller.caller, plan.stages)) {
+        loss =
+            "alter on the cluster during the change: grant it to that user directly on the target "
+            "cluster";
+    } else {
+        return plan;
+    }
+    AccessPlan rejected;
+    rejected.notes.push_back("NO ACL AND NO ROLE WAS APPLIED, because " +
+                             printable(caller.caller.principal.text()) +
+                             " would lose the privilege " + loss);
+    return rejected;
 }
 
 void merge_access(ClusterState& state, const ClusterState& other) {

@@ -1,6 +1,7 @@
 // Tests of the parts of this module that need no cluster.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <random>
 #include <string>
 #include <vector>
@@ -170,7 +171,9 @@ TEST_CASE("the client's privileges can be replaced only if it has an ACL of its 
     };
     const ClusterState direct = state_of(all_privileges_of("User:ann"));
     const ClusterState wanted = by_role("new");
-    CHECK(flattened(plan_access(direct, wanted, direct, caller)).added == wanted.rules);
+    const AccessStage all = flattened(plan_access(direct, wanted, direct, caller));
+    CHECK(all.added == wanted.rules);
+    CHECK(std::ranges::is_permutation(all.removed, *direct.rules));
     CHECK_FALSE(plan_access(wanted, direct, wanted, caller).is_rejected());
 
     ClusterState present = by_role("old");
