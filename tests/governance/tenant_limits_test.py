@@ -151,7 +151,7 @@ def test_tenants_take_turns_at_the_nodes_last_engine(tmp_path):
         with first.connect() as sql:
             with sql.transaction():
                 sql.execute("CREATE TABLE t (n INT); INSERT INTO t VALUES (1)")
-                with pytest.raises(psycopg.OperationalError, match="all SQL engines"):
+                with pytest.raises(psycopg.OperationalError, match="engines available to this tenant"):
                     second.connect()
             with second.connect() as other:
                 assert value(other, "SELECT count(*) FROM pg_tables WHERE tablename = 't'") == 0

@@ -34,10 +34,10 @@ RIGHTS = {
 ALLOW, DENY = AclPermissionType.ALLOW, AclPermissionType.DENY
 
 # The errors here that Kafka does not have, and why that is meant.
-MEANT = {
+ONLY_IN_DLOG = {
     "UpdateFeatures": "INVALID_UPDATE_VERSION",  # transaction.version follows dlog.version
 }
-# A group that has only offsets can become a share group here, which is how one is restored.
+# Here a group that has only offsets also counts as a share group, because a restore creates one that way.
 ONLY_IN_KAFKA = dict.fromkeys(("AlterShareGroupOffsets", "DeleteShareGroupOffsets"), "GROUP_ID_NOT_FOUND")
 
 
@@ -176,7 +176,7 @@ def test_the_same_rules_refuse_the_same(sides, title):
     differences = [
         f"{request} tells {ours[request]} and in Kafka {theirs[request]}"
         for request in REQUESTS
-        if [e for e in ours[request] if e != MEANT.get(request)]
+        if [e for e in ours[request] if e != ONLY_IN_DLOG.get(request)]
         != [e for e in theirs[request] if e != ONLY_IN_KAFKA.get(request)]
     ]
     assert not differences, "\n".join(differences)
