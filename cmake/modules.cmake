@@ -95,6 +95,10 @@ function(dlog_compile_as target kind header_set)
     dlog_precompile(${target} ${kind}_${header_set} ${headers})
 endfunction()
 
+# Line tables are three quarters of each of about 100 test programs. Symbols remain, and the other presets keep both.
+add_library(dlog_strip_debug INTERFACE)
+target_link_options(dlog_strip_debug INTERFACE $<$<CONFIG:Release>:LINKER:--strip-debug>)
+
 # Links PROGRAM with LIBRARY and its dependencies. The linker keeps the first copy of each template instance, so the hot
 # modules come first: otherwise they would call copies that a cold module compiled for size.
 function(dlog_link_hot_first program library)
@@ -188,7 +192,7 @@ function(dlog_module module)
         dlog_unite(${module}_test tests)
         add_executable(test_${module} EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
         add_dependencies(unit_tests test_${module})
-        target_link_libraries(test_${module} PRIVATE dlog_${module} ${ARG_TEST_LIBRARIES})
+        target_link_libraries(test_${module} PRIVATE dlog_${module} ${ARG_TEST_LIBRARIES} dlog_strip_debug)
         dlog_compile_as(test_${module} TEST ${header_set})
         add_test(NAME ${module} COMMAND test_${module} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
     endif()

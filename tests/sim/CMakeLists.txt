@@ -22,12 +22,12 @@ add_library(sim_trusting_storage OBJECT ${CMAKE_SOURCE_DIR}/src/log/storage/batc
 target_link_libraries(sim_trusting_storage PRIVATE dlog_record)
 target_compile_options(sim_trusting_storage PRIVATE
     -include ${CMAKE_CURRENT_SOURCE_DIR}/trust_crc.h)
-sim_program(sim_seeds_tail sim_trusting_storage)
+sim_program(sim_seeds_tail sim_trusting_storage dlog_strip_debug)
 add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
 foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll push hasty
         unlisted trimmed stateless boundary undecided skipped)
-    sim_program(sim_seeds_${canary} mutant_${canary})
+    sim_program(sim_seeds_${canary} mutant_${canary} dlog_strip_debug)
     add_dependencies(sim_seeds sim_seeds_${canary})
 endforeach()

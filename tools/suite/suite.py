@@ -7,8 +7,10 @@ its relevant part is shown when a test fails. This program needs only the standa
 import argparse
 import datetime
 import os
+import shutil
 import signal
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 
@@ -23,6 +25,9 @@ EXAMPLES = """examples:
   ./test --full --minutes 30  the slices of the long tests whose last run is oldest
 
 The public conformance suites run from the directory DLOG_SUITES, and are skipped without it (CONTRIBUTING.md)."""
+
+# A node writes no column file with less than 2 GiB free (docs/columns.md), and the tests' data takes up to 1 GiB.
+FREE_DISK_MB_MIN = 3072
 
 
 def names_of(*tiers: Tier) -> list[str]:
@@ -55,6 +60,15 @@ def stalest(runs: dict[str, history.Run], minutes_left: Callable[[], float]) -> 
             yield name
 
 
+def disk_shortage() -> str:
+    """Returns an empty string if the tests' nodes have enough disk space."""
+    directory = tempfile.gettempdir()
+    free_mb = shutil.disk_usage(directory).free >> 20
+    if free_mb >= FREE_DISK_MB_MIN:
+        return ""
+    return f"the tests need {FREE_DISK_MB_MIN} MB in {directory}, and {free_mb} MB are free: free space, or set TMPDIR"
+
+
 def run_group(name: str, is_ci: bool) -> Outcome:
     group, commit = GROUPS[name], current_commit()
     print(f"== {name}: {group.purpose}")
@@ -64,6 +78,8 @@ def run_group(name: str, is_ci: bool) -> Outcome:
     # After a failed build the tests would run older programs.
     if group.build and not programs.build(*group.build):
         return Outcome(failures=[f"{name} did not run: the build failed"])
+    if shortage := disk_shortage():
+        return Outcome(failures=[f"{name} did not run: {shortage}"])
     started = time.monotonic()
     try:
         outcome = group.run()

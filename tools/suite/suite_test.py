@@ -74,6 +74,13 @@ def test_a_group_without_tests_or_without_its_build_fails(group, capsys):
     assert capsys.readouterr().out.endswith("\n0 passed, 1 failed, 0 skipped\n")
 
 
+def test_a_group_fails_without_running_if_the_disk_is_nearly_full(monkeypatch, capsys):
+    monkeypatch.setattr(suite, "FREE_DISK_MB_MIN", 1 << 60)
+    suite.GROUPS["some"] = Group("", 1, lambda: Outcome(1))
+    assert suite.main(["some"]) == 1
+    assert "FAILED some did not run: the tests need" in capsys.readouterr().out
+
+
 def test_a_slice_that_could_not_be_built_keeps_its_row():
     suite.GROUPS["some"] = Group("", 1, lambda: Outcome(1), build=("broken",))
     assert suite.main(["--full"]) == 1
