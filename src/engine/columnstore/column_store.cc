@@ -271,8 +271,11 @@ bool ColumnStore::is_disk_short() const {
 }
 
 contract::Result<void> ColumnStore::find_room(std::int64_t bytes, std::int64_t replaced_bytes) {
-    if (const Disk disk = measure_(dir_); disk.free < 2 * columnar::disk_reserve(disk.capacity))
-        return contract::fail(sqlstate::kDiskFull, "the disk is too full for another column file");
+    const Disk disk = measure_(dir_);
+    if (const std::int64_t needed = 2 * columnar::disk_reserve(disk.capacity); disk.free < needed)
+        return contract::fail(sqlstate::kDiskFull, "the disk is too full for another column file",
+                              "Keep at least " + std::to_string(needed >> 20) +
+                                  " MiB free on the disk of the node's data directory.");
     const std::lock_guard lock(mutex_);
     const auto excess = [&] { return usage_.bytes + bytes - replaced_bytes - bytes_max_; };
     evict(excess(), ColumnFile::Clock::now() - kIdleMin);
