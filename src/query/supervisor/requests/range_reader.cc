@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/result.h"
 #include "base/sqlstate.h"
 #include "client/admin/admin.h"
 #include "client/ranges.h"
@@ -25,6 +26,12 @@ bool is_tiered_topic(const node::Core& core, TopicId id) {
     const node::TopicView* const topic = core.view == nullptr ? nullptr : core.view->find(id);
     return topic != nullptr &&
            (topic->log_config.tier.is_enabled || topic->log_config.tier.has_source);
+}
+
+client::Result<void> check_not_deleted(const node::Core& core, const RecordRange& range) {
+    if (core.view == nullptr || core.view->find(range.topic_id) != nullptr) return {};
+    return std::unexpected(
+        client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range.topic));
 }
 
 /// Adds the leader's last error, which names the object if the user may describe the cluster.
@@ -109,6 +116,8 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
             : deadline;
     const EndAtInterrupt watch(client_);
     while (!is_closing_ && fetcher_.position(address_, range_.partition).value < range_.end) {
+        // The fetcher would retry an unknown topic until the deadline.
+        DLOG_CO_TRY(check_not_deleted(client_.core(), range_));
         auto answers = co_await fetcher_.poll(first_deadline);
         if (!answers && first_deadline < deadline && !is_closing_ && !client_.is_ended()) {
             if (answers.error().code == protocol::ErrorCode::kKafkaStorageError) {
@@ -122,13 +131,9 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
             co_return std::unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
                                                     .detail = "records of topic " + range_.topic});
         }
-        if (!answers) co_return std::unexpected(std::move(answers).error());
         // A recreated topic has different records, and may never reach the end of the range.
-        const node::MetadataPtr& view = client_.core().view;
-        if (view != nullptr && view->find(range_.topic_id) == nullptr) {
-            co_return std::unexpected(
-                client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range_.topic));
-        }
+        DLOG_CO_TRY(check_not_deleted(client_.core(), range_));
+        if (!answers) co_return std::unexpected(std::move(answers).error());
         if (answers->empty()) continue;
         client::Fetched& fetched = answers->front();
         if (!fetched.batches.empty()) {
