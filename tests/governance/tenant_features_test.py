@@ -1,13 +1,12 @@
 """Features that derive names or copy state, as the users of a tenant see them (docs/tenants.md)."""
 
 import json
-import subprocess
 
 import dlog
 import psycopg
 import pytest
 from dlog_command import dlog_at
-from node import BINARY, Node
+from node import Node
 from protected_nodes import PASSWORD, AuthenticatingNode, as_owner
 from tenant_clients import FAST_ASSIGNMENT, User, dead_letter, new_tenant, usage_of, value
 from waiting import PATIENCE_S, eventually
@@ -73,12 +72,9 @@ def change_acl(acme: User, verb: str, table: str, **options) -> str:
     return acme.run("acl", verb, "--allow=acme..ann", "--operation=read", f"--topic=acme..{table}", **options)
 
 
-def mirror_command(source: Node, target: Node) -> list[str]:
-    return ["mirror", "--users", "--from", f"unix:{source.data}/dlog.sock", "--to", f"unix:{target.data}/dlog.sock"]
-
-
-def mirror(source: Node, target: Node) -> None:
-    dlog_at(None, *mirror_command(source, target), "--once")
+def mirror(source: Node, target: Node, *words: str) -> None:
+    sites = ["--from", f"unix:{source.data}/dlog.sock", "--to", f"unix:{target.data}/dlog.sock"]
+    dlog_at(None, "mirror", *(words or ["--once"]), "--users", *sites)
 
 
 @pytest.fixture
@@ -126,15 +122,31 @@ def test_a_mirror_copies_a_deny_beyond_the_acl_limit(node, acme, target):
                 sql.execute(statement)
 
 
-@pytest.mark.full  # Only a running mirror replicates deletions, once a minute.
 def test_a_mirror_replaces_an_acl_of_a_tenant_at_its_limit(node, acme, target):
-    with subprocess.Popen([BINARY, *mirror_command(node, target)]) as running:
-        try:
-            eventually(lambda: "acme" in as_owner(target, "tenant", "list"))
-            eventually(lambda: "acme..old" in as_owner(target, "acl", "list"))
-            change_acl(acme, "delete", "old")
-            change_acl(acme, "add", "new")
-            wanted = as_owner(node, "acl", "list")
-            eventually(lambda: as_owner(target, "acl", "list"), equals=wanted, wait_s=60 + PATIENCE_S, interval_s=1)
-        finally:
-            running.kill()
+    mirror(node, target)
+    change_acl(acme, "delete", "old")
+    change_acl(acme, "add", "new")
+    mirror(node, target)
+    assert as_owner(target, "acl", "list") == as_owner(node, "acl", "list")
+
+
+def test_a_restarted_mirror_removes_the_users_of_a_deleted_tenant(node, acme, target):
+    mirror(node, target)
+    new_tenant(target, "local")
+    as_owner(node, "tenant", "delete", "acme", "--yes")
+    eventually(lambda: "acme" not in as_owner(node, "tenant", "list"))
+    mirror(node, target)
+    for kind in ("user", "acl"):
+        listed = as_owner(target, kind, "list")
+        assert "acme.." not in listed and "local.." in listed
+
+
+def test_a_failback_removes_what_was_deleted_since_the_failover(node, acme, target):
+    as_owner(node, "topic", "create", "t")
+    mirror(node, target)
+    mirror(node, target, "failover")
+    as_owner(target, "user", "delete", acme.name)
+    as_owner(target, "acl", "delete", "--allow=acme..ann", "--operation=read", "--topic=acme..old")
+    mirror(target, node, "failback", "--once")
+    assert acme.name not in as_owner(node, "user", "list")
+    assert "acme..old" not in as_owner(node, "acl", "list")

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "access/control_topics.h"
 #include "access/tenant.h"
-#include "access/tunnel_topic.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "metadata/catalog/hidden_names.h"

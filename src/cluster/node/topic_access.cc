@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/control_topics.h"
 #include "access/tenant.h"
-#include "access/tunnel_topic.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/internal_topics.h"
@@ -158,7 +158,7 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
 
 bool is_covered_by_cluster(std::string_view name) {
     return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
-           name != access::kTunnelTopicName;
+           !access::is_access_control_topic(name);
 }
 
 std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "backup/background.h"
 #include "backup/choose_backup.h"
 #include "backup/foreign_keys.h"

@@ -30,6 +30,10 @@ bool is_valid(const RoundCommit& round) {
     return std::ranges::all_of(round.topics, is_valid_topic);
 }
 
+bool is_valid(const UserInventory& inventory) {
+    return std::ranges::none_of(inventory.items, [](const auto& item) { return item.id.empty(); });
+}
+
 }  // namespace
 
 Buffer encode_entry(const JournalEntry& entry) {

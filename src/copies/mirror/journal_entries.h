@@ -18,7 +18,7 @@ using TopicCut = RoundCommit::TopicCut;
 using DefinitionChange = RoundCommit::DefinitionChange;
 using PartitionCut = RoundCommit::PartitionCut;
 /// A `StagedAppend` is a view into the bytes from which it was decoded.
-using JournalEntry = std::variant<StagedAppend, RoundCommit>;
+using JournalEntry = std::variant<StagedAppend, RoundCommit, UserInventory>;
 
 [[nodiscard]] Buffer encode_entry(const JournalEntry& entry);
 /// Decodes the records of one whole batch. The input is untrusted.

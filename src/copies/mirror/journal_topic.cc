@@ -1,7 +1,9 @@
 #include "mirror/journal_topic.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "access/control_topics.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "port/clock.h"
@@ -16,6 +18,7 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::int64_t kJournalSegmentBytes = 64 << 20;
+constexpr std::int16_t kReplicatedFactorMin = 3;
 
 /// The error is retriable.
 Error changed_by_other() {
@@ -34,7 +37,10 @@ JournalTopic::JournalTopic(Reader& reader, Writer& writer, std::string name,
 
 Error JournalTopic::error_of(Error cause) const {
     cause.detail += " (the journal " + name() + ")";
-    if (cause.code == ErrorCode::kTopicAuthorizationFailed) {
+    const bool is_denied = cause.code == ErrorCode::kTopicAuthorizationFailed;
+    if (is_denied && name().starts_with(access::kMirrorInventoryPrefix)) {
+        cause.detail += "; --users needs the alter privilege on the cluster";
+    } else if (is_denied) {
         cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +
                         std::string(transfer::kJournalPrefix) + "*'`, or use --no-snapshots";
     } else if (cause.code == ErrorCode::kPolicyViolation) {
@@ -62,6 +68,22 @@ port::Task<Result<void>> JournalTopic::create(std::int16_t replication_factor,
         co_return unexpected(error_of(one.result.error()));
     }
     co_return Result<void>();
+}
+
+port::Task<Result<void>> JournalTopic::create_replicated(std::int16_t replication_factor,
+                                                         Duration segment_age) {
+    for (std::int16_t factor = std::max(replication_factor, kReplicatedFactorMin);; --factor) {
+        const Result<void> created = co_await create(factor, segment_age);
+        const bool lacks_nodes =
+            !created && created.error().code == ErrorCode::kInvalidReplicationFactor;
+        if (!lacks_nodes || factor == 1) co_return created;
+    }
+}
+
+port::Task<Result<bool>> JournalTopic::is_listed() {
+    client::Cluster& target = reader_.cluster();
+    DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
+    co_return std::ranges::any_of(all, [this](const auto& one) { return one->name == name(); });
 }
 
 port::Task<Result<void>> JournalTopic::locate() {

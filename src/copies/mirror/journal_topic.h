@@ -35,6 +35,12 @@ class JournalTopic {
     /// Succeeds if the topic exists already.
     [[nodiscard]] port::Task<Result<void>> create(std::int16_t replication_factor,
                                                   Duration segment_age);
+    /// Like `create`, with at least three replicas, and fewer only if the cluster has no more
+    /// nodes.
+    [[nodiscard]] port::Task<Result<void>> create_replicated(std::int16_t replication_factor,
+                                                             Duration segment_age);
+    /// True if the topic exists, and the user may describe it. Needs no privilege.
+    [[nodiscard]] port::Task<Result<bool>> is_listed();
     /// Reads the topic's id and `range()`. Call it before the functions below.
     [[nodiscard]] port::Task<Result<void>> locate();
     /// Returns at least one batch. Fails with a retriable error if another process has deleted it.

@@ -6,16 +6,13 @@
 #include <utility>
 
 #include "base/result.h"
-#include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "mirror/served_cuts.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/sequence.h"
-#include "transfer/access_plan.h"
 #include "transfer/catalog.h"
-#include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
 #include "transfer/requests.h"
 
@@ -60,9 +57,8 @@ Mirror::Mirror(Sites& sites, MirrorConfig config)
       config_(std::move(config)),
       link_(sites, config_.is_once),
       groups_(sites, config_.topics, config_.groups),
-      rounds_(link_, copies_, stopping_) {}
-
-Mirror::~Mirror() = default;
+      rounds_(link_, copies_, stopping_),
+      users_(link_, stopping_) {}
 
 void Mirror::Topic::forget_copy() {
     for (const auto& partition : std::exchange(partitions, {})) partition->stop();
@@ -502,32 +498,8 @@ port::Task<Result<void>> Mirror::update_users() {
         say_once("users are not copied, because no topic is copied");
         co_return Result<void>();
     }
-    DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
-                       at_source(co_await transfer::read_cluster_state(
-                           sites_.source, sites_.source.default_deadline())));
-    if (stopping_.is_raised()) co_return Result<void>();
-    // Node settings are specific to each cluster's hardware, so they are not copied.
-    state.node_settings.reset();
-    for (const std::string& note : state.notes) say_once(note);
-    if (users_ == nullptr) users_ = std::make_unique<transfer::ClusterState>();
-    transfer::ClusterState known = state;
-    transfer::keep_unread_parts(known, *users_);
-    if (has_unapplied_users_ ||
-        transfer::cluster_state_json(*users_) != transfer::cluster_state_json(known)) {
-        // A call that fails may still have added some of them.
-        transfer::merge_access(*users_, state);
-        has_unapplied_users_ = true;
-        DLOG_CO_TRY_ASSIGN(const transfer::AppliedState applied,
-                           at_target(co_await transfer::apply_cluster_state(
-                               sites_.target, state, sites_.target.default_deadline(), *users_)));
-        for (const std::string& note : applied.notes) say_once(note);
-        if (applied.changes > 0) {
-            sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
-        }
-        has_unapplied_users_ = applied.is_incomplete;
-        if (applied.has_pending_removals) transfer::merge_access(known, *users_);
-        *users_ = std::move(known);
-    }
+    DLOG_CO_TRY_ASSIGN(const transfer::Notes notes, co_await users_.update());
+    for (const std::string& note : notes) say_once(note);
     users_due_ = now + kUsersInterval;
     co_return Result<void>();
 }

@@ -16,15 +16,12 @@
 #include "mirror/rounds.h"
 #include "mirror/status.h"
 #include "mirror/topic_pairs.h"
+#include "mirror/user_sync.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "transfer/requests.h"
 #include "transfer/topics.h"
-
-namespace dlog::transfer {
-struct ClusterState;
-}
 
 namespace dlog::mirror {
 
@@ -52,7 +49,6 @@ class Mirror {
   public:
     /// `sites` must outlive the mirror.
     Mirror(Sites& sites, MirrorConfig config);
-    ~Mirror();
 
     /// Returns after `stop`, or with `is_once` when it has caught up. Errors are reported through
     /// `status`.
@@ -136,8 +132,7 @@ class Mirror {
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;
     std::map<Duty, Error> errors_;
-    std::unique_ptr<transfer::ClusterState> users_;  ///< All that may have been applied.
-    bool has_unapplied_users_ = false;
+    UserSync users_;
     Instant users_due_ = {};
     transfer::MissingSchemas missing_schemas_;
     /// The end offsets of each mirror topic at the last check for missing schemas.

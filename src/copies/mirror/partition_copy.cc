@@ -70,6 +70,7 @@ port::Task<void> Link::close() {
     co_await source.close();
     co_await target.close();
     co_await writer.close();
+    co_await source_writer.close();
     // A reader, the writer or `Mirror::stop` may have resumed this coroutine, and has to return
     // first.
     co_await port::yield(sites.ports().spawn);

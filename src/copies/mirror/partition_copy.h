@@ -37,6 +37,7 @@ struct Link {
           source(both.source),
           target(both.target),
           writer(both.target),
+          source_writer(both.source),
           tombstones(both),
           is_once(ends) {}
     /// Waits until no request is in flight, and the object may be destroyed.
@@ -46,6 +47,8 @@ struct Link {
     Reader source;
     Reader target;
     Writer writer;
+    /// Only queries the offsets of an inventory (user_sync.h).
+    Writer source_writer;
     TombstoneCheck tombstones;
     /// If true, each partition stops once it has caught up.
     const bool is_once;

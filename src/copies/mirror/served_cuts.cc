@@ -17,8 +17,6 @@ constexpr std::int64_t kServedRoundsPerDeletion = 100;
 constexpr Duration kServedSegmentAge = seconds(86'400);
 /// Mirrors with different journals share the topic.
 constexpr int kServedAttemptsMax = 10;
-/// No table can be read while the topic has no leader.
-constexpr std::int16_t kServedReplicasMin = 3;
 
 std::pair<std::int64_t, bool> progress_of(const TopicCut& cut) {
     return {cut.time, !cut.partitions.empty()};
@@ -58,22 +56,11 @@ bool apply_served_change(RoundCommit& served, const ServedChange& change) {
 }
 
 ServedCuts::ServedCuts(Reader& reader, Writer& writer, std::string_view source_cluster)
-    : target_(reader.cluster()),
-      topic_(reader, writer, served_cuts_topic(source_cluster), source_cluster) {}
+    : topic_(reader, writer, served_cuts_topic(source_cluster), source_cluster) {}
 
 port::Task<Result<void>> ServedCuts::create(std::int16_t replication_factor) {
-    for (std::int16_t factor = std::max(replication_factor, kServedReplicasMin);; --factor) {
-        const Result<void> created = co_await topic_.create(factor, kServedSegmentAge);
-        const bool lacks_nodes =
-            !created && created.error().code == protocol::ErrorCode::kInvalidReplicationFactor;
-        if (!lacks_nodes || factor == 1) co_return created;
-    }
-}
-
-port::Task<Result<bool>> ServedCuts::is_listed() {
-    DLOG_CO_TRY_ASSIGN(const auto all, co_await target_.all_topics(target_.default_deadline()));
-    co_return std::ranges::any_of(all,
-                                  [this](const auto& one) { return one->name == topic_.name(); });
+    // No table can be read while the topic has no leader.
+    return topic_.create_replicated(replication_factor, kServedSegmentAge);
 }
 
 port::Task<Result<std::optional<RoundCommit>>> ServedCuts::load() {

@@ -45,11 +45,9 @@ class ServedCuts {
   public:
     ServedCuts(Reader& reader, Writer& writer, std::string_view source_cluster);
 
-    /// Uses at least three replicas, and fewer only if the cluster has no more nodes. Succeeds if
-    /// the topic exists already.
+    /// See `JournalTopic::create_replicated`.
     [[nodiscard]] port::Task<Result<void>> create(std::int16_t replication_factor);
-    /// True if the topic exists, and the user may describe it. Needs no privilege.
-    [[nodiscard]] port::Task<Result<bool>> is_listed();
+    [[nodiscard]] port::Task<Result<bool>> is_listed() { return topic_.is_listed(); }
     /// Returns nothing if the topic does not exist.
     [[nodiscard]] port::Task<Result<std::optional<RoundCommit>>> load();
     /// Returns false if the topic does not exist. Safe to retry.
@@ -58,7 +56,6 @@ class ServedCuts {
   private:
     port::Task<Result<bool>> try_update(const ServedChange* change);
 
-    client::Cluster& target_;
     JournalTopic topic_;
 };
 

@@ -312,38 +312,4 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     return rejected;
 }
 
-void merge_access(ClusterState& state, const ClusterState& other) {
-    Rules all = rules_of(state);
-    AccessDifference unused;
-    plan_additions(other, all, unused);
-    state.rules = all.matching({});
-    state.roles.emplace();
-    all.roles().visit_all([&](std::string_view name, const access::NameSet& members) {
-        state.roles->push_back({std::string(name), {}});
-        return members.visit_all([&](std::string_view member, std::monostate) {
-            state.roles->back().members.emplace_back(member);
-            return true;
-        });
-    });
-    if (!other.credentials) return;
-    if (!state.credentials) state.credentials.emplace();
-    std::set<std::pair<std::string, sasl::ScramMechanism>> known;
-    for (const Credential& one : *state.credentials) known.emplace(one.user, one.mechanism);
-    for (const Credential& one : *other.credentials)
-        if (!known.contains({one.user, one.mechanism})) state.credentials->push_back(one);
-}
-
-void keep_unread_parts(ClusterState& state, const ClusterState& earlier) {
-    const auto keep = [&](auto part) {
-        if (!(state.*part)) state.*part = earlier.*part;
-    };
-    keep(&ClusterState::rules);
-    keep(&ClusterState::roles);
-    keep(&ClusterState::credentials);
-    keep(&ClusterState::quotas);
-    keep(&ClusterState::group_settings);
-    keep(&ClusterState::client_metrics);
-    keep(&ClusterState::tenants);
-}
-
 }  // namespace dlog::transfer

@@ -30,23 +30,12 @@ struct AccessStage {
 struct AccessPlan {
     std::vector<AccessStage> stages;
     Notes notes;
-
-    /// An accepted plan has all stages, even if they are empty.
-    [[nodiscard]] bool is_rejected() const { return stages.empty(); }
 };
 
-/// `present` is the target's state, and must include ACLs and roles. The plan is rejected if
+/// `present` is the target's state, and must include ACLs and roles. The plan has no stages if
 /// `caller` would lose a privilege on the cluster, a topic or a group.
 [[nodiscard]] AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                                      const ClusterState& earlier,
                                      const client::CallerReport& caller);
-
-/// Adds the ACLs, roles and users of `other` to `state`. After an incomplete application, the next
-/// one must be able to remove those of both.
-void merge_access(ClusterState& state, const ClusterState& other);
-
-/// Takes the parts of `state` that could not be read from `earlier`, so that deletions in them are
-/// detected once they are readable again.
-void keep_unread_parts(ClusterState& state, const ClusterState& earlier);
 
 }  // namespace dlog::transfer

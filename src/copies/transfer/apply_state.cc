@@ -167,14 +167,12 @@ class Application {
     Task<Result<void>> apply_access() {
         if (!present_.rules || !present_.roles) {
             note_unreadable("ACLs and roles");
-            outcome_.has_pending_removals = true;
             co_return Result<void>();
         }
         const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
         outcome_.notes.insert(outcome_.notes.end(), plan.notes.begin(), plan.notes.end());
         if (!plan.notes.empty()) outcome_.is_incomplete = true;
         const auto done = co_await carry_out(&plan);
-        outcome_.has_pending_removals = !done || plan.is_rejected();
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
         co_return count(done, "the change of ACLs and roles");
     }
@@ -238,7 +236,6 @@ class Application {
             });
             if (user.mechanisms.empty() || is_caller(user.name)) continue;
             const auto deleted = co_await client::delete_user(cluster_, user, deadline_);
-            if (!deleted) outcome_.has_pending_removals = true;
             DLOG_CO_TRY(count(deleted, "the removal of user " + user.name));
             renew_deadline();
         }

@@ -80,12 +80,10 @@ struct AppliedState {
     Notes notes = {};
     /// The cluster has rejected a change, or the caller lacks a privilege. `notes` has the details.
     bool is_incomplete = false;
-    /// ACLs, roles or users of `earlier` may remain, so the next call needs them too.
-    bool has_pending_removals = false;
 };
 
 /// Adds everything in `state` to the cluster, and replaces values that differ. It removes only what
-/// is in `earlier` but not in `state`. As `earlier`, pass the previous call's state to follow a
+/// is in `earlier` but not in `state`. As `earlier`, pass `copied_part` (inventory.h) to follow a
 /// source, or the target's own state to make the two identical. Safe to retry.
 ///
 /// It never locks out the calling client, whose own password is left unchanged. If the new ACLs and

@@ -8,6 +8,7 @@
 
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
+#include "transfer/inventory.h"
 #include "transfer/merkle_trees.h"
 #include "transfer/pipeline_copies.h"
 #include "transfer/topics.h"
@@ -126,14 +127,17 @@ TEST_CASE("no step of a plan or its retry allows what both the old and the new s
         std::mt19937 random(seed);
         access::Rules rules;
         access::Rules goal;
-        ClusterState earlier = random_access(random, 1 + seed % 3, rules);
+        const ClusterState earlier = random_access(random, 1 + seed % 3, rules);
+        Inventory inventory = reconcile({}, earlier, earlier);
         const ClusterState wanted = random_access(random, 1 + seed % 3, goal);
-        merge_access(earlier, wanted);
         const unsigned permitted = readable_topics(rules) | readable_topics(goal);
         for (int attempt = 0; attempt < 2; ++attempt) {
-            const auto states = states_during(
-                plan_access(state_with(rules), wanted, earlier, ann(access::Reason::kOwner)),
-                rules);
+            const ClusterState present = state_with(rules);
+            inventory = reconcile(inventory, wanted, present);
+            const auto states =
+                states_during(plan_access(present, wanted, copied_part(present, inventory),
+                                          ann(access::Reason::kOwner)),
+                              rules);
             for (const access::Rules& state : states)
                 REQUIRE((readable_topics(state) & ~permitted) == 0);
             REQUIRE(cluster_state_json(state_with(states.back())) == cluster_state_json(wanted));
@@ -143,25 +147,47 @@ TEST_CASE("no step of a plan or its retry allows what both the old and the new s
     }
 }
 
-TEST_CASE("a removal that was not applied is planned again") {
-    ClusterState present = state_of({kBobReads}, {{"readers", {"User:bob"}}});
-    present.credentials = {{.user = "bob", .scram = {}}};
-    const ClusterState wanted = state_of({}, {{"readers", {}}});
-    ClusterState earlier = wanted;
-    for (int attempt = 0; attempt < 2; ++attempt) merge_access(earlier, present);
-    const AccessStage all =
-        flattened(plan_access(present, wanted, earlier, ann(access::Reason::kOwner)));
-    CHECK(all.removed == std::vector{kBobReads});
-    CHECK(all.roles == std::vector<RoleStep>{{client::RoleChange::kRevoke, "readers", "User:bob"}});
-    CHECK(earlier.credentials == present.credentials);
+/// Has one item of each kind for each name.
+ClusterState state_naming(const std::vector<std::string>& names) {
+    ClusterState state = state_of({}, {{"role", {}}});
+    state.credentials.emplace();
+    state.quotas.emplace(1);
+    Settings settings;
+    for (const std::string& name : names) {
+        state.rules->push_back({.resource_name = name});
+        state.roles->front().members.push_back(name);
+        state.roles->push_back({name, {}});
+        state.credentials->push_back({.user = name, .scram = {}});
+        state.quotas->front().values.emplace_back(name, 1);
+        settings[name] = "1";
+    }
+    state.group_settings.emplace().emplace("owner", settings);
+    state.client_metrics = state.tenants = state.group_settings;
+    return state;
 }
 
-TEST_CASE("a removal is planned after a round that could not read the source") {
-    const ClusterState present = state_of({kBobReads});
-    ClusterState earlier;
-    keep_unread_parts(earlier, present);
-    CHECK(flattened(plan_access(present, state_of({}), earlier, ann(access::Reason::kOwner)))
-              .removed == std::vector{kBobReads});
+TEST_CASE("an inventory has what was copied until the target has removed it") {
+    const ClusterState source = state_naming({"copied"});
+    const ClusterState target = state_naming({"copied", "local"});
+    const ClusterState emptied = state_naming({});
+    const ClusterState unread;
+    const Inventory inventory = reconcile({}, source, target);
+    CHECK(cluster_state_json(copied_part(target, inventory)) == cluster_state_json(source));
+    CHECK(reconcile(inventory, emptied, target) == inventory);
+    CHECK(reconcile(inventory, unread, target) == inventory);
+    CHECK(reconcile(inventory, emptied, unread) == inventory);
+    const Inventory rest = reconcile(inventory, emptied, state_naming({"local"}));
+    CHECK(cluster_state_json(copied_part(target, rest)) == cluster_state_json(emptied));
+}
+
+TEST_CASE("an item is confirmed once the target has had it") {
+    const ClusterState source = state_of({kBobReads});
+    const Inventory pending = reconcile({}, source, state_of({}));
+    REQUIRE(pending.size() == 1);
+    CHECK_FALSE(pending.begin()->second);
+    const Inventory confirmed = reconcile(pending, source, source);
+    CHECK(confirmed.begin()->second);
+    CHECK(reconcile(confirmed, source, state_of({})) == confirmed);
 }
 
 TEST_CASE("the client's privileges can be replaced only if it has an ACL of its own") {
@@ -174,14 +200,14 @@ TEST_CASE("the client's privileges can be replaced only if it has an ACL of its 
     const AccessStage all = flattened(plan_access(direct, wanted, direct, caller));
     CHECK(all.added == wanted.rules);
     CHECK(std::ranges::is_permutation(all.removed, *direct.rules));
-    CHECK_FALSE(plan_access(wanted, direct, wanted, caller).is_rejected());
+    CHECK_FALSE(plan_access(wanted, direct, wanted, caller).stages.empty());
 
     ClusterState present = by_role("old");
     const AccessPlan plan = plan_access(present, wanted, by_role("old"), caller);
-    REQUIRE(plan.is_rejected());
+    REQUIRE(plan.stages.empty());
     CHECK(plan.notes.at(0).contains("alter on the cluster during the change"));
-    merge_access(present, direct);
-    CHECK_FALSE(plan_access(present, wanted, by_role("old"), caller).is_rejected());
+    present.rules->insert(present.rules->end(), direct.rules->begin(), direct.rules->end());
+    CHECK_FALSE(plan_access(present, wanted, by_role("old"), caller).stages.empty());
 }
 
 TEST_CASE("a pipeline's copy is aligned only at one snapshot with its input and all outputs") {
@@ -216,7 +242,7 @@ TEST_CASE("rules that would close an open cluster to their client are not applie
     const ClusterState wanted = state_of({kBobReads}, {{"readers", {"User:bob"}}});
     const AccessPlan plan =
         plan_access(state_of({}), wanted, {}, ann(access::Reason::kNoRulesAtAll));
-    CHECK(plan.is_rejected());
+    CHECK(plan.stages.empty());
     REQUIRE(plan.notes.size() == 1);
     CHECK(plan.notes[0].contains("User:ann would lose"));
     CHECK(flattened(plan_access(state_of({}), wanted, {}, ann(access::Reason::kSuperUser)))
@@ -241,10 +267,10 @@ TEST_CASE("neither a denial nor the end of a role takes a right from the client"
         state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
     const auto caller = ann(access::Reason::kNoRule);
     const Rule denial{.resource_name = "secret", .permission = Permission::kDeny};
-    CHECK(plan_access(present, state_of({denial}), {}, caller).is_rejected());
+    CHECK(plan_access(present, state_of({denial}), {}, caller).stages.empty());
     CHECK(flattened(plan_access(present, state_of({kBobReads}), {}, caller)).added.size() == 1);
     const ClusterState without_ann = state_of(*present.rules, {{"admins", {}}});
-    CHECK(plan_access(present, without_ann, present, caller).is_rejected());
+    CHECK(plan_access(present, without_ann, present, caller).stages.empty());
     CHECK(
         flattened(plan_access(present, without_ann, present, ann(access::Reason::kOwner))).roles ==
         std::vector<RoleStep>{{client::RoleChange::kRevoke, "admins", "User:ann"}});

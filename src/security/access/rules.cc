@@ -8,9 +8,9 @@
 
 #include "access/any_group.h"
 #include "access/condition.h"
+#include "access/control_topics.h"
 #include "access/host.h"
 #include "access/tenant.h"
-#include "access/tunnel_topic.h"
 #include "base/assert.h"
 
 namespace dlog::access {
@@ -36,13 +36,13 @@ bool is_pack_topic(ResourceType type, std::string_view name) {
     return type == ResourceType::kTopic && name == "dlog_metrics__packs";
 }
 
-bool is_tunnel_topic(ResourceType type, std::string_view name) {
-    return type == ResourceType::kTopic && name == kTunnelTopicName;
+bool needs_cluster_alter(ResourceType type, std::string_view name) {
+    return type == ResourceType::kTopic && is_access_control_topic(name);
 }
 
 /// Whether the ACLs of another resource apply instead of the resource's own.
 bool has_derived_acls(ResourceType type, std::string_view name) {
-    return is_pack_topic(type, name) || is_tunnel_topic(type, name);
+    return is_pack_topic(type, name) || needs_cluster_alter(type, name);
 }
 
 /// A change of the packs can both add and remove samples, so it needs these privileges too.
@@ -557,7 +557,7 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
     const Reason reason = without_rules(policy, caller);
     if (!may_use_reserved(reason, operation, type, name).value_or(true)) return {};
     if (reason != Reason::kNoRule) return {.is_allowed = true, .reason = reason};
-    if (is_tunnel_topic(type, name))
+    if (needs_cluster_alter(type, name))
         return verdict(policy, caller, kAlter, ResourceType::kCluster, kClusterName);
     if (is_pack_topic(type, name)) {
         for (const Operation other : also_needed_for_packs(operation)) {

@@ -70,6 +70,7 @@ TEST_CASE("a mirror's journal is no way around the ACLs of its tables") {
         const bool is_allowed = name == "all" || name == "mirror";
         for (const Operation operation : {kRead, kWrite, kCreate}) {
             CHECK(rules.may(kStrict, user(name), operation, kTopic, "__mirror.a.1") == is_allowed);
+            CHECK_FALSE(rules.may(kStrict, user(name), operation, kTopic, "__mirror.users.a"));
             CHECK(
                 rules.verdict(kStrict, user(name), operation, kTopic, "__mirror.a.1").is_allowed ==
                 is_allowed);

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
 #include "metadata/internal_topics.h"
@@ -66,9 +66,9 @@ std::string_view admit_holder(const Request& request) {
 bool is_within_capability(const Member* member, access::Operation operation,
                           access::ResourceType type, std::string_view name) {
     if (member == nullptr || member->session.capability == nullptr) return true;
-    // A write to these topics administers the schema registry, the tunnel or a pipeline.
+    // A write to these topics administers the schema registry, access control or a pipeline.
     if (operation == access::Operation::kWrite &&
-        (name == metadata::kSchemasTopicName || name == access::kTunnelTopicName ||
+        (name == metadata::kSchemasTopicName || access::is_access_control_topic(name) ||
          schema::is_pipeline_name(name)))
         return false;
     return member->session.capability->permits(operation, type, name);

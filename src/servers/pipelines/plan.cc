@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "alerts/receiver.h"
 #include "base/ascii.h"
 #include "base/result.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "metadata/catalog/domain_copies.h"

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "base/result.h"
 #include "base/trim.h"
 #include "metadata/catalog/changes.h"

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/tunnel_topic.h"
+#include "access/control_topics.h"
 #include "backup/background.h"
 #include "backup/selection.h"
 #include "base/joined.h"

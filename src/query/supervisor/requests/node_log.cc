@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/control_topics.h"
 #include "access/rules.h"
-#include "access/tunnel_topic.h"
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"

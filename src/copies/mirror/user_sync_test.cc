@@ -1,0 +1,80 @@
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <string>
+
+#include "client/admin/access.h"
+#include "mirror/testing_clusters.h"
+
+namespace dlog::mirror::testing {
+
+namespace {
+
+/// Uses roles as the items, because they do not close a cluster. Each mirror is a new process.
+struct RolePair : ClusterPair {
+    using ClusterPair::ClusterPair;
+
+    void alter(Site& site, client::RoleChange change, const std::string& role) {
+        REQUIRE(run(
+            client::alter_role(*site.client, change, role, "", site.client->default_deadline())));
+    }
+    void add(Site& site, const std::string& role) {
+        alter(site, client::RoleChange::kCreate, role);
+    }
+    void drop(Site& site, const std::string& role) {
+        alter(site, client::RoleChange::kDelete, role);
+    }
+
+    /// Returns the target's roles.
+    Values sync(Site& from, Site& to) {
+        REQUIRE(mirror_once(from, to, {.copies_users = true}).all_problems().empty());
+        const auto roles = run(client::describe_roles(*to.client, to.client->default_deadline()));
+        Values names;
+        for (const client::Role& role : roles.value()) names.push_back(role.name);
+        return names;
+    }
+};
+
+Task<void> copy_users_once(Sites& sites) {
+    Mirror mirror(sites, {.copies_users = true, .is_once = true});
+    co_await mirror.run();
+}
+
+}  // namespace
+
+TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
+    bool has_finished = false;
+    for (std::uint64_t calls = 1; !has_finished; calls += 2) {
+        CAPTURE(calls);
+        RolePair two;
+        two.add(two.east, "copied");
+        two.add(two.west, "local");
+        has_finished = two.run_process(two.east, two.west, copy_users_once, calls);
+        two.drop(two.east, "copied");
+        REQUIRE(two.sync(two.east, two.west) == Values{"local"});
+    }
+}
+
+TEST_CASE("the opposite direction keeps an item that a killed mirror has not copied") {
+    bool has_finished = false;
+    for (std::uint64_t calls = 1; !has_finished; calls += 2) {
+        CAPTURE(calls);
+        RolePair two;
+        two.add(two.east, "new");
+        has_finished = two.run_process(two.east, two.west, copy_users_once, calls);
+        REQUIRE(two.sync(two.west, two.east) == Values{"new"});
+    }
+}
+
+TEST_CASE("the opposite direction applies the deletions since the failover once") {
+    RolePair two(1, 3);
+    two.add(two.east, "kept");
+    two.add(two.east, "revoked");
+    REQUIRE(two.sync(two.east, two.west) == Values{"kept", "revoked"});
+    two.drop(two.west, "revoked");
+    CHECK(two.sync(two.west, two.east) == Values{"kept"});
+    two.add(two.east, "revoked");
+    CHECK(two.sync(two.west, two.east) == Values{"kept", "revoked"});
+}
+
+}  // namespace dlog::mirror::testing
