@@ -26,8 +26,7 @@ EXAMPLES = """examples:
 
 The public conformance suites run from the directory DLOG_SUITES, and are skipped without it (CONTRIBUTING.md)."""
 
-# A node writes no column file with less than 2 GiB free (docs/columns.md), and the tests' data takes up to 1 GiB.
-FREE_DISK_MB_MIN = 3072
+TEST_DATA_MB = 1024  # what the nodes of one group write
 
 
 def names_of(*tiers: Tier) -> list[str]:
@@ -63,10 +62,12 @@ def stalest(runs: dict[str, history.Run], minutes_left: Callable[[], float]) -> 
 def disk_shortage() -> str:
     """Returns an empty string if the tests' nodes have enough disk space."""
     directory = tempfile.gettempdir()
-    free_mb = shutil.disk_usage(directory).free >> 20
-    if free_mb >= FREE_DISK_MB_MIN:
+    total_mb, _, free_mb = (size >> 20 for size in shutil.disk_usage(directory))
+    # A node writes no column file with less than this free (docs/columns.md).
+    needed_mb = min(2048, total_mb // 10) + TEST_DATA_MB
+    if free_mb >= needed_mb:
         return ""
-    return f"the tests need {FREE_DISK_MB_MIN} MB in {directory}, and {free_mb} MB are free: free space, or set TMPDIR"
+    return f"the tests need {needed_mb} MB in {directory}, and {free_mb} MB are free: free space, or set TMPDIR"
 
 
 def run_group(name: str, is_ci: bool) -> Outcome:

@@ -75,7 +75,7 @@ def test_a_group_without_tests_or_without_its_build_fails(group, capsys):
 
 
 def test_a_group_fails_without_running_if_the_disk_is_nearly_full(monkeypatch, capsys):
-    monkeypatch.setattr(suite, "FREE_DISK_MB_MIN", 1 << 60)
+    monkeypatch.setattr(suite, "TEST_DATA_MB", 1 << 60)
     suite.GROUPS["some"] = Group("", 1, lambda: Outcome(1))
     assert suite.main(["some"]) == 1
     assert "FAILED some did not run: the tests need" in capsys.readouterr().out
