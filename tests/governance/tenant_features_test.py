@@ -141,6 +141,16 @@ def test_a_restarted_mirror_removes_the_users_of_a_deleted_tenant(node, acme, ta
         assert "acme.." not in listed and "local.." in listed
 
 
+def test_a_tenant_beyond_its_user_limit_does_not_block_the_users_of_others(node, acme, target):
+    mirror(node, target)
+    for user in ("acme..extra", "newcomer"):
+        as_owner(node, "user", "add", user, "--password-file", node.password_file)
+    as_owner(node, "tenant", "alter", "acme", "-c", "users.max=1")
+    mirror(node, target)
+    users = as_owner(target, "user", "list")
+    assert "newcomer" in users and "acme..extra" not in users
+
+
 def test_a_failback_removes_what_was_deleted_since_the_failover(node, acme, target):
     as_owner(node, "topic", "create", "t")
     mirror(node, target)

@@ -186,13 +186,26 @@ class Application {
 
     /// `subjects` describe the request's credentials or its key, for use in notes.
     Task<Result<void>> send_import(ImportSecretsRequest request,
-                                   std::vector<std::string> subjects) {
-        DLOG_CO_TRY_ASSIGN(const auto answer,
-                           co_await cluster_.call_any(std::move(request), deadline_));
-        DLOG_CO_TRY(
-            count(client::outcome(answer->error_code, answer->error_message), subjects.front(), 0));
-        for (std::size_t i = 0; i < std::min(answer->results.size(), subjects.size()); ++i) {
-            const auto& result = answer->results[i];
+                                   std::span<const std::string> subjects) {
+        DLOG_CO_TRY_ASSIGN(const auto response, co_await cluster_.call_any(request, deadline_));
+        renew_deadline();
+        const auto exceeds_limit = [](const auto& one) {
+            return one.error_code == ErrorCode::kPolicyViolation;
+        };
+        if (subjects.size() > 1 && std::ranges::any_of(response->results, exceeds_limit)) {
+            // One user beyond a tenant's limit fails the whole request, so bisect it.
+            const std::size_t half = subjects.size() / 2;
+            ImportSecretsRequest rest;
+            rest.credentials.assign(request.credentials.begin() + static_cast<std::ptrdiff_t>(half),
+                                    request.credentials.end());
+            request.credentials.resize(half);
+            DLOG_CO_TRY(co_await send_import(std::move(request), subjects.first(half)));
+            co_return co_await send_import(std::move(rest), subjects.subspan(half));
+        }
+        DLOG_CO_TRY(count(client::outcome(response->error_code, response->error_message),
+                          subjects.front(), 0));
+        for (std::size_t i = 0; i < std::min(response->results.size(), subjects.size()); ++i) {
+            const auto& result = response->results[i];
             DLOG_CO_TRY(count(client::outcome(result.error_code, result.error_message), subjects[i],
                               result.is_changed ? 1 : 0));
         }
@@ -219,7 +232,7 @@ class Application {
                      .server_key = ByteView(scram.server_key)});
                 subjects.push_back("the password of " + all[i].user);
             }
-            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
+            DLOG_CO_TRY(co_await send_import(std::move(request), subjects));
         }
         co_return Result<void>();
     }
@@ -250,15 +263,16 @@ class Application {
                 "authenticate as one, or connect through the socket in a node's data directory");
             co_return Result<void>();
         }
-        if (wanted_.credentials) DLOG_CO_TRY(co_await import_credentials());
+        // A tenant at its limit may have replaced a user.
         if (wanted_.credentials && earlier_.credentials) DLOG_CO_TRY(co_await remove_credentials());
+        if (wanted_.credentials) DLOG_CO_TRY(co_await import_credentials());
         if (!wanted_.signing_keys) co_return Result<void>();
         for (const SigningKey& key : *wanted_.signing_keys) {
             ImportSecretsRequest request;
             request.keys.push_back({.chain = as_bytes(key.chain), .private_key = key.private_key});
             const std::string cluster_id = key.chain.substr(0, key.chain.find('+'));
             std::vector<std::string> subjects(1, "the signing key of cluster " + cluster_id);
-            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
+            DLOG_CO_TRY(co_await send_import(std::move(request), subjects));
         }
         co_return Result<void>();
     }

@@ -56,6 +56,7 @@ Task<Result<std::vector<access::Rule>>> read_rules(client::Cluster* cluster, Not
     // Apache Kafka returns this error if it has no authorizer.
     if (answer->error_code == ErrorCode::kSecurityDisabled) co_return rules;
     DLOG_CO_TRY(client::outcome(answer->error_code, std::nullopt));
+    std::multimap<std::string, access::Rule> by_text;
     for (const auto& resource : answer->resources) {
         for (const auto& acl : resource.acls) {
             const auto rule = access::make_rule({.resource_name = resource.resource_name,
@@ -66,14 +67,14 @@ Task<Result<std::vector<access::Rule>>> read_rules(client::Cluster* cluster, Not
                                                  .operation = acl.operation,
                                                  .permission = acl.permission_type});
             if (rule) {
-                rules.push_back(*rule);
+                by_text.emplace(rule->text(), *rule);
                 continue;
             }
             notes->push_back("an ACL for " + printable(acl.principal) + " on " +
                              printable(resource.resource_name) + " is left out: " + rule.error());
         }
     }
-    std::ranges::sort(rules, {}, &access::Rule::text);
+    for (auto& [text, rule] : by_text) rules.push_back(std::move(rule));
     co_return rules;
 }
 
