@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "access/control_topics.h"
 #include "base/joined.h"
 #include "metadata/internal_topics.h"
 #include "metadata/settings/retention_lock.h"
@@ -28,8 +29,9 @@ bool has_user_records(const metadata::TopicState& topic) {
         return found != topic.configs.end() && !found->second.empty();
     };
     return !topic.catalog.is_hidden() && !metadata::is_internal_topic(topic.name) &&
-           !metadata::is_for_super_users(topic.name) && !has("view") && !has("sql.object") &&
-           !has("external.definition");
+           !metadata::is_for_super_users(topic.name) &&
+           !topic.name.starts_with(access::kMirrorInventoryPrefix) && !has("view") &&
+           !has("sql.object") && !has("external.definition");
 }
 
 std::string find_topics(const std::vector<Topic>& topics, const char* lack, auto is_compliant) {

@@ -48,8 +48,9 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
 }
 
 std::expected<void, std::string> check_name_for_new_topic(std::string_view name) {
-    // Such a topic could prevent a mirror from creating its journal.
-    if (!is_mirror_journal(name) && collision_key(name).starts_with("__mirror_")) {
+    // Such a topic could prevent a mirror from creating its journal or inventory.
+    if ((!is_mirror_journal(name) && collision_key(name).starts_with("__mirror_")) ||
+        name.starts_with("__mirror.users_")) {
         return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
     if (!is_hidden_name(name)) return check_topic_name(name);

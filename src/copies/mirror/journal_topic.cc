@@ -36,9 +36,10 @@ JournalTopic::JournalTopic(Reader& reader, Writer& writer, std::string name,
       place_{.topic = std::move(name), .id = {}} {}
 
 Error JournalTopic::error_of(Error cause) const {
-    cause.detail += " (the journal " + name() + ")";
+    const bool is_inventory = name().starts_with(access::kMirrorInventoryPrefix);
+    cause.detail += (is_inventory ? " (the inventory " : " (the journal ") + name() + ")";
     const bool is_denied = cause.code == ErrorCode::kTopicAuthorizationFailed;
-    if (is_denied && name().starts_with(access::kMirrorInventoryPrefix)) {
+    if (is_denied && is_inventory) {
         cause.detail += "; --users needs the alter privilege on the cluster";
     } else if (is_denied) {
         cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +

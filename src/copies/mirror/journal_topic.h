@@ -27,7 +27,8 @@ class JournalTopic {
     JournalTopic(Reader& reader, Writer& writer, std::string name, std::string_view source_cluster);
 
     [[nodiscard]] const std::string& name() const { return place_.topic; }
-    /// As of the last successful call.
+    /// These two are as of the last successful call.
+    [[nodiscard]] TopicId id() const { return place_.id; }
     [[nodiscard]] Range range() const { return range_; }
     /// True if another process has written to the topic since it was last located.
     [[nodiscard]] bool is_contended() const { return is_contended_; }

@@ -9,6 +9,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "mirror/served_cuts.h"
+#include "mirror/user_sync.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/sequence.h"
@@ -57,8 +58,7 @@ Mirror::Mirror(Sites& sites, MirrorConfig config)
       config_(std::move(config)),
       link_(sites, config_.is_once),
       groups_(sites, config_.topics, config_.groups),
-      rounds_(link_, copies_, stopping_),
-      users_(link_, stopping_) {}
+      rounds_(link_, copies_, stopping_) {}
 
 void Mirror::Topic::forget_copy() {
     for (const auto& partition : std::exchange(partitions, {})) partition->stop();
@@ -494,13 +494,20 @@ port::Task<Result<void>> Mirror::update_users() {
         co_return Result<void>();
     // After a failover, the target's users are newer than the source's.
     const auto is_copied = [](const auto& named) { return is_to_copy(named.second.pair.relation); };
-    if (!topics_.empty() && std::ranges::none_of(topics_, is_copied)) {
+    const auto is_orphaned = [](const auto& named) {
+        const Relation relation = named.second.pair.relation;
+        return relation == Relation::kDeleted || relation == Relation::kRecreated;
+    };
+    if (std::ranges::none_of(topics_, is_copied) && !std::ranges::all_of(topics_, is_orphaned)) {
         say_once("users are not copied, because no topic is copied");
         co_return Result<void>();
     }
-    DLOG_CO_TRY_ASSIGN(const transfer::Notes notes, co_await users_.update());
+    const bool were_topics_set_up = has_set_up_topics_;
+    DLOG_CO_TRY_ASSIGN(const transfer::Notes notes,
+                       co_await sync_users(link_, source_cluster_, stopping_));
     for (const std::string& note : notes) say_once(note);
-    users_due_ = now + kUsersInterval;
+    // The inventory detects a failover only once it lists the mirror topics.
+    if (were_topics_set_up) users_due_ = now + kUsersInterval;
     co_return Result<void>();
 }
 

@@ -16,7 +16,6 @@
 #include "mirror/rounds.h"
 #include "mirror/status.h"
 #include "mirror/topic_pairs.h"
-#include "mirror/user_sync.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -132,7 +131,6 @@ class Mirror {
     std::map<std::string, Topic> topics_;
     std::vector<std::string> survey_problems_;
     std::map<Duty, Error> errors_;
-    UserSync users_;
     Instant users_due_ = {};
     transfer::MissingSchemas missing_schemas_;
     /// The end offsets of each mirror topic at the last check for missing schemas.

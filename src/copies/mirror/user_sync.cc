@@ -1,5 +1,7 @@
 #include "mirror/user_sync.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -9,8 +11,10 @@
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "mirror/journal_topic.h"
+#include "mirror/topic_pairs.h"
 #include "transfer/cluster_state.h"
 #include "transfer/inventory.h"
+#include "transfer/requests.h"
 
 namespace dlog::mirror {
 
@@ -37,17 +41,45 @@ port::Task<Result<UserInventory>> load_inventory(JournalTopic* topic) {
     co_return std::get<UserInventory>(std::move(entries->back()));
 }
 
-/// Adds the confirmed items of the source's inventory, unless it is unchanged since the last merge.
+/// Step 2.
 port::Task<Result<void>> merge_reverse(Link* link, std::string target_cluster, UserInventory* own) {
     JournalTopic topic = inventory_topic(link->source, link->source_writer, target_cluster);
     DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic.is_listed());
     if (!exists) co_return Result<void>();
+    DLOG_CO_TRY(co_await topic.locate());
+    if (own->reverse_id == topic.id() && own->reverse_end == topic.range().end.value)
+        co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(const UserInventory reverse, co_await load_inventory(&topic));
-    if (own->reverse_end == topic.range().end.value) co_return Result<void>();
+    own->reverse_id = topic.id();
     own->reverse_end = topic.range().end.value;
     for (const UserInventory::Item& item : reverse.items)
         if (item.is_confirmed) own->items.push_back(item);
     co_return Result<void>();
+}
+
+/// Returns sorted ids.
+std::vector<TopicId> mirror_topics_of(const SiteTopics& target, const std::string& source_cluster) {
+    std::vector<TopicId> ids;
+    for (const auto& [name, topic] : target.topics) {
+        const auto origin = topic.origin();
+        if (origin && origin->cluster == source_cluster &&
+            origin->stage == Origin::Stage::kFollows && !origin->is_being_promoted)
+            ids.push_back(topic.info->id);
+    }
+    std::ranges::sort(ids);
+    return ids;
+}
+
+/// Step 3. A newer mirror topic does not count, because a mirror that outlives a forced failover
+/// still copies the topics that the target lacks.
+bool has_failed_over(const SiteTopics& target, const UserInventory& stored,
+                     const std::vector<TopicId>& mirror_topics) {
+    const auto is_stored = [&](TopicId id) {
+        return std::ranges::binary_search(stored.topic_ids, id);
+    };
+    return std::ranges::none_of(mirror_topics, is_stored) &&
+           std::ranges::any_of(target.topics,
+                               [&](const auto& named) { return is_stored(named.second.info->id); });
 }
 
 /// The credentials have only names and mechanisms, which are not secret.
@@ -63,52 +95,117 @@ port::Task<Result<ClusterState>> read_target_state(client::Cluster* target) {
     co_return state;
 }
 
-/// Steps 1 and 3. Returns the part of the target's state that was copied from the source.
-port::Task<Result<ClusterState>> update_inventory(Link* link, const ClusterState* source) {
-    JournalTopic topic = inventory_topic(link->target, link->writer, source->cluster_id);
-    DLOG_CO_TRY_ASSIGN(const bool exists, at_target(co_await topic.is_listed()));
-    if (!exists) DLOG_CO_TRY(at_target(co_await topic.create_replicated(1, kInventorySegmentAge)));
-    DLOG_CO_TRY_ASSIGN(const UserInventory stored, at_target(co_await load_inventory(&topic)));
-    DLOG_CO_TRY_ASSIGN(ClusterState target,
-                       at_target(co_await read_target_state(&link->sites.target)));
-
-    UserInventory next = stored;
-    DLOG_CO_TRY(at_source(co_await merge_reverse(link, target.cluster_id, &next)));
-    transfer::Inventory inventory;
-    for (const auto& item : std::exchange(next.items, {})) inventory[item.id] = item.is_confirmed;
-    inventory = transfer::reconcile(std::move(inventory), *source, target);
-    for (const auto& [id, is_confirmed] : inventory) next.items.push_back({id, is_confirmed});
-    if (next != stored) {
-        DLOG_CO_TRY(
-            at_target(co_await topic.write(std::vector(1, encode_entry(next)), topic.range().end)));
-    }
-    co_return transfer::copied_part(std::move(target), inventory);
+std::size_t access_item_count(const ClusterState& state) {
+    std::size_t count = state.credentials->size() + (state.rules ? state.rules->size() : 0);
+    if (state.roles)
+        for (const client::Role& role : *state.roles) count += role.members.size();
+    return count;
 }
+
+/// The state of one `sync_users` call.
+class UserSync {
+  public:
+    UserSync(Link& link, std::string source_cluster)
+        : link_(link),
+          sites_(link.sites),
+          source_cluster_(std::move(source_cluster)),
+          topic_(inventory_topic(link.target, link.writer, source_cluster_)) {}
+
+    port::Task<Result<transfer::Notes>> run(const port::StopSignal* stopping) {
+        DLOG_CO_TRY_ASSIGN(const std::string target_cluster,
+                           at_target(co_await transfer::read_cluster_id(
+                               sites_.target, sites_.target.default_deadline())));
+        DLOG_CO_TRY(at_target(co_await load()));
+        DLOG_CO_TRY(at_source(co_await read_source()));
+        UserInventory next = stored_;
+        // Its error is returned last, so that it delays no other revocation.
+        Result<void> merged = at_source(co_await merge_reverse(&link_, target_cluster, &next));
+
+        DLOG_CO_TRY_ASSIGN(const SiteTopics target,
+                           at_target(co_await list_site(sites_.target, Selection())));
+        next.topic_ids = mirror_topics_of(target, source_cluster_);
+        if (has_failed_over(target, stored_, next.topic_ids)) {
+            co_return transfer::Notes(1,
+                                      "users are not copied, because the target's topics have "
+                                      "failed over; to copy them anyway, delete the topic " +
+                                          topic_.name() + " there");
+        }
+        DLOG_CO_TRY_ASSIGN(ClusterState copied, at_target(co_await store(std::move(next))));
+        if (!stopping->is_raised()) DLOG_CO_TRY(at_target(co_await apply(std::move(copied))));
+        DLOG_CO_TRY(std::move(merged));
+        co_return std::move(notes_);
+    }
+
+  private:
+    port::Task<Result<void>> load() {
+        DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic_.is_listed());
+        if (!exists) DLOG_CO_TRY(co_await topic_.create_replicated(1, kInventorySegmentAge));
+        DLOG_CO_TRY_ASSIGN(stored_, co_await load_inventory(&topic_));
+        co_return Result<void>();
+    }
+
+    port::Task<Result<void>> read_source() {
+        DLOG_CO_TRY_ASSIGN(source_, co_await transfer::read_cluster_state(
+                                        sites_.source, sites_.source.default_deadline()));
+        if (source_.cluster_id != source_cluster_)
+            co_return transfer::refused("the cluster id has changed from " + source_cluster_);
+        // Node settings are specific to each cluster's hardware, so they are not copied.
+        source_.node_settings.reset();
+        notes_ = source_.notes;
+        co_return Result<void>();
+    }
+
+    /// Steps 4 and 6. Returns the part of the target's state that was copied from the source.
+    port::Task<Result<ClusterState>> store(UserInventory next) {
+        DLOG_CO_TRY_ASSIGN(const ClusterState target, co_await read_target_state(&sites_.target));
+        transfer::Inventory inventory;
+        for (const auto& item : std::exchange(next.items, {}))
+            inventory[item.id] = item.is_confirmed;
+        inventory = transfer::reconcile(std::move(inventory), source_, target);
+        for (const auto& [id, is_confirmed] : inventory) next.items.push_back({id, is_confirmed});
+        if (next != stored_)
+            DLOG_CO_TRY(
+                co_await topic_.write(std::vector(1, encode_entry(next)), topic_.range().end));
+        ClusterState copied = transfer::copied_part(target, inventory);
+        // A restore, or a mirror of another source, may have brought what has since been revoked.
+        if (access_item_count(copied) < access_item_count(target)) {
+            notes_.emplace_back(
+                "the target keeps users, ACLs or role members that were not copied from this "
+                "source; compare `dlog user list`, `dlog acl list` and `dlog role list` at both "
+                "sites");
+        }
+        co_return copied;
+    }
+
+    /// Steps 5 and 6.
+    port::Task<Result<void>> apply(ClusterState copied) {
+        DLOG_CO_TRY_ASSIGN(
+            const transfer::AppliedState applied,
+            co_await transfer::apply_cluster_state(
+                sites_.target, source_, sites_.target.default_deadline(), std::move(copied)));
+        notes_.insert(notes_.end(), applied.notes.begin(), applied.notes.end());
+        if (applied.changes == 0) co_return Result<void>();
+        sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
+        DLOG_CO_TRY(co_await load());
+        DLOG_CO_TRY(co_await store(stored_));
+        co_return Result<void>();
+    }
+
+    Link& link_;
+    Sites& sites_;
+    const std::string source_cluster_;
+    JournalTopic topic_;
+    UserInventory stored_;  ///< As of the last `load`.
+    ClusterState source_;
+    transfer::Notes notes_;
+};
 
 }  // namespace
 
-port::Task<Result<transfer::Notes>> UserSync::update() {
-    Sites& sites = link_.sites;
-    DLOG_CO_TRY_ASSIGN(ClusterState source, at_source(co_await transfer::read_cluster_state(
-                                                sites.source, sites.source.default_deadline())));
-    // Node settings are specific to each cluster's hardware, so they are not copied.
-    source.node_settings.reset();
-    // After a failover, a late response of the source must not change the target.
-    if (stopping_.is_raised()) co_return transfer::Notes();
-    DLOG_CO_TRY_ASSIGN(ClusterState copied, co_await update_inventory(&link_, &source));
-    std::string json = transfer::cluster_state_json(source) + transfer::cluster_state_json(copied);
-    if (stopping_.is_raised() || json == applied_json_) co_return source.notes;
-    applied_json_.clear();
-    DLOG_CO_TRY_ASSIGN(
-        transfer::AppliedState applied,
-        at_target(co_await transfer::apply_cluster_state(
-            sites.target, source, sites.target.default_deadline(), std::move(copied))));
-    if (applied.changes > 0)
-        sites.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
-    DLOG_CO_TRY(co_await update_inventory(&link_, &source));
-    if (!applied.is_incomplete && applied.changes == 0) applied_json_ = std::move(json);
-    source.notes.insert(source.notes.end(), applied.notes.begin(), applied.notes.end());
-    co_return source.notes;
+port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cluster,
+                                               const port::StopSignal& stopping) {
+    UserSync sync(link, std::move(source_cluster));
+    co_return co_await sync.run(&stopping);
 }
 
 }  // namespace dlog::mirror

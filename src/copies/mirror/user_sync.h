@@ -1,16 +1,18 @@
 /// Copies users, ACLs, roles, quotas and signing keys, and their deletions.
 ///
-/// The target stores an inventory (transfer/inventory.h) for each source. An update has three
+/// The target stores an inventory (transfer/inventory.h) for each source. An update has these
 /// steps:
 ///
-/// 1. Add the source's items to the stored inventory. It thus has every item that may have reached
-///    the target, wherever the mirror is killed.
-/// 2. Apply the source's state, and remove the inventory's items that the source lacks.
-/// 3. Repeat step 1, which now confirms the new items and drops the removed ones.
-///
-/// After a failover, the source has an inventory from the opposite direction. Its confirmed items
-/// were in both clusters, so step 1 merges them once. Otherwise a failback would keep a privilege
-/// that was revoked since the failover.
+/// 1. Load the inventory, and then read the source. In the other order, an item that another
+///    process copies in between would look deleted.
+/// 2. After a failover, the source has an inventory from the opposite direction. Merge its
+///    confirmed items once, so that a failback removes what was deleted since the failover.
+/// 3. Stop if the inventory's mirror topics were promoted, because the target's users are then
+///    newer. No request to the source follows, since one may be delayed until after a failover.
+/// 4. Add the source's items to the inventory, and store it. It thus has every item that may have
+///    reached the target, wherever the mirror is killed.
+/// 5. Apply the source's state, and remove the inventory's items that the source lacks.
+/// 6. Store the inventory again, to confirm the new items and drop the removed ones.
 #pragma once
 
 #include <string>
@@ -22,19 +24,9 @@
 
 namespace dlog::mirror {
 
-/// Belongs to one core. Calls must not overlap, but several processes may share an inventory.
-class UserSync {
-  public:
-    UserSync(Link& link, const port::StopSignal& stopping) : link_(link), stopping_(stopping) {}
-
-    /// Returns warnings about what was not copied. Safe to retry.
-    [[nodiscard]] port::Task<Result<transfer::Notes>> update();
-
-  private:
-    Link& link_;
-    const port::StopSignal& stopping_;
-    /// The source's state and its copy, if step 2 has found nothing to do for them.
-    std::string applied_json_;
-};
+/// Runs one update, and returns warnings about what was not copied. Applies nothing once `stopping`
+/// is raised. Safe to retry, and to run in several processes.
+[[nodiscard]] port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cluster,
+                                                             const port::StopSignal& stopping);
 
 }  // namespace dlog::mirror

@@ -4,6 +4,8 @@
 #include <string>
 
 #include "client/admin/access.h"
+#include "mirror/failback.h"
+#include "mirror/failover.h"
 #include "mirror/testing_clusters.h"
 
 namespace dlog::mirror::testing {
@@ -28,7 +30,12 @@ struct RolePair : ClusterPair {
     /// Returns the target's roles.
     Values sync(Site& from, Site& to) {
         REQUIRE(mirror_once(from, to, {.copies_users = true}).all_problems().empty());
-        const auto roles = run(client::describe_roles(*to.client, to.client->default_deadline()));
+        return roles_at(to);
+    }
+
+    Values roles_at(Site& site) {
+        const auto roles =
+            run(client::describe_roles(*site.client, site.client->default_deadline()));
         Values names;
         for (const client::Role& role : roles.value()) names.push_back(role.name);
         return names;
@@ -40,11 +47,37 @@ Task<void> copy_users_once(Sites& sites) {
     co_await mirror.run();
 }
 
+Task<void> promote_t(Sites& sites) {
+    const auto promoted = co_await promote_all(sites, Values(1, "t"), true);
+    CHECK(promoted.has_value());
+}
+
+Task<void> fail_back(Sites& sites) {
+    const auto rejoined = co_await rejoin(sites, Selection(), false);
+    CHECK(rejoined.has_value());
+}
+
 }  // namespace
+
+TEST_CASE("a mirror that outlives a forced failover changes no user until a failback") {
+    RolePair two;
+    two.create(two.east, "t");
+    two.add(two.east, "revoked");
+    two.sync(two.east, two.west);
+    two.create(two.east, "late");
+    two.run_process(two.east, two.west, promote_t);
+    two.drop(two.west, "revoked");
+    for (int restart = 0; restart < 2; ++restart)
+        two.run_process(two.east, two.west, copy_users_once);
+    CHECK(two.roles_at(two.west).empty());
+    CHECK(two.has_said("have failed over"));
+    two.run_process(two.east, two.west, fail_back);
+    CHECK(two.sync(two.east, two.west) == Values{"revoked"});
+}
 
 TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; calls += 2) {
+    for (std::uint64_t calls = 1; !has_finished; ++calls) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "copied");
@@ -57,7 +90,7 @@ TEST_CASE("a deletion reaches the target, wherever the mirror that copied the it
 
 TEST_CASE("the opposite direction keeps an item that a killed mirror has not copied") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; calls += 2) {
+    for (std::uint64_t calls = 1; !has_finished; ++calls) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "new");

@@ -419,6 +419,7 @@ TEST_CASE("only a mirror's journal can have or collide with the name of one") {
     const CatalogSettings journal = {{"mirror.source", "journal:east"}};
     CHECK(catalog.kafka_create("__mirror.east.1") == ErrorCode::kInvalidConfig);
     CHECK(catalog.kafka_create("__mirror_east.1", journal) == ErrorCode::kInvalidTopicException);
+    CHECK(catalog.kafka_create("__mirror.users_a", journal) == ErrorCode::kInvalidTopicException);
     const TopicId other = catalog.table("t", journal);
     CHECK(catalog.prepare(catalog.next_id(), {catalog.change(other, "__mirror.east.1")}) ==
           ErrorCode::kInvalidTopicException);
