@@ -60,6 +60,8 @@ Task<ErrorCode> end_offsets(node::Core* owner, const PlacedMarker* one) {
 
 /// Runs on the partition's core.
 Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant deadline) {
+    if (one->marker.producer_id.value < 0 || one->marker.producer_epoch.value < 0)
+        co_return ErrorCode::kInvalidRequest;
     const node::TopicView* const topic = owner->view->find(one->topic);
     const auto log = owner->shard.find(one->topic, one->partition);
     if (topic == nullptr || log == nullptr) co_return owner->missing_error(one->topic);

@@ -129,7 +129,8 @@ Task<void> list_ranges(Wire& wire, std::vector<std::int64_t> ends, std::int64_t 
     for (const auto& range : ranges) CHECK(range.error_code == ErrorCode::kNone);
 }
 
-Task<void> write_marker(Wire& wire, Identity producer, std::int32_t partition) {
+Task<void> write_marker(Wire& wire, Identity producer, std::int32_t partition,
+                        ErrorCode expected = ErrorCode::kNone) {
     protocol::WriteTxnMarkersRequest request;
     auto& marker = request.markers.emplace_back();
     marker.producer_id = producer.id;
@@ -138,7 +139,17 @@ Task<void> write_marker(Wire& wire, Identity producer, std::int32_t partition) {
     marker.topics.push_back({.name = "t", .partition_indexes = {partition}});
     marker.transaction_version = 2;
     const auto reply = co_await call(wire, 2, std::move(request));
-    CHECK(reply.message.markers.at(0).topics.at(0).partitions.at(0).error_code == ErrorCode::kNone);
+    CHECK(reply.message.markers.at(0).topics.at(0).partitions.at(0).error_code == expected);
+}
+
+TEST_CASE("a marker with a negative producer id or epoch is rejected") {
+    Cluster cluster;
+    cluster.run([](Wire& wire) -> Task<void> {
+        const Identity producer = co_await begin(wire, 1);
+        co_await write_marker(wire, {.id = -1, .epoch = 0}, 0, ErrorCode::kInvalidRequest);
+        co_await write_marker(wire, {.id = producer.id, .epoch = -2}, 0,
+                              ErrorCode::kInvalidRequest);
+    });
 }
 
 TEST_CASE("a reader of several partitions is told of a transaction that has ended in one of them") {
