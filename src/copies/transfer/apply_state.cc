@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -186,26 +187,13 @@ class Application {
 
     /// `subjects` describe the request's credentials or its key, for use in notes.
     Task<Result<void>> send_import(ImportSecretsRequest request,
-                                   std::span<const std::string> subjects) {
-        DLOG_CO_TRY_ASSIGN(const auto response, co_await cluster_.call_any(request, deadline_));
-        renew_deadline();
-        const auto exceeds_limit = [](const auto& one) {
-            return one.error_code == ErrorCode::kPolicyViolation;
-        };
-        if (subjects.size() > 1 && std::ranges::any_of(response->results, exceeds_limit)) {
-            // One user beyond a tenant's limit fails the whole request, so bisect it.
-            const std::size_t half = subjects.size() / 2;
-            ImportSecretsRequest rest;
-            rest.credentials.assign(request.credentials.begin() + static_cast<std::ptrdiff_t>(half),
-                                    request.credentials.end());
-            request.credentials.resize(half);
-            DLOG_CO_TRY(co_await send_import(std::move(request), subjects.first(half)));
-            co_return co_await send_import(std::move(rest), subjects.subspan(half));
-        }
-        DLOG_CO_TRY(count(client::outcome(response->error_code, response->error_message),
-                          subjects.front(), 0));
-        for (std::size_t i = 0; i < std::min(response->results.size(), subjects.size()); ++i) {
-            const auto& result = response->results[i];
+                                   std::vector<std::string> subjects) {
+        DLOG_CO_TRY_ASSIGN(const auto answer,
+                           co_await cluster_.call_any(std::move(request), deadline_));
+        DLOG_CO_TRY(
+            count(client::outcome(answer->error_code, answer->error_message), subjects.front(), 0));
+        for (std::size_t i = 0; i < std::min(answer->results.size(), subjects.size()); ++i) {
+            const auto& result = answer->results[i];
             DLOG_CO_TRY(count(client::outcome(result.error_code, result.error_message), subjects[i],
                               result.is_changed ? 1 : 0));
         }
@@ -218,6 +206,18 @@ class Application {
             outcome_.notes.push_back("the password of " + printable(caller_.caller.principal.name) +
                                      " is left unchanged, because that user is applying the state");
         }
+        DLOG_CO_TRY_ASSIGN(const auto users, co_await client::describe_users(cluster_, deadline_));
+        std::set<std::string_view> existing;
+        for (const client::User& user : users) existing.insert(user.name);
+        // A new user beyond its tenant's limit fails the whole request.
+        std::map<std::string_view, std::vector<Credential>> batches;
+        for (const Credential& one : all)
+            batches[existing.contains(one.user) ? "" : access::tenant_of(one.user)].push_back(one);
+        for (const auto& [tenant, batch] : batches) DLOG_CO_TRY(co_await send_credentials(batch));
+        co_return Result<void>();
+    }
+
+    Task<Result<void>> send_credentials(std::span<const Credential> all) {
         for (std::size_t first = 0; first < all.size(); first += kItemsPerRequest) {
             ImportSecretsRequest request;
             std::vector<std::string> subjects;
@@ -232,7 +232,8 @@ class Application {
                      .server_key = ByteView(scram.server_key)});
                 subjects.push_back("the password of " + all[i].user);
             }
-            DLOG_CO_TRY(co_await send_import(std::move(request), subjects));
+            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
+            renew_deadline();
         }
         co_return Result<void>();
     }
@@ -272,7 +273,7 @@ class Application {
             request.keys.push_back({.chain = as_bytes(key.chain), .private_key = key.private_key});
             const std::string cluster_id = key.chain.substr(0, key.chain.find('+'));
             std::vector<std::string> subjects(1, "the signing key of cluster " + cluster_id);
-            DLOG_CO_TRY(co_await send_import(std::move(request), subjects));
+            DLOG_CO_TRY(co_await send_import(std::move(request), std::move(subjects)));
         }
         co_return Result<void>();
     }
