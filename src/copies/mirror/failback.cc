@@ -14,6 +14,7 @@
 #include "client/partition_text.h"
 #include "mirror/comparison.h"
 #include "mirror/fence.h"
+#include "mirror/user_sync.h"
 #include "protocol/messages/delete_topics.h"
 #include "transfer/keyrings.h"
 #include "transfer/topics.h"
@@ -258,11 +259,15 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves)
     Rejoined outcome;
     std::vector<TopicPair> pairs;
     std::vector<Fence> fences;
+    bool is_target_primary = false;
     for (TopicPair& pair : found.topics) {
         // Skip a source topic that is not the primary: it mirrors the target, or was made read-only
         // to do so.
         const auto back = pair.source.origin();
-        if (back && back->cluster == found.clusters.target) continue;
+        if (back && back->cluster == found.clusters.target) {
+            is_target_primary = true;
+            continue;
+        }
         if (pair.source.info == nullptr || pair.target.info == nullptr) continue;
         if (pair.relation == Relation::kTakingOver) continue;
         DLOG_CO_TRY_ASSIGN(const auto branches, co_await branches_of(&pair));
@@ -296,6 +301,9 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves)
             sites_.say("saved records of " + pair.name + " in " + topic.saved_in);
         DLOG_CO_TRY(at_target(co_await delete_topic(&sites_.target, pair.target.info)));
     }
+    // After an error, a mirror with --users reports that it is paused.
+    if (!pairs.empty() || !is_target_primary)
+        (void)co_await set_user_sync_paused(sites_.target, source_cluster_, false);
     co_return outcome;
 }
 

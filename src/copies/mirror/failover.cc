@@ -17,6 +17,7 @@
 #include "mirror/fence.h"
 #include "mirror/journal.h"
 #include "mirror/roll_forward.h"
+#include "mirror/user_sync.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/pipeline.h"
@@ -199,6 +200,11 @@ port::Task<Result<void>> Failover::choose_topics() {
             if (!has_all)
                 problems.push_back(pair.name + ": the topic has diverged between the clusters");
             not_copied_.insert(pair.name);
+            // That run has paused the copying of users.
+            if (std::exchange(config_.copies_users, false)) {
+                config_.trusts_view_owners = true;
+                sites_.say("users are not copied, because " + pair.name + " is already promoted");
+            }
         } else if (relation != Relation::kCopied && relation != Relation::kNew) {
             problems.push_back(pair.name + ": " + std::string(problem_of(relation)));
         } else if (!pair.source.mirror_source.empty() && !is_fenced(pair) &&
@@ -298,6 +304,8 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
             std::move(grown));
     }
     if (!can_fence_) co_return Result<void>();
+    // After an error, a mirror with --users reports that it is paused.
+    (void)co_await set_user_sync_paused(sites_.source, clusters_.target, false);
     co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
 }
 
@@ -457,6 +465,12 @@ port::Task<Result<std::vector<std::string>>> promote_all(Sites& sites,
     std::set<std::string> sources;
     for (const std::string& name : topics) {
         if (const auto origin = site.topics[name].origin()) sources.insert(origin->cluster);
+    }
+    for (const std::string& source : sources) {
+        const auto paused = co_await set_user_sync_paused(target, source, true);
+        if (!paused)
+            sites.say("stop any mirror with --users, which may overwrite the target's users: " +
+                      paused.error().text());
     }
     std::vector<port::Task<Result<void>>> tasks;
     for (const transfer::TopicDefinition& definition : definitions) {

@@ -31,8 +31,7 @@ bool is_valid(const RoundCommit& round) {
 }
 
 bool is_valid(const UserInventory& inventory) {
-    return std::ranges::is_sorted(inventory.topic_ids) &&
-           std::ranges::none_of(inventory.items, [](const auto& item) { return item.id.empty(); });
+    return std::ranges::none_of(inventory.items, [](const auto& item) { return item.id.empty(); });
 }
 
 }  // namespace

@@ -20,13 +20,12 @@ namespace {
 constexpr std::int64_t kJournalSegmentBytes = 64 << 20;
 constexpr std::int16_t kReplicatedFactorMin = 3;
 
-/// The error is retriable.
+}  // namespace
+
 Error changed_by_other() {
     return client::broker_error(ErrorCode::kOffsetNotAvailable,
                                 "another process has written to it");
 }
-
-}  // namespace
 
 JournalTopic::JournalTopic(Reader& reader, Writer& writer, std::string name,
                            std::string_view source_cluster)

@@ -20,6 +20,9 @@
 
 namespace dlog::mirror {
 
+/// The retriable error for a topic that another process has written to.
+[[nodiscard]] Error changed_by_other();
+
 /// Belongs to one core. Calls must not overlap.
 class JournalTopic {
   public:

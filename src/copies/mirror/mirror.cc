@@ -494,20 +494,19 @@ port::Task<Result<void>> Mirror::update_users() {
         co_return Result<void>();
     // After a failover, the target's users are newer than the source's.
     const auto is_copied = [](const auto& named) { return is_to_copy(named.second.pair.relation); };
-    const auto is_orphaned = [](const auto& named) {
+    const auto has_lost_source = [](const auto& named) {
         const Relation relation = named.second.pair.relation;
         return relation == Relation::kDeleted || relation == Relation::kRecreated;
     };
-    if (std::ranges::none_of(topics_, is_copied) && !std::ranges::all_of(topics_, is_orphaned)) {
+    if (std::ranges::none_of(topics_, is_copied) &&
+        !std::ranges::all_of(topics_, has_lost_source)) {
         say_once("users are not copied, because no topic is copied");
         co_return Result<void>();
     }
-    const bool were_topics_set_up = has_set_up_topics_;
     DLOG_CO_TRY_ASSIGN(const transfer::Notes notes,
                        co_await sync_users(link_, source_cluster_, stopping_));
     for (const std::string& note : notes) say_once(note);
-    // The inventory detects a failover only once it lists the mirror topics.
-    if (were_topics_set_up) users_due_ = now + kUsersInterval;
+    users_due_ = now + kUsersInterval;
     co_return Result<void>();
 }
 

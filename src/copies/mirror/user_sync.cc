@@ -1,6 +1,5 @@
 #include "mirror/user_sync.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <variant>
@@ -11,7 +10,8 @@
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "mirror/journal_topic.h"
-#include "mirror/topic_pairs.h"
+#include "port/clock.h"
+#include "port/spawn.h"
 #include "transfer/cluster_state.h"
 #include "transfer/inventory.h"
 #include "transfer/requests.h"
@@ -23,6 +23,8 @@ using transfer::ClusterState;
 namespace {
 
 constexpr Duration kInventorySegmentAge = seconds(3600);
+/// A failover waits this long for an inventory without a leader.
+constexpr Duration kPauseRetryTime = seconds(5);
 
 JournalTopic inventory_topic(Reader& reader, Writer& writer, const std::string& source_cluster) {
     return {reader, writer, std::string(access::kMirrorInventoryPrefix) + source_cluster,
@@ -57,29 +59,16 @@ port::Task<Result<void>> merge_reverse(Link* link, std::string target_cluster, U
     co_return Result<void>();
 }
 
-/// Returns sorted ids.
-std::vector<TopicId> mirror_topics_of(const SiteTopics& target, const std::string& source_cluster) {
-    std::vector<TopicId> ids;
-    for (const auto& [name, topic] : target.topics) {
-        const auto origin = topic.origin();
-        if (origin && origin->cluster == source_cluster &&
-            origin->stage == Origin::Stage::kFollows && !origin->is_being_promoted)
-            ids.push_back(topic.info->id);
-    }
-    std::ranges::sort(ids);
-    return ids;
+port::Task<Result<void>> write_inventory(JournalTopic& topic, const UserInventory& inventory) {
+    return topic.write(std::vector(1, encode_entry(inventory)), topic.range().end);
 }
 
-/// Step 3. A newer mirror topic does not count, because a mirror that outlives a forced failover
-/// still copies the topics that the target lacks.
-bool has_failed_over(const SiteTopics& target, const UserInventory& stored,
-                     const std::vector<TopicId>& mirror_topics) {
-    const auto is_stored = [&](TopicId id) {
-        return std::ranges::binary_search(stored.topic_ids, id);
-    };
-    return std::ranges::none_of(mirror_topics, is_stored) &&
-           std::ranges::any_of(target.topics,
-                               [&](const auto& named) { return is_stored(named.second.info->id); });
+port::Task<Result<void>> try_set_paused(JournalTopic* topic, bool is_paused) {
+    DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic->is_listed());
+    if (!exists) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(UserInventory inventory, co_await load_inventory(topic));
+    if (std::exchange(inventory.is_paused, is_paused) == is_paused) co_return Result<void>();
+    co_return co_await write_inventory(*topic, inventory);
 }
 
 /// The credentials have only names and mechanisms, which are not secret.
@@ -98,7 +87,7 @@ port::Task<Result<ClusterState>> read_target_state(client::Cluster* target) {
 std::size_t access_item_count(const ClusterState& state) {
     std::size_t count = state.credentials->size() + (state.rules ? state.rules->size() : 0);
     if (state.roles)
-        for (const client::Role& role : *state.roles) count += role.members.size();
+        for (const client::Role& role : *state.roles) count += 1 + role.members.size();
     return count;
 }
 
@@ -116,23 +105,29 @@ class UserSync {
                            at_target(co_await transfer::read_cluster_id(
                                sites_.target, sites_.target.default_deadline())));
         DLOG_CO_TRY(at_target(co_await load()));
+        if (stored_.is_paused) {
+            co_return transfer::refused(
+                "topics have failed over to the target, so its users may be newer; omit --users, "
+                "or overwrite them with `dlog mirror failback --users` and --exclude for those "
+                "topics");
+        }
         DLOG_CO_TRY(at_source(co_await read_source()));
         UserInventory next = stored_;
         // Its error is returned last, so that it delays no other revocation.
         Result<void> merged = at_source(co_await merge_reverse(&link_, target_cluster, &next));
-
-        DLOG_CO_TRY_ASSIGN(const SiteTopics target,
-                           at_target(co_await list_site(sites_.target, Selection())));
-        next.topic_ids = mirror_topics_of(target, source_cluster_);
-        if (has_failed_over(target, stored_, next.topic_ids)) {
-            co_return transfer::Notes(1,
-                                      "users are not copied, because the target's topics have "
-                                      "failed over; to copy them anyway, delete the topic " +
-                                          topic_.name() + " there");
-        }
-        DLOG_CO_TRY_ASSIGN(ClusterState copied, at_target(co_await store(std::move(next))));
+        DLOG_CO_TRY(at_target(co_await check_unchanged()));
+        DLOG_CO_TRY_ASSIGN(ClusterState copied,
+                           at_target(co_await reconcile_and_store(std::move(next))));
         if (!stopping->is_raised()) DLOG_CO_TRY(at_target(co_await apply(std::move(copied))));
         DLOG_CO_TRY(std::move(merged));
+        // A restore, or a mirror of another source, may have brought what has since been revoked.
+        if (uncopied_count_ > 0) {
+            notes_.push_back(
+                "the target keeps credentials, ACLs or roles that were not copied from this source "
+                "(" +
+                std::to_string(uncopied_count_) +
+                "); compare `dlog user list`, `dlog acl list` and `dlog role list` at both sites");
+        }
         co_return std::move(notes_);
     }
 
@@ -155,25 +150,25 @@ class UserSync {
         co_return Result<void>();
     }
 
+    /// Step 3.
+    port::Task<Result<void>> check_unchanged() {
+        const Offset end = topic_.range().end;
+        DLOG_CO_TRY(co_await topic_.locate());
+        if (topic_.range().end == end) co_return Result<void>();
+        co_return unexpected(topic_.error_of(changed_by_other()));
+    }
+
     /// Steps 4 and 6. Returns the part of the target's state that was copied from the source.
-    port::Task<Result<ClusterState>> store(UserInventory next) {
+    port::Task<Result<ClusterState>> reconcile_and_store(UserInventory next) {
         DLOG_CO_TRY_ASSIGN(const ClusterState target, co_await read_target_state(&sites_.target));
         transfer::Inventory inventory;
         for (const auto& item : std::exchange(next.items, {}))
             inventory[item.id] = item.is_confirmed;
         inventory = transfer::reconcile(std::move(inventory), source_, target);
         for (const auto& [id, is_confirmed] : inventory) next.items.push_back({id, is_confirmed});
-        if (next != stored_)
-            DLOG_CO_TRY(
-                co_await topic_.write(std::vector(1, encode_entry(next)), topic_.range().end));
+        if (next != stored_) DLOG_CO_TRY(co_await write_inventory(topic_, next));
         ClusterState copied = transfer::copied_part(target, inventory);
-        // A restore, or a mirror of another source, may have brought what has since been revoked.
-        if (access_item_count(copied) < access_item_count(target)) {
-            notes_.emplace_back(
-                "the target keeps users, ACLs or role members that were not copied from this "
-                "source; compare `dlog user list`, `dlog acl list` and `dlog role list` at both "
-                "sites");
-        }
+        uncopied_count_ = access_item_count(target) - access_item_count(copied);
         co_return copied;
     }
 
@@ -187,7 +182,7 @@ class UserSync {
         if (applied.changes == 0) co_return Result<void>();
         sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
         DLOG_CO_TRY(co_await load());
-        DLOG_CO_TRY(co_await store(stored_));
+        DLOG_CO_TRY(co_await reconcile_and_store(stored_));
         co_return Result<void>();
     }
 
@@ -198,6 +193,7 @@ class UserSync {
     UserInventory stored_;  ///< As of the last `load`.
     ClusterState source_;
     transfer::Notes notes_;
+    std::size_t uncopied_count_ = 0;  ///< Of the target's credentials, ACLs, roles and members.
 };
 
 }  // namespace
@@ -206,6 +202,21 @@ port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cl
                                                const port::StopSignal& stopping) {
     UserSync sync(link, std::move(source_cluster));
     co_return co_await sync.run(&stopping);
+}
+
+port::Task<Result<void>> set_user_sync_paused(client::Cluster& target, std::string source_cluster,
+                                              bool is_paused) {
+    Reader reader(target);
+    Writer writer(target);
+    JournalTopic topic = inventory_topic(reader, writer, source_cluster);
+    const auto attempt = [&] { return try_set_paused(&topic, is_paused); };
+    const Result<void> done =
+        co_await transfer::retry(target, target.ports().clock.now() + kPauseRetryTime, attempt);
+    co_await reader.close();
+    co_await writer.close();
+    // Either may have resumed this coroutine, and has to return before it is destroyed.
+    co_await port::yield(target.ports().spawn);
+    co_return done;
 }
 
 }  // namespace dlog::mirror

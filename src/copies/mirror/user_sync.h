@@ -4,11 +4,10 @@
 /// steps:
 ///
 /// 1. Load the inventory, and then read the source. In the other order, an item that another
-///    process copies in between would look deleted.
+///    process copies in between would look deleted. Fail if a failover has paused the inventory.
 /// 2. After a failover, the source has an inventory from the opposite direction. Merge its
 ///    confirmed items once, so that a failback removes what was deleted since the failover.
-/// 3. Stop if the inventory's mirror topics were promoted, because the target's users are then
-///    newer. No request to the source follows, since one may be delayed until after a failover.
+/// 3. Fail if the inventory has changed, because the source may have responded after a failover.
 /// 4. Add the source's items to the inventory, and store it. It thus has every item that may have
 ///    reached the target, wherever the mirror is killed.
 /// 5. Apply the source's state, and remove the inventory's items that the source lacks.
@@ -28,5 +27,11 @@ namespace dlog::mirror {
 /// is raised. Safe to retry, and to run in several processes.
 [[nodiscard]] port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cluster,
                                                              const port::StopSignal& stopping);
+
+/// Pauses or resumes the updates from `source_cluster` to `target`. Does nothing if `target` has no
+/// inventory that the user may describe. Retries for a few seconds only.
+[[nodiscard]] port::Task<Result<void>> set_user_sync_paused(client::Cluster& target,
+                                                            std::string source_cluster,
+                                                            bool is_paused);
 
 }  // namespace dlog::mirror

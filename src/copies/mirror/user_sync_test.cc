@@ -52,6 +52,11 @@ Task<void> promote_t(Sites& sites) {
     CHECK(promoted.has_value());
 }
 
+Task<void> fail_over_with_users(Sites& sites) {
+    const auto done = co_await take_over(sites, {.copies_users = true}, seconds(1));
+    CHECK_MESSAGE(done.has_value(), done.error().text());
+}
+
 Task<void> fail_back(Sites& sites) {
     const auto rejoined = co_await rejoin(sites, Selection(), false);
     CHECK(rejoined.has_value());
@@ -67,12 +72,24 @@ TEST_CASE("a mirror that outlives a forced failover changes no user until a fail
     two.create(two.east, "late");
     two.run_process(two.east, two.west, promote_t);
     two.drop(two.west, "revoked");
-    for (int restart = 0; restart < 2; ++restart)
-        two.run_process(two.east, two.west, copy_users_once);
+    const Status status = two.mirror_once(two.east, two.west, {.copies_users = true});
+    CHECK(status.problems.at(0).contains("have failed over"));
     CHECK(two.roles_at(two.west).empty());
-    CHECK(two.has_said("have failed over"));
     two.run_process(two.east, two.west, fail_back);
     CHECK(two.sync(two.east, two.west) == Values{"revoked"});
+}
+
+TEST_CASE("users follow planned failovers in both directions") {
+    RolePair two;
+    two.create(two.east, "t");
+    for (int cycle = 0; cycle < 2; ++cycle) {
+        two.add(two.east, "role");
+        two.run_process(two.east, two.west, fail_over_with_users);
+        two.drop(two.west, "role");
+        two.run_process(two.west, two.east, fail_over_with_users);
+        CHECK(two.roles_at(two.east).empty());
+    }
+    CHECK_FALSE(two.has_said("the target keeps"));
 }
 
 TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
@@ -108,6 +125,7 @@ TEST_CASE("the opposite direction applies the deletions since the failover once"
     CHECK(two.sync(two.west, two.east) == Values{"kept"});
     two.add(two.east, "revoked");
     CHECK(two.sync(two.west, two.east) == Values{"kept", "revoked"});
+    CHECK(two.has_said("the target keeps"));
 }
 
 }  // namespace dlog::mirror::testing
