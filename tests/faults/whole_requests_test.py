@@ -8,13 +8,14 @@ import os
 import random
 import selectors
 import socket
+import struct
 import urllib.request
 
 import pytest
 import whole_requests
 from node import Node
 from waiting import PATIENCE_S
-from wire import Batch, Connection
+from wire import Batch, Connection, text
 
 SEED = int(os.environ.get("DLOG_SEED", "1"))
 ROUNDS = int(os.environ.get("DLOG_ROUNDS", "1"))
@@ -71,6 +72,15 @@ def check_others(node) -> None:
         assert other.produce("others", 0, Batch([b"well"]).encode())[0] == 0
     assert ask(node, "SELECT 42 AS answer") == "answer\n42\n"
     assert node.resident_bytes() < 800 * MIB
+
+
+def test_an_acl_for_the_resource_type_any_is_rejected(node):
+    create_acls, invalid_request = 30, 42
+    any_type, literal, read_allow = b"\1", b"\3", b"\3\3"
+    acl = any_type + text("t") + literal + text("User:ann") + text("*") + read_allow
+    with Connection(node.port) as connection:
+        response = connection.call(create_acls, 1, struct.pack(">i", 1) + acl)
+    assert struct.unpack(">iih", response.take(10))[1:] == (1, invalid_request)
 
 
 @pytest.mark.parametrize("door", ["kafka", "http", "postgres"])

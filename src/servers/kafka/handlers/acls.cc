@@ -151,7 +151,7 @@ port::Task<Response> handle_create_acls(Request request) {
     for (const auto& [names, numbers] : wanted.creations) {
         co_await share_loop(&request);
         const auto rule = access::make_rule(names, numbers);
-        if (rule) note_rule(request, *rule);
+        if (rule && access::check_rule(*rule)) note_rule(request, *rule);
     }
     const bool was_open = is_open(core);
     auto reply = co_await control::change(core, std::move(wanted));
