@@ -136,7 +136,7 @@ class Rejoin {
   public:
     explicit Rejoin(Sites& sites) : sites_(sites), source_(sites.source), target_(sites.target) {}
 
-    port::Task<Result<Rejoined>> run(const Selection* selection, bool saves);
+    port::Task<Result<Rejoined>> run(const Selection* selection, bool saves, bool copies_users);
     port::Task<void> close() {
         co_await source_.close();
         co_await target_.close();
@@ -251,7 +251,8 @@ port::Task<Result<std::string>> Rejoin::save(const TopicPair* pair,
     co_return name;
 }
 
-port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves) {
+port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves,
+                                         bool copies_users) {
     DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, *selection, /*follows_ddl=*/false));
     source_cluster_ = found.clusters.source;
     // This first pass is read-only, so running the command with the clusters swapped fences no
@@ -301,17 +302,20 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves)
             sites_.say("saved records of " + pair.name + " in " + topic.saved_in);
         DLOG_CO_TRY(at_target(co_await delete_topic(&sites_.target, pair.target.info)));
     }
-    // After an error, a mirror with --users reports that it is paused.
-    if (!pairs.empty() || !is_target_primary)
-        (void)co_await set_user_sync_paused(sites_.target, source_cluster_, false);
+    const bool follows_source =
+        (!pairs.empty() || !is_target_primary) && (saves || outcome.diverged.empty());
+    if (copies_users && follows_source)
+        DLOG_CO_TRY(
+            at_target(co_await set_user_sync_paused(sites_.target, source_cluster_, false)));
     co_return outcome;
 }
 
 }  // namespace
 
-port::Task<Result<Rejoined>> rejoin(Sites& sites, Selection selection, bool saves) {
+port::Task<Result<Rejoined>> rejoin(Sites& sites, Selection selection, bool saves,
+                                    bool copies_users) {
     Rejoin work(sites);
-    auto outcome = co_await work.run(&selection, saves);
+    auto outcome = co_await work.run(&selection, saves, copies_users);
     co_await work.close();
     co_return outcome;
 }

@@ -41,7 +41,9 @@ struct Rejoined {
 /// Runs a failback; the target is the former primary. A log's end cannot be truncated, so a
 /// diverged topic cannot become a mirror topic. With `saves`, its divergent records are saved to a
 /// separate topic, and it is deleted so that a mirror copies it again. Without `saves` it is kept,
-/// and if the first comparison finds divergence, no topic changes. Safe to retry.
-[[nodiscard]] port::Task<Result<Rejoined>> rejoin(Sites& sites, Selection selection, bool saves);
+/// and if the first comparison finds divergence, no topic changes. With `copies_users`, it
+/// resumes the copying of users (user_sync.h). Safe to retry.
+[[nodiscard]] port::Task<Result<Rejoined>> rejoin(Sites& sites, Selection selection, bool saves,
+                                                  bool copies_users = false);
 
 }  // namespace dlog::mirror

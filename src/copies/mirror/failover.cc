@@ -305,7 +305,8 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
     }
     if (!can_fence_) co_return Result<void>();
     // After an error, a mirror with --users reports that it is paused.
-    (void)co_await set_user_sync_paused(sites_.source, clusters_.target, false);
+    if (config_.copies_users)
+        (void)co_await set_user_sync_paused(sites_.source, clusters_.target, false);
     co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
 }
 

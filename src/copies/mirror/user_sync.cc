@@ -23,7 +23,7 @@ using transfer::ClusterState;
 namespace {
 
 constexpr Duration kInventorySegmentAge = seconds(3600);
-/// A failover waits this long for an inventory without a leader.
+/// Short, because an inventory without a leader delays a failover.
 constexpr Duration kPauseRetryTime = seconds(5);
 
 JournalTopic inventory_topic(Reader& reader, Writer& writer, const std::string& source_cluster) {
@@ -63,7 +63,16 @@ port::Task<Result<void>> write_inventory(JournalTopic& topic, const UserInventor
     return topic.write(std::vector(1, encode_entry(inventory)), topic.range().end);
 }
 
-port::Task<Result<void>> try_set_paused(JournalTopic* topic, bool is_paused) {
+port::Task<Result<void>> try_set_paused(client::Cluster* target, JournalTopic* topic,
+                                        bool is_paused) {
+    // Without the privilege, an inventory would look absent.
+    DLOG_CO_TRY_ASSIGN(const bool is_allowed,
+                       co_await client::is_allowed(
+                           *target, access::Operation::kAlter, access::ResourceType::kCluster,
+                           std::string(access::kClusterName), target->default_deadline()));
+    if (!is_allowed)
+        co_return transfer::refused(
+            "pausing or resuming --users needs the alter privilege on the cluster");
     DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic->is_listed());
     if (!exists) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(UserInventory inventory, co_await load_inventory(topic));
@@ -209,7 +218,7 @@ port::Task<Result<void>> set_user_sync_paused(client::Cluster& target, std::stri
     Reader reader(target);
     Writer writer(target);
     JournalTopic topic = inventory_topic(reader, writer, source_cluster);
-    const auto attempt = [&] { return try_set_paused(&topic, is_paused); };
+    const auto attempt = [&] { return try_set_paused(&target, &topic, is_paused); };
     const Result<void> done =
         co_await transfer::retry(target, target.ports().clock.now() + kPauseRetryTime, attempt);
     co_await reader.close();

@@ -29,7 +29,7 @@ namespace dlog::mirror {
                                                              const port::StopSignal& stopping);
 
 /// Pauses or resumes the updates from `source_cluster` to `target`. Does nothing if `target` has no
-/// inventory that the user may describe. Retries for a few seconds only.
+/// inventory. Needs the alter privilege on the cluster. No retry starts after a few seconds.
 [[nodiscard]] port::Task<Result<void>> set_user_sync_paused(client::Cluster& target,
                                                             std::string source_cluster,
                                                             bool is_paused);

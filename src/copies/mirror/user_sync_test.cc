@@ -57,8 +57,9 @@ Task<void> fail_over_with_users(Sites& sites) {
     CHECK_MESSAGE(done.has_value(), done.error().text());
 }
 
+template <bool kCopiesUsers>
 Task<void> fail_back(Sites& sites) {
-    const auto rejoined = co_await rejoin(sites, Selection(), false);
+    const auto rejoined = co_await rejoin(sites, Selection(), false, kCopiesUsers);
     CHECK(rejoined.has_value());
 }
 
@@ -75,7 +76,10 @@ TEST_CASE("a mirror that outlives a forced failover changes no user until a fail
     const Status status = two.mirror_once(two.east, two.west, {.copies_users = true});
     CHECK(status.problems.at(0).contains("have failed over"));
     CHECK(two.roles_at(two.west).empty());
-    two.run_process(two.east, two.west, fail_back);
+    two.run_process(two.east, two.west, fail_back<false>);
+    two.run_process(two.east, two.west, copy_users_once);
+    CHECK(two.roles_at(two.west).empty());
+    two.run_process(two.east, two.west, fail_back<true>);
     CHECK(two.sync(two.east, two.west) == Values{"revoked"});
 }
 

@@ -207,7 +207,8 @@ port::Task<int> return_and_follow(ClusterPair* both, FollowOptions options, bool
     mirror::Sites reversed{both->sites.target, both->sites.source, both->sites.say};
     const auto fenced = co_await mirror::fence_old_source(reversed);
     if (!fenced) co_return report_mirror_error(fenced.error());
-    const auto rejoined = co_await mirror::rejoin(both->sites, options.config.topics, saves);
+    const auto rejoined = co_await mirror::rejoin(both->sites, options.config.topics, saves,
+                                                  options.config.copies_users);
     if (!rejoined) co_return report_mirror_error(rejoined.error());
     for (const std::string& name : rejoined->converted) tell(kOk, name + " now mirrors the source");
     for (const mirror::DivergedTopic& topic : rejoined->diverged) {
