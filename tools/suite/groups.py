@@ -161,7 +161,7 @@ GROUPS = {
     "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
-                              files="*failover_test*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
+                              files="*failover_test*,*user_sync*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
     "more_clients": python_slice("the other Kafka and PostgreSQL clients", 15,
                                  "tests/clients", "-m", "full", "-k", f"not ({CPP_CLIENT})", workers=3),
     "more_cpp": python_slice("the C++ client: optimised, each header alone, and against Apache Kafka", 10,

@@ -504,7 +504,7 @@ port::Task<Result<void>> Mirror::update_users() {
         co_return Result<void>();
     }
     DLOG_CO_TRY_ASSIGN(const transfer::Notes notes,
-                       co_await sync_users(link_, source_cluster_, stopping_));
+                       co_await sync_users(&link_, source_cluster_, &stopping_));
     for (const std::string& note : notes) say_once(note);
     users_due_ = now + kUsersInterval;
     co_return Result<void>();

@@ -207,10 +207,10 @@ class UserSync {
 
 }  // namespace
 
-port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cluster,
-                                               const port::StopSignal& stopping) {
-    UserSync sync(link, std::move(source_cluster));
-    co_return co_await sync.run(&stopping);
+port::Task<Result<transfer::Notes>> sync_users(Link* link, std::string source_cluster,
+                                               const port::StopSignal* stopping) {
+    UserSync sync(*link, std::move(source_cluster));
+    co_return co_await sync.run(stopping);
 }
 
 port::Task<Result<void>> set_user_sync_paused(client::Cluster& target, std::string source_cluster,

@@ -25,8 +25,8 @@ namespace dlog::mirror {
 
 /// Runs one update, and returns warnings about what was not copied. Applies nothing once `stopping`
 /// is raised. Safe to retry, and to run in several processes.
-[[nodiscard]] port::Task<Result<transfer::Notes>> sync_users(Link& link, std::string source_cluster,
-                                                             const port::StopSignal& stopping);
+[[nodiscard]] port::Task<Result<transfer::Notes>> sync_users(Link* link, std::string source_cluster,
+                                                             const port::StopSignal* stopping);
 
 /// Pauses or resumes the updates from `source_cluster` to `target`. Does nothing if `target` has no
 /// inventory. Needs the alter privilege on the cluster. No retry starts after a few seconds.

@@ -98,7 +98,7 @@ TEST_CASE("users follow planned failovers in both directions") {
 
 TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; ++calls) {
+    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "copied");
@@ -111,7 +111,7 @@ TEST_CASE("a deletion reaches the target, wherever the mirror that copied the it
 
 TEST_CASE("the opposite direction keeps an item that a killed mirror has not copied") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; ++calls) {
+    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "new");
