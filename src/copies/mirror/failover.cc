@@ -139,6 +139,8 @@ class Failover {
 
     Sites& sites_;
     MirrorConfig config_;
+    /// Stays set when a retry skips the users that the earlier run has copied.
+    const bool includes_users_ = config_.copies_users;
     Reader source_;
     Reader target_;
     bool can_fence_ = false;
@@ -305,7 +307,7 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
     }
     if (!can_fence_) co_return Result<void>();
     // After an error, a mirror with --users reports that it is paused.
-    if (config_.copies_users)
+    if (includes_users_)
         (void)co_await set_user_sync_paused(sites_.source, clusters_.target, false);
     co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
 }

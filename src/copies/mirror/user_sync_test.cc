@@ -96,6 +96,20 @@ TEST_CASE("users follow planned failovers in both directions") {
     CHECK_FALSE(two.has_said("the target keeps"));
 }
 
+TEST_CASE("a failover back resumes the copying of users even if it is retried") {
+    bool has_finished = false;
+    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 59)) {
+        CAPTURE(calls);
+        RolePair two;
+        two.create(two.east, "t");
+        two.run_process(two.east, two.west, fail_over_with_users);
+        has_finished = two.run_process(two.west, two.east, fail_over_with_users, calls);
+        two.run_process(two.west, two.east, fail_over_with_users);
+        two.add(two.east, "new");
+        REQUIRE(two.sync(two.east, two.west) == Values{"new"});
+    }
+}
+
 TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
     bool has_finished = false;
     for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
