@@ -17,7 +17,7 @@ namespace dlog::transfer {
 using Inventory = std::map<std::string, bool>;
 
 /// Adds the items of `source`, confirms those that `target` has, and drops those that neither has.
-/// Nothing is dropped in a part that is unset in `target`.
+/// If a field of `target` could not be read, the inventory keeps all items of that kind.
 [[nodiscard]] Inventory reconcile(Inventory inventory, ClusterState source, ClusterState target);
 
 /// Returns `target` without the items that the inventory lacks.
