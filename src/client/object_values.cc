@@ -85,15 +85,8 @@ port::Task<Result<SettingValues>> read_value_settings(Cluster* cluster, std::str
     }
     if (all.error().code != protocol::ErrorCode::kTopicAuthorizationFailed)
         co_return unexpected(all.error());
-    std::vector<std::string> names = {"model", "schema", "constraints"};
+    const std::vector<std::string> names = {"model", "schema", "constraints"};
     DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, topic, names, deadline));
-    if (values.empty()) {
-        // Below feature level 12, a node denies requests for the constraints setting, so retry
-        // without it.
-        names.pop_back();
-        DLOG_CO_TRY_ASSIGN(values,
-                           co_await describe_table_settings(*cluster, topic, names, deadline));
-    }
     if (values.empty()) co_return unexpected(all.error());
     co_return values;
 }

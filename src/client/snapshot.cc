@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/untimed_ranges.h"
 
 namespace dlog::client {
 
 namespace {
 
-constexpr std::int16_t kFirstVersionWithCuts = 3;
 /// The broker waits this long for leaders and coordinators, and then names the unavailable one.
 constexpr Duration kCutsWaitMax = seconds(2);
 /// A broker that takes this much longer may be down, so the request goes to another.
@@ -42,12 +40,10 @@ bool needs_new_snapshot(protocol::ErrorCode code) {
     return code == kSnapshotInGap || code == kSnapshotNotCovered;
 }
 
-/// Returns the time 0 and no ranges if the cluster assigns no timestamps.
 port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequest request,
                                       std::optional<NodeId> broker, Instant deadline) {
     auto connect = broker ? cluster.connection_to(*broker) : cluster.any_connection();
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection, co_await std::move(connect));
-    if (!has_cuts(*connection)) co_return Cuts{};
     Cuts cuts;
     for (const auto& topic : request.topics)
         cuts.ranges[topic.name].resize(topic.partitions.size());
@@ -68,8 +64,7 @@ port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequ
     const bool is_incomplete = std::ranges::any_of(cuts.ranges, [&](const auto& topic) {
         return std::ranges::any_of(topic.second, is_missing);
     });
-    if (!is_hybrid_time(response->snapshot_time) ||
-        (response->snapshot_time > 0 && is_incomplete)) {
+    if (!is_hybrid_time(response->snapshot_time) || response->snapshot_time == 0 || is_incomplete) {
         co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "ListRanges"});
     }
     cuts.snapshot = {.time = HybridTime(response->snapshot_time),
@@ -83,14 +78,13 @@ port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
                                    std::optional<Snapshot> snapshot, Instant deadline) {
     Backoff backoff(cluster.config(), cluster.random());
     std::optional<NodeId> broker;
-    for (int tries = 1; !snapshot || snapshot->time > HybridTime{}; ++tries) {
+    for (int tries = 1;; ++tries) {
         auto cuts =
             co_await request_cuts(cluster, cuts_request(topics, snapshot), broker, deadline);
         if (cuts && snapshot && cuts->snapshot.time != snapshot->time) {
             co_return unexpected(snapshot_error(
                 kSnapshotNotCovered, "no reachable node's clock has reached the snapshot"));
         }
-        if (cuts && cuts->snapshot.time == HybridTime{}) break;
         if (cuts) co_return cuts;
         const bool takes_another = !snapshot && needs_new_snapshot(cuts.error().code);
         if (!takes_another && !cuts.error().is_retriable()) co_return cuts;
@@ -105,9 +99,6 @@ port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
             broker = brokers[cluster.random().below(brokers.size())];
         }
     }
-    DLOG_CO_TRY_ASSIGN(TopicRanges ranges,
-                       co_await list_ranges(cluster, std::move(topics), deadline));
-    co_return Cuts{.snapshot = {}, .ranges = std::move(ranges)};
 }
 
 CutFilter filter_of(const RangeResponse& cut) {
@@ -119,8 +110,7 @@ CutFilter filter_of(const RangeResponse& cut) {
 }
 
 bool has_cuts(const Connection& connection) {
-    return connection.version_of<protocol::ListRangesRequest>().value_or(0) >=
-           kFirstVersionWithCuts;
+    return connection.version_of<protocol::ListRangesRequest>().has_value();
 }
 
 }  // namespace dlog::client

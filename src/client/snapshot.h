@@ -40,8 +40,7 @@ inline constexpr protocol::ErrorCode kSnapshotNotCovered =
 /// that was acknowledged before the call. It never waits for an open transaction. The markers of
 /// the visible transactions are below the high watermarks.
 ///
-/// A cluster below feature level 14 has no timestamps. The result then has the time 0, and ranges
-/// that end at the last stable offsets and divide no transaction.
+/// Fails with `ErrorKind::kUnsupported` on Apache Kafka.
 [[nodiscard]] port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
                                                  std::optional<Snapshot> snapshot,
                                                  Instant deadline);
@@ -49,7 +48,7 @@ inline constexpr protocol::ErrorCode kSnapshotNotCovered =
 /// Returns the filter with which a `Fetcher` reads `cut` under `Isolation::kReadCut`.
 [[nodiscard]] CutFilter filter_of(const RangeResponse& cut);
 
-/// Whether the broker's version can return and read cuts.
+/// Whether the broker can return and read cuts, which Apache Kafka cannot.
 [[nodiscard]] bool has_cuts(const Connection& connection);
 
 }  // namespace dlog::client

@@ -84,15 +84,15 @@ port::Task<Result<void>> raise_ends(Cluster& cluster, const TopicSizes* topics, 
     co_return {};
 }
 
-port::Task<Result<TopicRanges>> list_untorn(Cluster& cluster, TopicSizes topics,
-                                            Isolation isolation, Instant deadline) {
+}  // namespace
+
+port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster, TopicSizes topics,
+                                                    Instant deadline) {
     const Instant give_up = std::min(deadline, cluster.ports().clock.now() + kPatience);
     for (;;) {
         DLOG_CO_TRY_ASSIGN(TopicRanges ranges,
                            co_await query_ranges(cluster, {.topics = topics}, deadline));
-        if (isolation == Isolation::kReadUncommitted) {
-            DLOG_CO_TRY(co_await raise_ends(cluster, &topics, &ranges, deadline));
-        }
+        DLOG_CO_TRY(co_await raise_ends(cluster, &topics, &ranges, deadline));
         if (is_simple(ranges)) co_return ranges;
         // Query the partitions again: a transaction that had ended in one of them has by now at
         // least begun in all its other partitions.
@@ -114,8 +114,6 @@ port::Task<Result<TopicRanges>> list_untorn(Cluster& cluster, TopicSizes topics,
     }
 }
 
-}  // namespace
-
 std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRanges& seen) {
     std::map<std::int64_t, std::vector<Notice>> ended;
     for (Notice& one : list_told(seen, &RangeResponse::seen)) {
@@ -129,15 +127,6 @@ std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRange
         }
     }
     return std::nullopt;
-}
-
-port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics, Instant deadline) {
-    return list_untorn(cluster, std::move(topics), Isolation::kReadCommitted, deadline);
-}
-
-port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster, TopicSizes topics,
-                                                    Instant deadline) {
-    return list_untorn(cluster, std::move(topics), Isolation::kReadUncommitted, deadline);
 }
 
 }  // namespace dlog::client

@@ -1,5 +1,4 @@
-/// Ranges that divide no transaction, found without timestamps. This serves clusters below feature
-/// level 14, where `list_cuts` (snapshot.h) falls back to it.
+/// Ranges that divide no transaction, for backups that cannot use a snapshot (snapshot.h).
 #pragma once
 
 #include <optional>
@@ -9,15 +8,10 @@
 
 namespace dlog::client {
 
-/// Returns the committed offset range [`first`, `end`) of each partition. A transaction is inside
-/// the ranges of all its partitions or of none: this waits while its markers have reached only some
-/// of them. (Producers before Kafka 4.0 keep their epoch across transactions, so their transactions
-/// cannot be distinguished.)
-[[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
-                                                          Instant deadline);
-
-/// Like `list_ranges`, but each `end` is the high watermark. An open transaction therefore hides no
-/// other records, and a transaction's markers are inside all ranges or none.
+/// Returns the offset range [`first`, `end`) of each partition, up to its high watermark. A
+/// transaction's markers are inside all ranges or none: this waits while they have reached only
+/// some partitions. (Producers before Kafka 4.0 keep their epoch across transactions, so their
+/// transactions cannot be distinguished.)
 [[nodiscard]] port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster,
                                                                   TopicSizes topics,
                                                                   Instant deadline);

@@ -102,12 +102,6 @@ def test_an_alias_that_would_hide_an_outer_column_is_rejected():
         assert {statement: answer(sql, statement) for statement in expected} == expected
 
 
-def test_the_names_in_the_views_of_earlier_versions_remain_valid():
-    with Node() as node, connect(node) as sql:
-        sql.execute(TABLES)
-        assert answer(sql, 'SELECT "count_star()", s."max(n)" FROM (SELECT count(*), max(n) FROM a) s') == "3|10"
-
-
 @pytest.mark.full
 def test_the_expected_results_are_those_of_postgresql(postgres_path):
     with contextlib.closing(PostgreSql(postgres_path)) as server, server.connect() as peer:

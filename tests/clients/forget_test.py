@@ -45,14 +45,15 @@ def seeds_in(node: Node) -> set[bytes]:
     """The seeds from which the keys of the node's only encrypted topic are computed (docs/formats/keyring.md)."""
     (file,) = (node.data / "keyrings").glob("*.keyring")
     data = file.read_bytes()
-    assert data[:4] == b"DLK1"
+    assert data[:4] == b"DLK2"
     seeds, at = set(), 12
-    for _ in range(struct.unpack_from("<I", data, 8)[0]):
+    trees = struct.unpack_from("<I", data, 8)[0]
+    for _ in range(trees):
         destroyed, nodes = struct.unpack_from("<II", data, at + 40)
         at += 48 + 8 * destroyed
         seeds |= {data[at + 17 * i + 1 : at + 17 * (i + 1)] for i in range(nodes)}
         at += 17 * nodes
-    assert at == len(data)
+    assert data[at:] == bytes(4 * trees), "no key is only retired"
     return seeds
 
 
@@ -215,16 +216,3 @@ def test_forgetting_takes_the_right_to_delete_and_is_written_down(node):
     events = [json.loads(line) for line in lines if "ForgetKeys" in line and '"change"' in line]
     assert [event["outcome"] for event in events] == ["TOPIC_AUTHORIZATION_FAILED", "done"]
     assert events[-1]["resources"] == "topic:watched"
-
-
-def test_forget_fails_while_a_constraint_topic_has_hashes_of_an_earlier_version(tmp_path):
-    with Node(tmp_path) as node:
-        at = ("--bootstrap", node.bootstrap)
-        table = "CREATE TABLE t (id INT PRIMARY KEY, phone TEXT UNIQUE) WITH (encryption = 'per-key')"
-        done("sql", *at, "-c", table, "-c", "INSERT INTO t VALUES (1, '555')")
-        done("forget", "t", "--key", "1", *at)
-        produce(node.bootstrap, "t__constraints", [("t_phone_key " + "ab" * 12, "{}")])
-        failed = run("forget", "t", "--key", "1", *at)
-        assert failed.returncode == 1 and "t__constraints has hashes" in failed.stderr
-        done("sql", *at, "-c", "ALTER TABLE t DROP CONSTRAINT t_phone_key", "-c", "ALTER TABLE t ADD UNIQUE (phone)")
-        done("forget", "t", "--key", "1", *at)

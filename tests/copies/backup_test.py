@@ -376,10 +376,9 @@ def test_a_backup_without_a_snapshot_is_restored_by_record_time_and_can_be_conti
     dlog(node, "produce", "legacy", text="two\n")
     backup(node, "create", tmp_path, "legacy")
     (path,) = tmp_path.glob("backups/*")
-    manifest = json.loads(path.read_text()) | {"dlog_backup": 1}
+    manifest = json.loads(path.read_text()) | {"snapshot": 0}
     (partition,) = manifest["topics"][0]["partitions"]
-    del manifest["blake3"], manifest["snapshot"], partition["cut"], partition["commit_index"]
-    del partition["segments"][0]["compacted_end"]
+    del manifest["blake3"], partition["cut"], partition["commit_index"]
     path.write_bytes(with_checksum(json.dumps(manifest)[1:].encode()))
     assert "no commit timestamps" in restore_notes(node, tmp_path, "legacy", "--to", then, "--as", "legacy1")
     made = backup(node, "create", tmp_path, "legacy")
@@ -572,8 +571,8 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
     def flip(at: int):
         return lambda data: data[:at] + bytes([data[at] ^ 1]) + data[at + 1 :]
 
-    def newer(data: bytes) -> bytes:
-        return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 3', b'"dlog_backup": 4'))
+    def older(data: bytes) -> bytes:
+        return with_checksum(re.sub(rb'"dlog_backup": \d+', b'"dlog_backup": 3', data.split(b"\n", 2)[2]))
 
     cases = [
         (segment, flip(5000), "is corrupt: at byte 0"),
@@ -582,7 +581,7 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         (segment, lambda data: data[: len(data) // 2], "fewer than the expected"),
         (segment, lambda data: data + b"x", "more than the expected"),
         (manifest, flip(200), "checksum mismatch"),
-        (manifest, newer, "has format 4"),
+        (manifest, older, "has format 3"),
         (segment, None, "is missing"),
     ]
     copy = tmp_path / "copy"

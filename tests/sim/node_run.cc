@@ -151,7 +151,7 @@ class NodeLevel final : public Level {
                 const bool is_restarted = host.life() > 1 && clients_->may_upgrade;
                 const bool is_old = !clients_->is_upgraded && !is_restarted;
                 if (!is_old) new_programs_.insert(&host);
-                config.feature_level = is_old ? old_level() : metadata::kLatestFeatureLevel;
+                config.feature_level = is_old ? metadata::kLatestFeatureLevel : kNextFeatureLevel;
                 std::vector<CoreWatcher> watchers;
                 if (times_) watchers.push_back(std::bind_front(&TimeHistory::watch, &*times_));
                 return std::make_unique<BrokerProgram>(host, config, canary, std::move(watchers));
@@ -267,10 +267,6 @@ class NodeLevel final : public Level {
 
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
-    /// Transactions run through the upgrade that adds timestamps.
-    [[nodiscard]] std::int16_t old_level() const {
-        return applications_ ? metadata::kCommitTimesLevel - 1 : metadata::kFirstFeatureLevel;
-    }
     [[nodiscard]] port::Spawn& client_spawn() { return client_host_->ports().spawn; }
 
     /// Steps wall clocks in both directions, so that the cluster's time goes back too.

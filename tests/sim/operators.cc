@@ -111,7 +111,7 @@ Task<void> upgrade(Clients& clients) {
         protocol::UpdateFeaturesRequest request;
         request.timeout_ms = 5000;
         request.feature_updates.push_back({.feature = std::string(metadata::kFeatureName),
-                                           .max_version_level = metadata::kLatestFeatureLevel});
+                                           .max_version_level = kNextFeatureLevel});
         const auto reply = co_await Wire::call(wire, 1, std::move(request));
         const ErrorCode code = reply ? reply->message.error_code : ErrorCode::kRequestTimedOut;
         clients.is_upgraded = code == ErrorCode::kNone;

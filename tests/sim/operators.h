@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "clients.h"
+#include "metadata/features.h"
 #include "port/task.h"
 
 namespace dlog::simtest {
@@ -20,7 +21,10 @@ port::Task<void> move_partitions(Clients& clients, std::vector<Target>& targets,
 /// Retries until the reassignment is accepted.
 port::Task<void> reassign(Clients& clients, Target target, std::vector<std::int32_t> replicas);
 
-/// Upgrades the cluster to the newest feature level, once all nodes run a program that has it.
+/// The level of a simulated next release.
+inline constexpr std::int16_t kNextFeatureLevel = metadata::kLatestFeatureLevel + 1;
+
+/// Upgrades the cluster to `kNextFeatureLevel`, once all nodes run a program that has it.
 port::Task<void> upgrade(Clients& clients);
 
 }  // namespace dlog::simtest

@@ -258,7 +258,6 @@ void PlainTwin::check_count(const Partition& partition, Offset offset) {
 
 Task<void> PlainTwin::note_cut(PartitionPtr partition, Instant deadline) {
     partition::CommitTimes& times = partition->commit_times();
-    if (!times.clock().is_enabled()) co_return;
     const HybridTime time = times.clock().read();
     if (!co_await times.advance_to(time, deadline)) co_return;
     const auto cut = co_await times.find_cut(time);

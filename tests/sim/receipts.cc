@@ -170,8 +170,7 @@ Task<void> run_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPlan 
 Task<void> check_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPlan plan) {
     Holder self(clients, history, plan);
     // All faults have ended: whatever was acknowledged can be proven.
-    while (!history.values().empty() && clients.is_upgraded &&
-           !co_await prove(self, history.values().rbegin()->first)) {
+    while (!history.values().empty() && !co_await prove(self, history.values().rbegin()->first)) {
         co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
     proof::Frontier tree(proof::Hashing::kBlake3);

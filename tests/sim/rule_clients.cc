@@ -123,13 +123,6 @@ Task<void> watch_node_rules(Clients& clients, Rulebook& book, std::size_t node,
 Task<void> change_rules(Clients& clients, std::uint64_t seed) {
     Random random(seed);
     ++clients.busy_producers;
-    while (clients.is_producing && !clients.is_upgraded) {
-        co_await port::sleep_for(clients.ports.clock, kRetryPause);
-    }
-    if (!clients.is_upgraded) {
-        --clients.busy_producers;
-        co_return;
-    }
     Rulebook book{.known = std::vector<std::size_t>(clients.nodes.size())};
     for (const port::Endpoint& node : clients.nodes) book.nodes.push_back({node});
     std::vector<std::unique_ptr<Wire>> wires;

@@ -82,7 +82,7 @@ std::int64_t stable_end_of(const client::RangeResponse& cut) {
 Task<bool> StepSnapshotReader::read_once() {
     const std::set<std::uint64_t> required = steps_.known_commits();
     const auto cuts = co_await cuts_at(std::nullopt);
-    if (!cuts || cuts->snapshot.time == HybridTime{}) co_return false;
+    if (!cuts) co_return false;
     const auto tails = co_await read_tails(&*cuts);
     if (!tails) co_return false;
     check(*tails, required);
@@ -170,7 +170,6 @@ Task<void> read_step_snapshots(Clients& clients, StepHistory& steps, Application
 }
 
 Task<void> read_last_step_snapshot(Clients& clients, StepHistory& steps, ApplicationsPlan plan) {
-    if (!clients.is_upgraded) co_return;
     StepSnapshotReader reader(clients, steps, plan, plan.seed);
     while (!co_await reader.read_once()) {
         co_await port::sleep_for(clients.ports.clock, kShortRetryPause);

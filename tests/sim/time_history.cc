@@ -68,7 +68,7 @@ Task<void> TimeHistory::inspect(node::Core* core, PartitionPtr partition, Offset
         if (generation != partition->whole_log().generation) co_return;
         note_entries(log, storage::take_page(bytes).value());
     }
-    if (times.clock().is_enabled() && random->chance(1, 3)) {
+    if (random->chance(1, 3)) {
         co_await serve_read(core, partition, &log);
     }
     if (key.topic != steps_topic_) co_return;
@@ -144,12 +144,9 @@ void TimeHistory::note_batches(TimedLog& log, ByteView batches) {
 void TimeHistory::note_end(TimedLog& log, Part part) {
     const HybridTime time = part.marker.commit_time;
     if (part.marker.is_commit) {
-        // A commit that was decided before the upgrade has the time 0 or 1, by partition.
-        const HybridTime decided = time == HybridTime(1) ? HybridTime{} : time;
-        if (commit_times_.try_emplace(part.attempt, decided).first->second != decided) {
+        if (commit_times_.try_emplace(part.attempt, time).first->second != time) {
             history_.fail(log.name + ": a transaction's markers have different commit timestamps");
         }
-        if (decided == HybridTime{}) return;
         narrow(log, part.batches.back(), {.earliest = {}, .latest = time - 1},
                "a batch is not before its commit timestamp");
         narrow(log, part.marker_offset, {.earliest = time + 1},

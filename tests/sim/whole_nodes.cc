@@ -14,12 +14,6 @@ namespace dlog::simtest {
 
 using port::Task;
 
-namespace {
-
-constexpr Duration kUpgradeLook = milliseconds(50);
-
-}  // namespace
-
 BrokerProgram::BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary,
                              std::vector<CoreWatcher> watchers)
     : host_(host), config_(std::move(config)), watchers_(std::move(watchers)) {
@@ -129,15 +123,6 @@ Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t se
                         std::vector<Target>& targets) {
     Random random(seed);
     ++clients.busy_producers;
-    // Older programs do not know such topics.
-    const bool is_new_kind = planned.topic.replicas > 0;
-    while (is_new_kind && !clients.is_upgraded && clients.is_producing) {
-        co_await port::sleep_for(clients.ports.clock, kUpgradeLook);
-    }
-    if (is_new_kind && !clients.is_upgraded) {
-        --clients.busy_producers;
-        co_return;
-    }
     co_await make_topic(clients, planned.topic);
     for (std::int32_t at = 0; at < planned.topic.partitions; ++at) {
         Target target{.topic = planned.topic.name, .partition = at};

@@ -137,7 +137,7 @@ def test_series_that_differ_only_in_a_resource_attribute_stay_apart(node, instan
 
 
 @pytest.mark.full
-def test_a_topic_of_an_earlier_version_gets_the_new_columns_and_its_series_are_listed_exactly():
+def test_the_series_of_a_table_that_sql_fills_are_listed_exactly():
     with Node() as node, connect(node) as sql:
         sql.execute(
             "CREATE TABLE dlog_metrics (timestamp TIMESTAMPTZ, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN,"
@@ -165,11 +165,6 @@ def test_a_topic_of_an_earlier_version_gets_the_new_columns_and_its_series_are_l
         kept = {name for (name,) in sql.execute("SELECT name FROM dlog_metrics")}
         times.update({name: None for name in times.keys() - kept})
         check()
-        send(node, counter("late", point(NOW - 60, asInt=2), point(NOW, asInt=3)))
-        assert values(node, "late_total") == [5]
-        columns = [column.name for column in sql.execute("SELECT * FROM dlog_metrics LIMIT 0").description]
-        assert columns[-4:] == ["own", "histogram", "delta_id", "delta"]
-        assert "name,labels,timestamp" in dlog(node, "topic", "describe", "dlog_metrics")
 
 
 @pytest.mark.full
@@ -222,7 +217,6 @@ def test_a_total_that_may_lack_deleted_deltas_is_reported(tmp_path):
         for second in now - 2, now - 1:
             send(node, counter("paid", point(second, 1, asInt=5)))
         with connect(node) as sql:
-            # An older node ignores rows without a value, so it cannot misread a copy of the topic.
             stored = sql.execute("SELECT value, delta FROM dlog_metrics WHERE name = 'paid_total'").fetchall()
             assert stored == [(None, 5), (None, 5)]
         assert warnings("paid_total") == ""

@@ -64,20 +64,17 @@ std::vector<std::string> lines_in(std::string_view text) {
     return lines;
 }
 
-/// A server without conditions would accept a conditional DENY, and never apply it.
+/// Apache Kafka would accept a conditional DENY, and never apply it.
 port::Task<Result<void>> check_conditions_supported(Cluster& cluster, Instant deadline) {
-    constexpr std::int16_t kConditionsLevel = 17;  // metadata::kRulesLevel
     protocol::ApiVersionsRequest request;
     request.client_software_name = "dlog";
     request.client_software_version = "1";
     DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
     for (const auto& feature : answer->finalized_features) {
-        if (feature.name == "dlog.version" && feature.max_version_level >= kConditionsLevel)
-            co_return Result<void>();
+        if (feature.name == "dlog.version") co_return Result<void>();
     }
     co_return outcome(protocol::ErrorCode::kUnsupportedVersion,
-                      "An ACL with a condition needs a DLog cluster at feature level 17: upgrade "
-                      "all nodes, and run `dlog cluster upgrade`.");
+                      "An ACL with a condition needs a DLog cluster.");
 }
 
 port::Task<Result<void>> send_alteration(Cluster& cluster,

@@ -14,7 +14,6 @@
 #include "control/cluster_side.h"
 #include "control/controller.h"
 #include "control/internal_topic.h"
-#include "metadata/features.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
@@ -44,10 +43,6 @@ Duration lease_of(const Config& config) {
 
 bool is_lease(std::int64_t lease_ms) {
     return lease_ms >= 0 && lease_ms <= kLeaseMax.ms();
-}
-
-bool is_supported(const node::Core& core) {
-    return core.view->state().feature_level() >= metadata::kAutopilotLevel;
 }
 
 Task<void> collect_report(node::Core* home, NodeId node, Duration lease,
@@ -156,7 +151,7 @@ Task<void> Autopilot::run() {
     Instant last_round = clock.now();
     while (!core_.stopping.is_raised()) {
         const Config config = read_config(core_);
-        if (config.settings.mode == Mode::kOff || !is_supported(core_)) {
+        if (config.settings.mode == Mode::kOff) {
             reset();
             if (directed_.empty()) {
                 co_await woken_.wait();

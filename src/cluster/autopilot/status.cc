@@ -7,7 +7,6 @@
 #include "autopilot/autopilot.h"
 #include "base/json.h"
 #include "control/controller.h"
-#include "metadata/features.h"
 #include "metadata/topic_name.h"
 #include "node/log_replay.h"
 #include "node/singleton_leader.h"
@@ -88,9 +87,6 @@ Task<Status> describe(node::Core* core, access::Caller caller, std::int64_t deci
                                    "The number of decisions must be from 0 to " +
                                        std::to_string(planner::kShownDecisionsMax) + ".");
     }
-    std::string too_old =
-        metadata::feature_level_error(state, metadata::kAutopilotLevel, "The autopilot");
-    if (!too_old.empty()) co_return metadata::reject(ErrorCode::kUnsupportedVersion, too_old);
     co_return co_await node::on(core, &core->other(node::kControllerCore), [=](node::Core& home) {
         return describe_at_home(&home, decision_count);
     });

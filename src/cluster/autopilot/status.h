@@ -20,8 +20,7 @@ namespace dlog::autopilot {
 /// Requests the status from the controller, and up to `decision_count` decisions from the leader of
 /// their log. Callable on any core. Errors: kClusterAuthorizationFailed without Alter on the
 /// cluster, because decisions name all tenants' topics and users; kInvalidRequest for a count
-/// beyond `planner::kShownDecisionsMax`; kUnsupportedVersion below the feature level; and the
-/// retriable kNotController.
+/// beyond `planner::kShownDecisionsMax`; and the retriable kNotController.
 [[nodiscard]] port::Task<std::expected<planner::StatusEntries, metadata::Rejection>> describe(
     node::Core* core, access::Caller caller, std::int64_t decision_count);
 

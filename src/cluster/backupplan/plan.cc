@@ -7,8 +7,6 @@
 #include "base/assert.h"
 #include "base/json.h"
 #include "base/time_text.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/settings/backup_history.h"
 #include "protocol/record_variant.h"
 #include "protocol/writer.h"
@@ -120,12 +118,11 @@ void end_attempt(History& history, Outcome outcome, Timestamp now) {
     history.success_id = attempt.backup_id;
 }
 
-Status status_of(const Settings& settings, const History& history, const std::string& obstacle,
-                 Timestamp now) {
+Status status_of(const Settings& settings, const History& history, Timestamp now) {
     const Timestamp due = due_time(settings, history);
-    Status status{.is_overdue = now.ms > due.ms + settings.overdue_after.ms(), .problem = obstacle};
+    Status status{.is_overdue = now.ms > due.ms + settings.overdue_after.ms()};
     const auto last = std::ranges::find_if(history.attempts, has_ended);
-    if (obstacle.empty() && last != history.attempts.end() && !last->error.empty()) {
+    if (last != history.attempts.end() && !last->error.empty()) {
         status.problem = "The last scheduled backup, on node " + std::to_string(last->node_id) +
                          (last->is_success ? ", succeeded, but " : ", failed: ") + last->error;
     }
@@ -138,7 +135,7 @@ Status status_of(const Settings& settings, const History& history, const std::st
         }
         status.problem = "The backup of " + utc_text(due) + " is overdue. " + status.problem;
     }
-    const bool has_next = obstacle.empty() && !is_running(history);
+    const bool has_next = !is_running(history);
     status.json = json_object(
         {{"destination", json_string(settings.url)},
          {"schedule", json_string(settings.schedule.text())},
@@ -154,9 +151,7 @@ Status status_of(const Settings& settings, const History& history, const std::st
 }
 
 Status status_of(const Settings& settings, const metadata::State& state, Timestamp now) {
-    return status_of(
-        settings, read_history(state),
-        metadata::feature_level_error(state, metadata::kAutopilotLevel, "A scheduled backup"), now);
+    return status_of(settings, read_history(state), now);
 }
 
 }  // namespace dlog::backupplan

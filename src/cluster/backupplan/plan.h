@@ -70,9 +70,7 @@ struct Status {
     std::string json = {};
 };
 
-/// `obstacle` is the reason why no attempt can start, or empty.
-[[nodiscard]] Status status_of(const Settings& settings, const History& history,
-                               const std::string& obstacle, Timestamp now);
+[[nodiscard]] Status status_of(const Settings& settings, const History& history, Timestamp now);
 [[nodiscard]] Status status_of(const Settings& settings, const metadata::State& state,
                                Timestamp now);
 

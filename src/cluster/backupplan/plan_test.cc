@@ -31,7 +31,7 @@ struct Planned {
         return next_run(settings, history, at_minute(minute)).ms / 60'000;
     }
     [[nodiscard]] Status status(std::int64_t minute) const {
-        return status_of(settings, history, "", at_minute(minute));
+        return status_of(settings, history, at_minute(minute));
     }
 
     Settings settings{

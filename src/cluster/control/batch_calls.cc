@@ -60,8 +60,7 @@ port::Task<void> append_called_batch(node::Core* core, LocalAppend append,
                .first_offset = done.first.value,
                .leader_epoch = done.epoch.value,
                .time = done.time.value,
-               .log_append_time_ms = done.log_append_time.ms,
-               .is_visible = done.is_visible};
+               .log_append_time_ms = done.log_append_time.ms};
 }
 
 }  // namespace
@@ -94,8 +93,7 @@ port::Task<std::vector<node::InternalAppended>> append_on_node(
                            .first = Offset(result.first_offset),
                            .epoch = LeaderEpoch(result.leader_epoch),
                            .time = HybridTime(result.time),
-                           .log_append_time = Timestamp{result.log_append_time_ms},
-                           .is_visible = result.is_visible});
+                           .log_append_time = Timestamp{result.log_append_time_ms}});
     }
     co_return results;
 }

@@ -1,5 +1,5 @@
 /// Internal appends to the partitions of another node. Unlike a Produce request, this RPC carries
-/// timestamps in both directions, and only nodes can send it. It needs feature level 14.
+/// timestamps in both directions, and only nodes can send it.
 #pragma once
 
 #include <optional>

@@ -197,10 +197,6 @@ Task<CatalogReply> call_until_decided(node::Core* core, ByteView request, Instan
                                   .call(*leader, replicas::kCatalogCall, Buffer::copy_of(request),
                                         std::min(deadline, clock.now() + kCatalogCallTimeout));
             if (body) reply = replicas::decode_body<CatalogReply>(body->view());
-            if (!body && body.error() == peers::CallError::kUnknownKind) {
-                co_return catalog_reply(
-                    {ErrorCode::kUnsupportedVersion, "The controller runs an older release."});
-            }
         }
         if (!reply || is_retriable(*reply)) continue;
         const Offset end(reply->offset);
@@ -318,9 +314,7 @@ Task<bool> catch_up_until(node::Core* home, HybridTime time, Instant deadline) {
     CatchUpCall call;
     call.time = time.value;
     call.node_id = home->config.node_id.value;
-    const ErrorCode code = (co_await call_controller(home, call, deadline)).error_code;
-    // A cluster with a node of an older release has no catalog yet.
-    co_return code == ErrorCode::kNone || code == ErrorCode::kUnsupportedVersion;
+    co_return (co_await call_controller(home, call, deadline)).error_code == ErrorCode::kNone;
 }
 
 Task<std::optional<Buffer>> serve_catalog_call(node::Core& core, Buffer request) {

@@ -42,10 +42,10 @@ namespace dlog::control {
                                                            Instant deadline);
 
 /// Returns true once all cores of this node have every change of the catalog that was committed
-/// before the call, or false at the deadline. It writes nothing, and works at any feature level.
+/// before the call, or false at the deadline. It writes nothing.
 [[nodiscard]] port::Task<bool> catch_up_with_controller(node::Core* home, Instant deadline);
 /// Also ensures that each change that this node still lacks is stamped above `time`, even after a
-/// controller failover. A controller that does not support feature level 16 ignores `time`.
+/// controller failover.
 [[nodiscard]] port::Task<bool> catch_up_until(node::Core* home, HybridTime time, Instant deadline);
 
 /// The RPC handler. Returns nullopt to reject the request.

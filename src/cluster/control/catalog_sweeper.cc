@@ -7,7 +7,6 @@
 #include "control/catalog_calls.h"
 #include "control/controller.h"
 #include "metadata/catalog/sweep.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/disk_reserve.h"
 #include "node/metric_sums.h"
@@ -62,12 +61,9 @@ Task<void> CatalogSweeper::run(CatalogSweeper* self) {
     Instant next_sweep = kNever;
     while (co_await core.stopping.pause_for(clock, kSweepPause)) {
         const bool has_changes = std::exchange(self->has_changes_, false);
-        Instant next = kNever;
-        if (core.view->state().feature_level() >= metadata::kCatalogLevel) {
-            if (has_changes || clock.now() >= next_sweep) next_sweep = co_await self->sweep();
-            self->may_free_space_ = self->may_free_space_ || has_changes;
-            next = std::min(next_sweep, co_await self->free_space());
-        }
+        if (has_changes || clock.now() >= next_sweep) next_sweep = co_await self->sweep();
+        self->may_free_space_ = self->may_free_space_ || has_changes;
+        const Instant next = std::min(next_sweep, co_await self->free_space());
         if (self->has_changes_ || core.stopping.is_raised()) continue;
         if (next == kNever) {
             co_await self->woken_.wait();

@@ -16,7 +16,6 @@
 #include "control/unclean_recovery.h"
 #include "metadata/acls.h"
 #include "metadata/catalog/former_names.h"
-#include "metadata/features.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
@@ -522,9 +521,7 @@ auto Controller::decide_and_commit(Decide decide, bool is_large, HybridTime* now
     -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>> {
     const Instant deadline = core_.ports.clock.now() + kChangePatience;
     co_await begin_change(deadline);
-    if (now != nullptr && state().feature_level() >= metadata::kCatalogLevel) {
-        *now = core_.shard.hybrid_clock().stamp();
-    }
+    if (now != nullptr) *now = core_.shard.hybrid_clock().stamp();
     // Keep the metadata snapshot alive, since the settings refer to it. It is still null while the
     // first nodes of a new cluster register.
     const node::MetadataPtr view = view_;

@@ -8,7 +8,6 @@
 #include "base/result.h"
 #include "control/controller.h"
 #include "control/unclean_recovery.h"
-#include "metadata/features.h"
 #include "metadata/log_replayer.h"
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
@@ -41,6 +40,7 @@ constexpr std::int32_t kSkippedProducerIds = 1 << 26;
 constexpr Duration kRescueRetryPause = milliseconds(50);
 
 Task<RecoveryResult<node::DataDirectory>> open_dir(port::Ports ports, std::string data_dir) {
+    DLOG_CO_TRY(co_await node::check_data_format(&ports.disk, data_dir));
     const std::string path = data_dir + "/meta";
     const auto bytes = co_await port::read_file(ports.disk, path, kMetaBytesMax);
     if (!bytes) {
@@ -135,11 +135,6 @@ Task<RecoveryResult<void>> survey_logs(partition::Shard* shard, DirectorySurvey*
         co_return unexpected(unreadable + folded.error() + ". Choose another node.");
     }
     const metadata::State& state = fold.state();
-    if (state.feature_level() < metadata::kCopiesLevel) {
-        co_return unexpected(
-            "Unclean recovery needs feature level " + std::to_string(metadata::kCopiesLevel) +
-            ", but the cluster is at level " + std::to_string(state.feature_level()) + ".");
-    }
     survey->metadata_end = (*log)->log_end_offset();
     survey->metadata_epoch = (*log)->epoch_of(survey->metadata_end - 1);
     for (const auto& [id, node] : state.nodes()) survey->nodes.push_back(id);

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "control/cluster_side.h"
 #include "control/orphan_files.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"
@@ -160,12 +159,6 @@ port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* cha
 void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
                const std::vector<coordination::DeletedTopic>& deleted_topics) {
     core.view = std::move(next);
-    if (core.view->state().feature_level() >= metadata::kCommitTimesLevel) {
-        core.shard.hybrid_clock().enable();
-    }
-    if (core.view->state().feature_level() >= metadata::kTiersLevel) {
-        core.shard.enable_install_state();
-    }
     for (const Place& place : changes.reconfigured) {
         core.shard.set_config(place.topic->topic->id, PartitionId(place.partition),
                               place.topic->log_config);

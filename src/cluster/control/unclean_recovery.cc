@@ -10,7 +10,6 @@
 #include "consensus/raft/unclean_recovery_rules.h"
 #include "control/controller.h"
 #include "control/replica_survey.h"
-#include "metadata/features.h"
 #include "metadata/recovery/unclean_recovery.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -88,14 +87,6 @@ class Attempt {
     Task<metadata::RescuePartitions> plan() {
         find_cases();
         metadata::RescuePartitions wanted;
-        // Older nodes do not support the survey RPC.
-        const std::string too_old = metadata::feature_level_error(
-            view_->state(), metadata::kCopiesLevel, "Unclean recovery");
-        if (!too_old.empty()) {
-            for (const Case& one : std::exchange(cases_, {})) {
-                outcomes[one.outcome].rejection = {ErrorCode::kInvalidUpdateVersion, too_old};
-            }
-        }
         if (cases_.empty()) co_return wanted;
         std::vector<raft::GroupId> groups;
         for (const Case& one : cases_) groups.push_back(one.group());

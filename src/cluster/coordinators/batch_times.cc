@@ -110,7 +110,7 @@ Task<std::optional<HybridTime>> latest_batch_time(
         bool are_known = true;
         std::vector<LogPlace> places;
         for (const auto& [added, numbers] : partitions) {
-            const node::TopicView* const topic = find_added_topic(*home->view, added);
+            const node::TopicView* const topic = home->view->find(added.id);
             for (const std::int32_t number : numbers) {
                 const bool is_known = topic != nullptr && topic->has(number);
                 if (is_known) places.push_back({topic->topic->id, PartitionId(number)});

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "coordination/group/input.h"
-#include "metadata/features.h"
 #include "metadata/group_config.h"
 #include "node/metadata_snapshot.h"
 
@@ -70,7 +69,6 @@ class SnapshotTopics final : public coordination::Topics {
                  .name = topic->topic->name,
                  .partition_count = topic->partition_count(),
                  .ranges = topic->ranges.get()};
-        if (view_.state().feature_level() < metadata::kCatalogLevel) return true;
         found.version = topic->topic->catalog.current.version;
         found.named_version = named_version(topic->topic->catalog);
         return true;

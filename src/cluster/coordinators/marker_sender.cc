@@ -65,7 +65,7 @@ void MarkerSender::add(const LedPartition& led, Ended ended) {
 }
 
 bool MarkerSender::is_needed(Marker& marker) const {
-    const node::TopicView* const topic = find_added_topic(*core_.view, *marker.added);
+    const node::TopicView* const topic = core_.view->find(marker.added->id);
     const bool is_known = topic != nullptr && topic->has(marker.partition.value);
     marker.topic = is_known ? topic->topic->id : TopicId{};
     return is_known || core_.ports.clock.now() < marker.of->began + kNewsPatience;

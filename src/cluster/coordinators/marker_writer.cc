@@ -35,16 +35,6 @@ bool is_late(const partition::Partition& log, const PlacedMarker& one) {
            log.has_open_transaction(one.marker.producer_id, one.marker.producer_epoch);
 }
 
-/// A commit that was decided below feature level 14 has no timestamp, and some of its markers may
-/// precede every snapshot. The later ones get the earliest timestamp, so that it is seen whole.
-record::EndMarker with_commit_time(node::Core& owner, const PlacedMarker& one) {
-    record::EndMarker marker = one.marker;
-    if (marker.is_commit && one.is_from_coordinator && owner.shard.hybrid_clock().is_enabled()) {
-        marker.commit_time = std::max(marker.commit_time, HybridTime(1));
-    }
-    return marker;
-}
-
 /// The group coordinator writes this marker, and applies or drops the transaction's offsets.
 Task<ErrorCode> end_offsets(node::Core* owner, const PlacedMarker* one) {
     const GroupResult answer = co_await owner->part<Groups>().ask(
@@ -72,7 +62,7 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
         one->marker.producer_epoch);
     if (topic->topic->name == kOffsetsTopicName) co_return co_await end_offsets(owner, one);
     const Timestamp now = owner->ports.clock.wall_now();
-    const record::EndMarker marker = with_commit_time(*owner, *one);
+    const record::EndMarker& marker = one->marker;
     const auto admitted =
         log->append(record::build_end_marker(marker, now), now, nullptr, marker.commit_time);
     if (!admitted) co_return node::error_code_of(admitted.error());

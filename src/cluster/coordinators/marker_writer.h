@@ -23,8 +23,6 @@ struct PlacedMarker {
     record::EndMarker marker;
     /// Kafka's transaction.version of the producer.
     std::int16_t version = 0;
-    /// False for a marker from an administrator's WriteTxnMarkers request.
-    bool is_from_coordinator = true;
 };
 
 /// Writes all markers concurrently, each on its partition's core, and waits until they commit or

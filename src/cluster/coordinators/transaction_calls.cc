@@ -50,21 +50,6 @@ Task<std::optional<Buffer>> serve_stage_call(node::Core* core, StageCall call) {
 
 }  // namespace
 
-const node::TopicView* find_added_topic(const node::MetadataSnapshot& view,
-                                        const coordination::transaction::Topic& topic) {
-    if (!topic.id.is_zero()) return view.find(topic.id);
-    // It was added below feature level 15, when names were unique and never changed.
-    const auto is_original = [&](const node::TopicView& one) {
-        return one.first_name() == topic.name && one.topic->catalog.created_at == HybridTime{};
-    };
-    const node::TopicView* const named = view.find(topic.name);
-    if (named != nullptr && is_original(*named)) return named;
-    for (const auto& [id, other] : view.topics()) {
-        if (is_original(*other)) return other.get();
-    }
-    return named;
-}
-
 Task<std::vector<std::optional<NodeId>>> find_leaders(node::Core* core,
                                                       std::vector<LogPlace> places) {
     std::vector<std::optional<NodeId>> leaders(places.size(), core->config.node_id);

@@ -21,10 +21,6 @@ struct TopicView;
 
 namespace dlog::coordinators {
 
-/// Returns a transaction's topic under its current name, or null if this node does not know it.
-[[nodiscard]] const node::TopicView* find_added_topic(
-    const node::MetadataSnapshot& view, const coordination::transaction::Topic& topic);
-
 struct LogPlace {
     TopicId topic;
     PartitionId partition;

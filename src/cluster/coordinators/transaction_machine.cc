@@ -9,7 +9,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "coordinators/transactions.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "partition/hybrid_clock.h"
 #include "replicas/cluster.h"
@@ -82,14 +81,12 @@ TransactionMachine::Effects TransactionMachine::tick() {
             report.nodes[node] = {
                 .liveness = peer.is_supported || !may_suspect ? Liveness::kUp : silent,
                 .incarnation =
-                    std::max(peer.incarnation, static_cast<std::uint64_t>(registered.epoch.value)),
-                .has_incarnation_in_ids = registered.feature_level >= metadata::kSqlOwnersLevel};
+                    std::max(peer.incarnation, static_cast<std::uint64_t>(registered.epoch.value))};
         }
     }
     report.nodes[core_.config.node_id] = {
         .liveness = Liveness::kUp,
-        .incarnation = static_cast<std::uint64_t>(core_.shared.dir.meta.epoch.value),
-        .has_incarnation_in_ids = true};
+        .incarnation = static_cast<std::uint64_t>(core_.shared.dir.meta.epoch.value)};
     for (const auto& [id, change] : core_.view->state().pending_changes()) {
         report.pinned_ids.insert(change->committer.transactional_id);
     }

@@ -10,8 +10,6 @@
 #include "coordinators/partition_of.h"
 #include "coordinators/state_topic.h"
 #include "coordinators/transaction_calls.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -159,12 +157,6 @@ Task<TransactionResult> call_transaction(node::Core* home, std::string_view tran
 }
 
 Task<ErrorCode> ensure_transactions_topic(node::Core& home) {
-    const std::string fault = metadata::feature_level_error(
-        home.view->state(), metadata::kTransactionsLevel, "A transactional producer");
-    if (!fault.empty()) {
-        home.ports.log.warn("rejected a transactional producer", {{"reason", fault}});
-        co_return ErrorCode::kUnsupportedVersion;
-    }
     co_return co_await ensure_state_topic(
         home, {.name = kTransactionsTopicName,
                .partitions = home.config.transactions_topic_partitions,

@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "control/catalog_calls.h"
 #include "definitions/barrier.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "partition/hybrid_clock.h"
@@ -155,8 +154,7 @@ node::TopicViewPtr with_pending_rules(const node::MetadataSnapshot& view, TopicI
     // The controller has validated the settings.
     next->value_rules = metadata::value_rules_of(pending->next.configs).value_or(std::nullopt);
     next->is_validated = metadata::is_validated(pending->next.configs);
-    if (view.state().feature_level() >= metadata::kRulesLevel)
-        next->rules = metadata::topic_rules_of(pending->next.configs);
+    next->rules = metadata::topic_rules_of(pending->next.configs);
     return next;
 }
 

@@ -49,8 +49,7 @@ class LeaderChecks final : public node::Part {
 
     /// Returns nullopt if the core does not know the topic.
     [[nodiscard]] std::optional<KnownDefinition> known(const partition::Partition& log);
-    /// False in a standalone node, which is its own controller. The feature level does not matter,
-    /// because its upgrade may be among the missed changes.
+    /// False in a standalone node, which is its own controller.
     [[nodiscard]] bool can_miss_changes() const;
     [[nodiscard]] Verdict count(Verdict verdict);
     [[nodiscard]] Epochs find_new_leaders(const std::set<TopicId>& topics);

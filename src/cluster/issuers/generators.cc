@@ -48,7 +48,7 @@ port::Task<Outcome<std::int64_t>> Generators::generate_here(RangeRequest request
     };
     partition::HybridClock& clock = core_.shard.hybrid_clock();
     // A starting node has no physical time until it has heard from a peer.
-    if (!clock.is_enabled() || clock.physical() == HybridTime{})
+    if (clock.physical() == HybridTime{})
         co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
     if (auto unique = check_generator_id(); !unique) co_return reject(std::move(unique).error());
     if (generators_.empty()) co_await start_generators();

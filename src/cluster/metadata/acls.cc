@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "access/rule_input.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -25,10 +23,8 @@ std::expected<access::Rule, std::string> check(const CreateAcls::Creation& creat
 }
 
 /// Replay does not check this, so that it never drops a DENY.
-Rejection check_new_condition(const State& state, const access::Rule& rule) {
+Rejection check_new_condition(const access::Rule& rule) {
     if (!rule.is_conditional()) return {};
-    std::string fault = feature_level_error(state, kRulesLevel, "An ACL with a condition");
-    if (!fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     const auto checked = access::check_condition(rule);
     if (checked) return {};
     return {ErrorCode::kInvalidRequest, "The ACL is rejected: " + checked.error() + "."};
@@ -44,21 +40,18 @@ Rejection reject_too_many() {
 
 Decision<CreateAclsReply> decide(const State& state, const CreateAcls& request) {
     Decision<CreateAclsReply> decision;
-    const std::string fault = feature_level_error(state, kAccessLevel, "An ACL");
     access::Rules rules = state.rules();
     for (const CreateAcls::Creation& creation : request.creations) {
         Rejection& rejection = decision.reply.emplace_back();
         const auto rule = check(creation);
-        if (!fault.empty()) {
-            rejection = {ErrorCode::kUnsupportedVersion, fault};
-        } else if (!rule) {
+        if (!rule) {
             rejection = {ErrorCode::kInvalidRequest, rule.error()};
         } else if (rules.contains(*rule)) {
             continue;
         } else if (decision.records.size() == kAclsPerRequestMax) {
             rejection = reject_too_many();
         } else {
-            rejection = check_new_condition(state, *rule);
+            rejection = check_new_condition(*rule);
             if (rejection.code != ErrorCode::kNone) continue;
             rules.add(*rule);
             decision.records.emplace_back(acl_record(*rule));

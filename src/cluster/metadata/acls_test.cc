@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "metadata/features.h"
 #include "metadata/testing_cluster.h"
 
 namespace dlog::metadata {
@@ -83,27 +82,15 @@ TEST_CASE("one request changes no more rules than Kafka lets it") {
     CHECK(cluster.state.rules().size() == kAclsPerRequestMax + 1);
 }
 
-TEST_CASE("a condition must be valid, and needs its feature level") {
+TEST_CASE("a condition must be valid") {
     auto creation = reading("a");
     creation.names.host = "if user.name == 'ann'";
-    TestCluster older;
-    CHECK(older.add_node(1, {}, kRulesLevel - 1).code == ErrorCode::kNone);
-    CHECK(older.ask(CreateAcls{{creation}})[0].code == ErrorCode::kUnsupportedVersion);
     TestCluster cluster;
     cluster.add_nodes(1, 1);
     CHECK(cluster.ask(CreateAcls{{creation}})[0].code == ErrorCode::kNone);
     creation.names.host = "if user.team == 'pay'";
     CHECK(cluster.ask(CreateAcls{{creation}})[0].message.contains("user.claims.NAME"));
     CHECK(cluster.state.rules().size() == 1);
-}
-
-TEST_CASE("a cluster with older nodes takes no rules") {
-    TestCluster cluster;
-    CHECK(cluster.add_node(1, {}, kAccessLevel - 1).code == ErrorCode::kNone);
-    const Rejection rejection = cluster.ask(CreateAcls{{reading("a")}})[0];
-    CHECK(rejection.code == ErrorCode::kUnsupportedVersion);
-    CHECK(rejection.message.contains("dlog cluster upgrade"));
-    CHECK(cluster.state.rules().size() == 0);
 }
 
 }  // namespace

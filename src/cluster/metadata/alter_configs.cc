@@ -16,18 +16,16 @@
 #include "metadata/catalog/history.h"
 #include "metadata/controller.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
 #include "metadata/group_config.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
-#include "metadata/nodes.h"
 #include "metadata/pipeline_settings.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
 #include "metadata/settings/external_settings.h"
-#include "metadata/settings/gated_settings.h"
+#include "metadata/settings/query_settings.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/sign_outs.h"
@@ -194,7 +192,8 @@ class ConfigAlteration {
             case ConfigResource::kCaller:
                 if (resource.changes.size() != 1 || resource.changes[0].name != kSignOutSetting)
                     break;
-                return sign_out(state_, resource.name, rules_.now, records_);
+                sign_out(state_, resource.name, rules_.now, records_);
+                return {};
             case ConfigResource::kTenant:
                 // Other changes of the request would be decided on a state that lacks this one.
                 if (replaces_all_ || !is_single_)
@@ -230,7 +229,7 @@ class ConfigAlteration {
         DLOG_TRY(check_may_change_copy(author_, topic.configs, *next));
         auto valid = keep_hash_ranges(topic, *next);
         if (valid) valid = check_topic_configs(*next, broker);
-        if (valid) valid = change_tiering(state_, author_, &topic.configs, *next, broker);
+        if (valid) valid = change_tiering(author_, &topic.configs, *next, broker);
         if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
         if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);
             !check) {
@@ -239,29 +238,17 @@ class ConfigAlteration {
         if (auto check = check_new_quorum(topic.configs, *next, smallest_factor(topic)); !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
-        if (sets_unclean_election(*next)) {
-            std::string fault =
-                feature_level_error(state_, kCopiesLevel, "An unclean leader election");
-            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
-        }
         if (auto check = check_internal_topic(topic.catalog.current.name, *next, broker); !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_immutable(topic.configs, *next); !check) {
             return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
-        if (!mirror_source_of(*next).empty()) {
-            std::string fault =
-                feature_level_error(state_, kCopiesLevel, "Configuration mirror.source");
-            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
-        }
-        std::string reason = fault_of_new_settings(state_, topic.configs, *next);
-        if (reason.empty()) reason = fault_of_new_checks(topic.configs, *next);
+        std::string reason = fault_of_checks(*next);
         if (reason.empty()) reason = fault_of_rule_columns(topic.configs, *next);
-        if (reason.empty()) reason = fault_of_replaced_query(state_, author_, topic.configs, *next);
+        if (reason.empty()) reason = fault_of_replaced_query(author_, topic.configs, *next);
         if (reason.empty()) {
-            reason =
-                fault_of_keyed_partitions(state_, topic.configs, *next, topic.partitions.size());
+            reason = fault_of_keyed_partitions(*next, topic.partitions.size());
         }
         if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));
         return next;
@@ -295,7 +282,7 @@ class ConfigAlteration {
         });
         keep_origin(now, next);
         DLOG_TRY(record_pipeline_owner(author_, now, next));
-        return record_authors(state_, author_, now, next);
+        return record_authors(author_, now, next);
     }
 
     std::expected<void, Rejection> alter_topic(const AlteredResource& resource) {
@@ -318,7 +305,7 @@ class ConfigAlteration {
         record_difference(topic->configs, next, [&](const std::string& name, const auto&) {
             is_redefined = is_redefined || is_definition_setting(name);
         });
-        if (is_redefined && state_.feature_level() >= kCatalogLevel) {
+        if (is_redefined) {
             NextVersionRecord record;
             record.topic_id = topic->id;
             record.time = std::max(now_, topic->catalog.current.time + 1).value;
@@ -341,11 +328,9 @@ class ConfigAlteration {
         const auto known = now.find(kSiteLeaseSetting);
         if (known != now.end() && replaces_all_) next.insert(*known);
         if (known != now.end() || !next.contains(kSiteLeaseSetting)) return {};
-        std::string fault = target == kEveryNode
-                                ? feature_level_error(state_, kAutopilotLevel, "Automatic failover")
-                                : "Configuration mirror.site.lease cannot be set for one node.";
-        if (!fault.empty()) return reject(ErrorCode::kInvalidRequest, std::move(fault));
-        return {};
+        if (target == kEveryNode) return {};
+        return reject(ErrorCode::kInvalidRequest,
+                      "Configuration mirror.site.lease cannot be set for one node.");
     }
 
     std::expected<void, Rejection> alter_broker(const AlteredResource& resource) {
@@ -425,12 +410,7 @@ class ConfigAlteration {
         if (auto valid = parse_subscription(next); !valid) {
             return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
         }
-        if (is_new) {
-            std::string fault =
-                feature_level_error(state_, kCoordinationLevel, "A client metrics subscription");
-            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
-            ++new_subscriptions_;
-        }
+        if (is_new) ++new_subscriptions_;
         record_difference(now, next, [&](const std::string& name, auto value) {
             records_.emplace_back(ClientMetricsRecord{
                 .subscription = resource.name, .name = name, .value = std::move(value)});
@@ -531,9 +511,7 @@ class ConfigAlteration {
         if (target != kEveryNode)
             return std::unexpected(name +
                                    " applies to the cluster: set it for the default broker.");
-        std::string fault = feature_level_error(state_, kAutopilotLevel, "The autopilot");
-        if (fault.empty()) return {};
-        return std::unexpected(std::move(fault));
+        return {};
     }
 
     /// Returns true for a likely typo: a name within two edits of a dynamic setting.

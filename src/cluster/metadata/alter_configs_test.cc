@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include "metadata/features.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
 
@@ -262,9 +261,6 @@ TEST_CASE(
 
 TEST_CASE("roles are altered as settings, one change at a time") {
     Cluster cluster;
-    FeatureLevelRecord level;
-    level.level = kLatestFeatureLevel;
-    cluster.apply({level});
     const auto alter = [&](std::vector<ConfigChange> changes, bool replaces_all = false) {
         return cluster.alter(ConfigResource::kRole, "analyst", std::move(changes), replaces_all)
             .code;

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "metadata/features.h"
 #include "metadata/state.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -70,8 +69,8 @@ std::string Author::principal() const {
     return caller->principal.text();
 }
 
-std::expected<void, std::string> record_authors(const State& state, const Author& author,
-                                                const ConfigMap& present, ConfigMap& next) {
+std::expected<void, std::string> record_authors(const Author& author, const ConfigMap& present,
+                                                ConfigMap& next) {
     const std::string name(schema::kAuthorsSetting);
     const std::string_view stored = setting_or_empty(present, name);
     const std::string_view given = setting_or_empty(next, name);
@@ -99,7 +98,7 @@ std::expected<void, std::string> record_authors(const State& state, const Author
             "Configuration sql.authors would exceed 32767 bytes: the topic has too many column "
             "defaults, or their authors are in too many groups.");
     next.erase(name);
-    if (!text.empty() && state.feature_level() >= kAuthorsLevel) next[name] = std::move(text);
+    if (!text.empty()) next[name] = std::move(text);
     return {};
 }
 

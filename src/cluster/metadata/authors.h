@@ -34,8 +34,7 @@ struct Author {
 /// who alters the table. A definition that the request attributes to another user never has the
 /// requesting user as its only author. If `next` lacks the setting, the requesting user becomes the
 /// author of all definitions.
-[[nodiscard]] std::expected<void, std::string> record_authors(const State& state,
-                                                              const Author& author,
+[[nodiscard]] std::expected<void, std::string> record_authors(const Author& author,
                                                               const ConfigMap& present,
                                                               ConfigMap& next);
 

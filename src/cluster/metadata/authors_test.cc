@@ -16,8 +16,8 @@ namespace {
 using schema::Authors;
 
 struct AuthoredTopic : TestCluster {
-    explicit AuthoredTopic(std::int16_t level = kAuthorsLevel) {
-        add_node(1, "", level);
+    AuthoredTopic() {
+        add_node(1);
         REQUIRE(create("t", 1, 1).code == protocol::ErrorCode::kNone);
         alter(bob, {{.name = "schema", .value = "a INT DEFAULT 1"}});
     }
@@ -91,10 +91,6 @@ TEST_CASE_FIXTURE(AuthoredTopic,
           Authors{"unknown"});
     alter(root, {{.name = "sql.authors", .operation = ConfigOperation::kDelete}});
     CHECK(authors_of("3") == Authors{root.user});
-}
-
-TEST_CASE("authors are not recorded while a node may not know the setting") {
-    CHECK_FALSE(AuthoredTopic(kAuthorsLevel - 1).state.topic("t")->configs.contains("sql.authors"));
 }
 
 }  // namespace

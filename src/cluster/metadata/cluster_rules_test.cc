@@ -14,32 +14,6 @@ namespace {
 
 using protocol::ErrorCode;
 
-TEST_CASE("records that an earlier program wrote are read: nodes alone, partitions with a leader") {
-    const std::vector<std::uint8_t> node{1, 0, 0, 0, 0, 1, 0, 0, 0, 5, 2, 'h', 0, 0, 0x23, 0x84, 0};
-    std::vector<std::uint8_t> topic{2, 0, 2, 't'};
-    std::vector<std::uint8_t> partition{3, 0};
-    for (auto* bytes : {&topic, &partition}) {
-        bytes->insert(bytes->end(), 15, 0);
-        bytes->push_back(9);
-    }
-    topic.push_back(0);
-    for (const std::uint8_t byte : {0, 0, 0, 0, 0, 0, 0, 1, 2, 0, 0, 0, 1, 0}) {
-        partition.push_back(byte);
-    }
-    State state;
-    for (const auto& bytes : {node, topic, partition}) {
-        const auto record = decode_record(bytes);
-        REQUIRE(record.has_value());
-        state.apply(*record);
-    }
-    CHECK(state.nodes().at(NodeId(1)) ==
-          NodeState{.epoch = LeaderEpoch(5), .host = "h", .port = 9092});
-    CHECK(state.feature_level() == 0);
-    REQUIRE(state.partition_count() == 1);
-    CHECK(state.topic("t")->partitions[0] == PartitionState{.replicas = nodes_of({1})});
-    CHECK(state.load_of(NodeId(1)) == NodeLoad{.replicas = 1, .preferred_leads = 1});
-}
-
 TEST_CASE("a write quorum needs as many replicas") {
     TestCluster cluster;
     cluster.add_nodes(1, 3);
@@ -131,10 +105,6 @@ TEST_CASE("a topic's replication mode is chosen when it is made, and needs a clu
     CHECK(create("t", {{"replication.mode", "record"}}).message ==
           "Configuration replication.mode=record needs a cluster.");
     cluster.defaults.is_clustered = true;
-    TestCluster old;
-    CHECK(old.add_node(1, {}, kFirstFeatureLevel).code == ErrorCode::kNone);
-    CHECK(old.create({.name = "t", .configs = {{"replication.mode", "record"}}}).code ==
-          ErrorCode::kInvalidConfig);
     CHECK(create("t", {{"replication.mode", "record"}}).code == ErrorCode::kNone);
     CHECK(create("u", {}).code == ErrorCode::kNone);
     CHECK(alter("t", "partition") == ErrorCode::kInvalidConfig);
@@ -168,10 +138,6 @@ TEST_CASE("whether a topic's values are encrypted is chosen when it is made") {
                                          {"cleanup.policy", "compact"},
                                          {"schema", "subject VARCHAR PRIMARY KEY"}});
     CHECK(facts.message.contains("encryption=per-key cannot protect RDF triples"));
-    TestCluster old;
-    CHECK(old.add_node(1, {}, kTransactionsLevel).code == ErrorCode::kNone);
-    CHECK(old.create({.name = "t", .configs = {{"encryption", "per-key"}}}).code ==
-          ErrorCode::kInvalidConfig);
     CHECK(create("t", {{"encryption", "per-key"}}).code == ErrorCode::kNone);
     CHECK(create("u", {}).code == ErrorCode::kNone);
     CHECK(alter("t", "none") == ErrorCode::kInvalidConfig);

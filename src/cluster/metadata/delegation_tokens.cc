@@ -9,8 +9,6 @@
 #include "access/tenant.h"
 #include "base/assert.h"
 #include "digest/base64.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 #include "sasl/mock_credentials.h"
 
@@ -106,10 +104,6 @@ bool DelegationToken::is_renewed_by(std::string_view principal) const {
 }
 
 Decision<TokenReply> decide(const State& state, const CreateToken& request) {
-    if (std::string fault = feature_level_error(state, kTokensLevel, "A delegation token");
-        !fault.empty() || state.secret().empty()) {
-        return reject_token(ErrorCode::kUnsupportedVersion, std::move(fault));
-    }
     if (auto fault = token_request_fault(request))
         return reject_token(fault->code, std::move(fault->message));
     DLOG_ASSERT(state.delegation_tokens().find(request.id) == nullptr, request.id);

@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "metadata/features.h"
 #include "metadata/testing_cluster.h"
 
 namespace dlog::metadata {
@@ -128,33 +127,17 @@ TEST_CASE_FIXTURE(TokensFixture, "tokens are for users, so many for each, and ol
     CHECK(count() == 2);
 }
 
-TEST_CASE("a cluster gets its secret with the level that needs it, and keeps it") {
+TEST_CASE("a cluster gets its secret when it is formed, and keeps it") {
     TestCluster cluster;
-    const auto registration = [](std::int16_t level) {
-        return RegisterNode{.node = NodeId(1),
-                            .epoch = LeaderEpoch(level),
-                            .cluster_id = "cluster",
-                            .feature_level = level,
-                            .new_secret = "random"};
-    };
-    CHECK(cluster.ask(registration(kTokensLevel - 1)).code == ErrorCode::kNone);
-    CHECK(cluster.state.secret().empty());
-    const auto refused =
-        cluster.ask(CreateToken{.id = "t", .owner = "User:ann", .requester = "User:ann"});
-    CHECK(refused.second.code == ErrorCode::kUnsupportedVersion);
-    CHECK(cluster.ask(registration(kTokensLevel)).code == ErrorCode::kNone);
-    CHECK(cluster.state.secret().empty());
-    CHECK(cluster.ask(UpgradeFeature{.level = kTokensLevel, .new_secret = "other"}).code ==
-          ErrorCode::kNone);
-    CHECK(cluster.state.secret() == "other");
+    const RegisterNode first{.node = NodeId(1),
+                             .epoch = LeaderEpoch(1),
+                             .cluster_id = "cluster",
+                             .new_secret = "random"};
+    CHECK(cluster.ask(first).code == ErrorCode::kNone);
     SecretRecord late;
     late.secret = "late";
     cluster.apply({late});
-    CHECK(cluster.state.secret() == "other");
-
-    TestCluster young;
-    CHECK(young.ask(registration(kTokensLevel)).code == ErrorCode::kNone);
-    CHECK(young.state.secret() == "random");
+    CHECK(cluster.state.secret() == "random");
 }
 
 }  // namespace

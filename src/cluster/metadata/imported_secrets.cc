@@ -4,8 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/scram_users.h"
 #include "metadata/state.h"
 #include "sasl/saslprep.h"
@@ -44,9 +42,6 @@ Rejection add_credential(const State& state, const ScramCredentialRecord& one,
         return {ErrorCode::kUnacceptableCredential,
                 "Invalid user name, mechanism, iterations, salt or keys."};
     }
-    std::string fault =
-        feature_level_error(state, kSaslprepLevel, "A password that SASLprep changes");
-    if (is_dual(one) && !fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     const ScramCredentials* const known = state.scram_users().find(one.user);
     const ScramUsers changed = with_record(state.scram_users(), one);
     if (known == nullptr || *known != *changed.find(one.user)) records.emplace_back(one);
@@ -104,12 +99,6 @@ Rejection add_other_key(const State& state, const ImportedKey& one, std::size_t&
 
 Decision<std::vector<Rejection>> decide(const State& state, const ImportSecrets& request) {
     Decision<std::vector<Rejection>> decision;
-    if (std::string fault = feature_level_error(state, kCopiesLevel, "Importing secrets");
-        !fault.empty()) {
-        decision.reply.assign(request.credentials.size() + request.keys.size(),
-                              {ErrorCode::kUnsupportedVersion, std::move(fault)});
-        return decision;
-    }
     for (const ScramCredentialRecord& one : request.credentials) {
         decision.reply.push_back(add_credential(state, one, decision.records));
     }

@@ -1,8 +1,6 @@
 #include "metadata/keyed_partitions.h"
 
-#include "metadata/features.h"
 #include "metadata/mirror_source.h"
-#include "metadata/nodes.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -15,15 +13,10 @@ bool is_keyed(const ConfigMap& topic) {
 
 }  // namespace
 
-std::string fault_of_keyed_partitions(const State& state, const ConfigMap& present,
-                                      const ConfigMap& next, std::size_t partition_count) {
-    if (partition_count == 1 || !is_keyed(next) || is_keyed(present)) return {};
-    if (partition_count > kKeyedPartitionsMax) {
-        return "A topic with a PRIMARY KEY can have at most " +
-               std::to_string(kKeyedPartitionsMax) + " partitions, not " +
-               std::to_string(partition_count) + ".";
-    }
-    return feature_level_error(state, kStrategiesLevel, "A PRIMARY KEY on several partitions");
+std::string fault_of_keyed_partitions(const ConfigMap& topic, std::size_t partition_count) {
+    if (partition_count <= kKeyedPartitionsMax || !is_keyed(topic)) return {};
+    return "A topic with a PRIMARY KEY can have at most " + std::to_string(kKeyedPartitionsMax) +
+           " partitions, not " + std::to_string(partition_count) + ".";
 }
 
 std::string fault_of_more_partitions(const TopicState& topic, std::size_t count) {

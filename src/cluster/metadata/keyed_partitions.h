@@ -11,11 +11,9 @@ namespace dlog::metadata {
 
 inline constexpr std::size_t kKeyedPartitionsMax = 128;
 
-/// Returns an error message if a topic with `partition_count` partitions cannot have the settings
-/// `next`, else an empty string. A topic that already has a key passes, because earlier versions
-/// did not check this.
-[[nodiscard]] std::string fault_of_keyed_partitions(const State& state, const ConfigMap& present,
-                                                    const ConfigMap& next,
+/// Returns an error message if a topic with these settings cannot have `partition_count`
+/// partitions, else an empty string.
+[[nodiscard]] std::string fault_of_keyed_partitions(const ConfigMap& topic,
                                                     std::size_t partition_count);
 
 /// Returns an error message if the topic cannot grow to `count` partitions, else an empty string.

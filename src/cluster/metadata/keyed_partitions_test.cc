@@ -16,10 +16,7 @@ using protocol::ErrorCode;
 constexpr const char* kSchema = "id BIGINT PRIMARY KEY, name VARCHAR";
 
 struct KeyedCluster : TestCluster {
-    explicit KeyedCluster(std::int16_t level = kLatestFeatureLevel) {
-        add_node(1, "", level);
-        add_node(1);
-    }
+    KeyedCluster() { add_node(1); }
     auto create_table(std::string name, std::int32_t partitions) {
         return create(NewTopic{.name = name,
                                .partition_count = partitions,
@@ -42,14 +39,6 @@ TEST_CASE("a topic with a PRIMARY KEY has up to 128 partitions") {
     REQUIRE(cluster.create("many", 129, 1).code == ErrorCode::kNone);
     CHECK(cluster.add_key("few").code == ErrorCode::kNone);
     CHECK(cluster.add_key("many").message.contains("at most 128 partitions"));
-}
-
-TEST_CASE("a PRIMARY KEY on several partitions is refused until the cluster is upgraded") {
-    KeyedCluster cluster(kCopiesLevel);
-    CHECK(cluster.create_table("one", 1).code == ErrorCode::kNone);
-    CHECK(cluster.create_table("two", 2).code == ErrorCode::kInvalidConfig);
-    REQUIRE(cluster.create("few", 4, 1).code == ErrorCode::kNone);
-    CHECK(cluster.add_key("few").message.contains("needs feature level 9"));
 }
 
 TEST_CASE("a topic with a PRIMARY KEY gets no more partitions") {

@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-#include "metadata/features.h"
 
 namespace dlog::metadata {
 
@@ -50,7 +49,7 @@ void LogReplayer::skip() {
 }
 
 bool LogReplayer::is_snapshot_due(std::uint64_t bytes_max) const {
-    return news_bytes_ > bytes_max && state_.feature_level() >= kSnapshotsLevel;
+    return news_bytes_ > bytes_max;
 }
 
 }  // namespace dlog::metadata

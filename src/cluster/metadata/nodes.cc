@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "metadata/controller.h"
-#include "metadata/features.h"
 
 namespace dlog::metadata {
 
@@ -86,18 +85,6 @@ std::string fault_of_draining(const State& state, NodeId node) {
         }
     }
     return {};
-}
-
-/// Sets the feature level. From kTokensLevel on, also creates the cluster secret if it is missing.
-void add_level(std::vector<Record>& records, const State& state, std::int16_t level,
-               const std::string& new_secret) {
-    FeatureLevelRecord feature;
-    feature.level = level;
-    records.emplace_back(std::move(feature));
-    if (level < kTokensLevel || !state.secret().empty() || new_secret.empty()) return;
-    SecretRecord secret;
-    secret.secret = new_secret;
-    records.emplace_back(std::move(secret));
 }
 
 Decision<Rejection> change_status(NodeId id, const NodeState& node, NodeStatus status) {
@@ -183,9 +170,8 @@ Decision<Rejection> decide(const State& state, const RegisterNode& request) {
         ClusterRecord cluster;
         cluster.cluster_id = request.cluster_id;
         decision.records.emplace_back(std::move(cluster));
-        if (request.feature_level > state.feature_level()) {
-            add_level(decision.records, state, request.feature_level, request.new_secret);
-        }
+        decision.records.emplace_back(FeatureLevelRecord{.level = request.feature_level});
+        decision.records.emplace_back(SecretRecord{.secret = request.new_secret});
     }
     decision.records.emplace_back(node_record(request.node, node));
     return decision;
@@ -278,21 +264,8 @@ Decision<Rejection> decide(const State& state, const UpgradeFeature& request) {
     }
     if (request.level == state.feature_level()) return {};
     Decision<Rejection> decision;
-    add_level(decision.records, state, request.level, request.new_secret);
+    decision.records.emplace_back(FeatureLevelRecord{.level = request.level});
     return decision;
-}
-
-std::string feature_level_error(const State& state, std::int16_t level, std::string_view what) {
-    if (state.feature_level() >= level) return {};
-    return std::string(what) + " needs feature level " + std::to_string(level) +
-           ", and the cluster has " + std::to_string(state.feature_level()) +
-           ". Once all nodes run this version, run: dlog cluster upgrade.";
-}
-
-std::int16_t common_feature_level(const State& state) {
-    std::int16_t level = std::numeric_limits<std::int16_t>::max();
-    for (const auto& [id, node] : state.nodes()) level = std::min(level, node.feature_level);
-    return state.nodes().empty() ? state.feature_level() : level;
 }
 
 }  // namespace dlog::metadata

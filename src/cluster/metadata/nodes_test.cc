@@ -182,7 +182,6 @@ TEST_CASE("the feature level is raised to what every node understands, never low
     CHECK(cluster.add_node(1, {}, 3).code == ErrorCode::kNone);
     CHECK(cluster.add_node(2, {}, 5).code == ErrorCode::kNone);
     CHECK(cluster.state.feature_level() == 3);
-    CHECK(common_feature_level(cluster.state) == 3);
     CHECK(cluster.ask(UpgradeFeature{4}).code == ErrorCode::kInvalidUpdateVersion);
     CHECK(cluster.ask(UpgradeFeature{2}).code == ErrorCode::kInvalidUpdateVersion);
     CHECK(decide(cluster.state, UpgradeFeature{3}).records.empty());

@@ -15,7 +15,7 @@ bool is_relation(const ConfigMap& topic) {
 }
 
 bool needs_name_check(const ConfigMap& present, const ConfigMap& next) {
-    return is_relation(next) && (next.contains("view") || !is_relation(present));
+    return is_relation(next) && !is_relation(present);
 }
 
 std::set<std::string>& RelationNames::relations() {

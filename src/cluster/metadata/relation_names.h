@@ -17,8 +17,7 @@ namespace dlog::metadata {
 /// Returns true for a view, and for a topic with declared columns.
 [[nodiscard]] bool is_relation(const ConfigMap& topic);
 
-/// True if a change of settings needs a check of the topic's name. Tables of earlier versions may
-/// have conflicting names. They are tolerated, but must not become views.
+/// True if a change of settings needs a check of the topic's name.
 [[nodiscard]] bool needs_name_check(const ConfigMap& present, const ConfigMap& next);
 
 /// Validates the topic names of one request, against existing topics and the results of pending

@@ -8,8 +8,6 @@
 #include "access/tenant.h"
 #include "base/text.h"
 #include "metadata/controller.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -82,9 +80,6 @@ Decision<Rejection> decide(const State& state, const AlterRole& request) {
     }
     if (std::string fault = fault_of_role(request.role); !fault.empty()) {
         return rejection(ErrorCode::kInvalidRequest, std::move(fault));
-    }
-    if (std::string fault = feature_level_error(state, kAccessLevel, "A role"); !fault.empty()) {
-        return rejection(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
     const access::NameSet* const members = state.rules().roles().find(request.role);
     if (request.change != RoleChange::kCreate && members == nullptr) {

@@ -9,8 +9,6 @@
 #include "access/tenant.h"
 #include "base/bytes.h"
 #include "digest/hash.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 #include "sasl/saslprep.h"
 
@@ -110,10 +108,7 @@ ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
                                               static_cast<std::uint32_t>(upsertion.iterations)));
 }
 
-Rejection check_dual_upsertion(const State& state, const ScramUpsertion& upsertion) {
-    std::string fault =
-        feature_level_error(state, kSaslprepLevel, "A password that SASLprep changes");
-    if (!fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
+Rejection check_dual_upsertion(const ScramUpsertion& upsertion) {
     if (upsertion.salted_password.size() != sasl::kDualKeyBytes)
         return {ErrorCode::kUnacceptableCredential, "Two salted passwords must have 64 bytes."};
     return check_upsertion(upsertion);
@@ -129,9 +124,6 @@ ScramCredentialRecord dual_record_of(const ScramUpsertion& upsertion) {
 /// The alterations of one request, by user.
 class Alterations {
   public:
-    explicit Alterations(const State& state)
-        : fault_(feature_level_error(state, kAccessLevel, "A user's password")) {}
-
     /// Once the user and mechanism are valid, `check` validates the rest of the change and `make`
     /// builds its record.
     template <class Change, class Check, class Make>
@@ -142,9 +134,7 @@ class Alterations {
         if (user.rejection.code != ErrorCode::kNone) return;
         user.rejection = check_user_and_mechanism(change.user, change.mechanism);
         if (user.rejection.code != ErrorCode::kNone) return;
-        if (!fault_.empty()) {
-            user.rejection = {ErrorCode::kUnsupportedVersion, fault_};
-        } else if (!user.mechanisms.insert(change.mechanism).second) {
+        if (!user.mechanisms.insert(change.mechanism).second) {
             user.rejection = {ErrorCode::kDuplicateResource,
                               "A user credential cannot be altered twice in the same request"};
         } else {
@@ -169,7 +159,6 @@ class Alterations {
     }
 
   private:
-    std::string fault_;
     std::map<std::string, std::size_t> places_;
     std::vector<std::pair<std::string, UserAlteration>> all_;
 };
@@ -178,7 +167,7 @@ class Alterations {
 
 Decision<AlterUserScramCredentialsReply> decide(const State& state,
                                                 const AlterUserScramCredentials& request) {
-    Alterations alterations(state);
+    Alterations alterations;
     for (const ScramDeletion& deletion : request.deletions) {
         alterations.add(
             deletion, [&](const auto& change) { return check_credential_deletion(state, change); },
@@ -190,9 +179,7 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             continue;
         }
         upsertion.mechanism = static_cast<std::int8_t>(ScramMechanism::kSha256);
-        alterations.add(
-            upsertion, [&](const auto& change) { return check_dual_upsertion(state, change); },
-            dual_record_of);
+        alterations.add(upsertion, check_dual_upsertion, dual_record_of);
     }
     auto decision = std::move(alterations).decision();
     if (!request.requester.empty() && user_id_of(state, request.requester) == 0) {

@@ -8,7 +8,6 @@
 
 #include "base/bytes.h"
 #include "digest/hash.h"
-#include "metadata/features.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/testing_cluster.h"
 #include "sasl/saslprep.h"
@@ -127,25 +126,12 @@ TEST_CASE_FIXTURE(UsersFixture, "a user with one wrong change stays as it is") {
     CHECK(mechanisms_of("ann") == 1);
 }
 
-TEST_CASE("a cluster with older nodes takes no passwords") {
-    TestCluster cluster;
-    CHECK(cluster.add_node(1, {}, kAccessLevel - 1).code == ErrorCode::kNone);
-    const auto reply =
-        cluster.ask(AlterUserScramCredentials{.deletions = {}, .upsertions = {upsertion("ann")}});
-    CHECK(reply.at(0).second.code == ErrorCode::kUnsupportedVersion);
-    CHECK(cluster.state.scram_users().is_empty());
-}
-
-TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords and its feature level") {
+TEST_CASE_FIXTURE(UsersFixture, "a dual credential needs both passwords") {
     ScramUpsertion dual = upsertion("ann", sasl::kDualSha256);
     CHECK(add(dual) == ErrorCode::kUnacceptableCredential);
     dual.salted_password.resize(sasl::kDualKeyBytes);
     CHECK(add(dual) == ErrorCode::kNone);
     CHECK(cluster.state.scram_users().find("ann")->contains(ScramMechanism::kSha256));
-    TestCluster older;
-    REQUIRE(older.add_node(1, {}, kSaslprepLevel - 1).code == ErrorCode::kNone);
-    const auto reply = older.ask(AlterUserScramCredentials{.deletions = {}, .upsertions = {dual}});
-    CHECK(reply.at(0).second.code == ErrorCode::kUnsupportedVersion);
 }
 
 }  // namespace

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -19,11 +17,6 @@ LogKeysPtr with_record(LogKeysPtr keys, const LogKeyRecord& record) {
 }
 
 Decision<Rejection> decide(const State& state, const RotateLogKey& request) {
-    const std::int16_t level = request.seed.empty() ? kComplianceLevel : kLogKeysLevel;
-    if (std::string fault = feature_level_error(state, level, "Rotating the log key");
-        !fault.empty()) {
-        return {.records = {}, .reply = {ErrorCode::kUnsupportedVersion, std::move(fault)}};
-    }
     const std::size_t changes = state.log_keys() == nullptr ? 0 : state.log_keys()->notes.size();
     if (std::cmp_not_equal(request.number, changes + 1)) {
         return {.records = {},

@@ -47,9 +47,8 @@ using AdoptedKeys = std::map<std::string, std::shared_ptr<const AdoptedKey>, std
 [[nodiscard]] LogKeysPtr with_record(LogKeysPtr keys, const LogKeyRecord& record);
 
 /// Rotates the log signing key. The caller generates the new key and signs the rotation statement
-/// (note) with the current key. Replies: kNone; kUnsupportedVersion below kLogKeysLevel;
-/// kInvalidRequest if a concurrent rotation came first; kPolicyViolation if the rotation limit is
-/// reached.
+/// (note) with the current key. Replies: kNone; kInvalidRequest if a concurrent rotation came
+/// first; kPolicyViolation if the rotation limit is reached.
 struct RotateLogKey {
     std::int32_t number = 0;
     std::string seed;

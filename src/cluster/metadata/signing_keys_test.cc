@@ -16,10 +16,7 @@ RotateLogKey change(std::int32_t number) {
 
 TEST_CASE("the logs have one key after the other, each change once") {
     TestCluster cluster;
-    (void)cluster.add_node(1, {}, kLogKeysLevel - 1);
-    CHECK(cluster.ask(change(1)).code == ErrorCode::kUnsupportedVersion);
     (void)cluster.add_node(1);
-    CHECK(cluster.ask(UpgradeFeature{.level = kLogKeysLevel}).code == ErrorCode::kNone);
     CHECK(cluster.state.log_keys() == nullptr);
 
     CHECK(cluster.ask(change(1)).code == ErrorCode::kNone);

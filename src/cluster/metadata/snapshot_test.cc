@@ -83,7 +83,7 @@ class History {
             case 2:
                 return void(cluster.ask(RemoveNode{node}));
             default:
-                return void(cluster.ask(UpgradeFeature{common_feature_level(cluster.state)}));
+                return void(cluster.ask(UpgradeFeature{static_cast<std::int16_t>(any(3))}));
         }
     }
     void move() {
@@ -358,14 +358,9 @@ TEST_CASE("whoever missed records that went knows all again from the next snapsh
     CHECK(deleted > 10);
 }
 
-TEST_CASE("a snapshot is due when enough has come since the last, and all nodes understand it") {
+TEST_CASE("a snapshot is due when enough has come since the last") {
     LogReplayer fold;
-    FeatureLevelRecord level;
-    level.level = kSnapshotsLevel - 1;
-    (void)fold.fold(level, Offset(0), 100);
-    CHECK(!fold.is_snapshot_due(50));
-    level.level = kSnapshotsLevel;
-    (void)fold.fold(level, Offset(1), 100);
+    (void)fold.fold(FeatureLevelRecord{.level = kFirstFeatureLevel}, Offset(1), 200);
     CHECK(fold.is_snapshot_due(199));
     CHECK(!fold.is_snapshot_due(200));
     std::int64_t at = 2;

@@ -156,7 +156,7 @@ class State {
     [[nodiscard]] const access::Rules& rules() const { return rules_; }
     /// Users with a password in this cluster, by name.
     [[nodiscard]] const ScramUsers& scram_users() const { return scram_users_; }
-    /// The cluster secret: random bytes never exposed to clients. Empty below kTokensLevel.
+    /// The cluster secret: random bytes never exposed to clients.
     [[nodiscard]] const std::string& secret() const { return secret_; }
     [[nodiscard]] const LogKeysPtr& log_keys() const { return log_keys_; }
     [[nodiscard]] const AdoptedKeys& adopted_keys() const { return adopted_keys_; }

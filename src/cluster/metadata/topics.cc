@@ -17,14 +17,11 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
-#include "metadata/nodes.h"
 #include "metadata/placement.h"
 #include "metadata/relation_names.h"
-#include "metadata/settings/gated_settings.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
@@ -184,9 +181,7 @@ CatalogEntry first_entry(const std::string& name, const Author& author, HybridTi
             .current = {.time = time, .name = name, .owner = author.principal()}};
 }
 
-CatalogEntry entry_of_created(const State& state, const CreateTopics& request,
-                              const CreatedTopic& created) {
-    if (state.feature_level() < kCatalogLevel) return {};
+CatalogEntry entry_of_created(const CreateTopics& request, const CreatedTopic& created) {
     // A copy's records are older than the topic, and time travel must reach them.
     const bool is_copy = !mirror_source_of(created.configs).empty();
     return first_entry(created.name, request.author, is_copy ? HybridTime{} : request.now);
@@ -228,31 +223,6 @@ std::int64_t first_producer_id(std::string_view cluster_id) {
     return std::int64_t{1 + codec::crc32c(as_bytes(cluster_id)) % kRanges} << kRangeBits;
 }
 
-/// Returns an error message if a new topic cannot have the settings, else an empty string.
-std::string fault_of_configs(const State& state, const ConfigMap& configs,
-                             const Defaults& defaults) {
-    if (std::string fault = fault_of_new_settings(state, {}, configs); !fault.empty()) return fault;
-    if (std::string fault = fault_of_new_checks({}, configs); !fault.empty()) return fault;
-    const TopicConfig config = effective_topic_config(configs, defaults.broker);
-    if (config.is_copy)
-        return feature_level_error(state, kCopiesLevel, "Configuration mirror.source");
-    if (const auto origin = configs.find(kMirrorOriginSetting);
-        origin != configs.end() && !origin->second.empty()) {
-        return feature_level_error(state, kCopiesLevel, "Configuration mirror.origin");
-    }
-    if (sets_unclean_election(configs)) {
-        return feature_level_error(state, kCopiesLevel, "An unclean leader election");
-    }
-    if (config.spreads_records) {
-        return feature_level_error(state, kSpreadRecordsLevel,
-                                   "Configuration replication.mode=record");
-    }
-    if (config.encrypts_values) {
-        return feature_level_error(state, kEncryptionLevel, "Configuration encryption=per-key");
-    }
-    return {};
-}
-
 using CheckedTopic = std::expected<std::pair<CreatedTopic, Assignments>, Rejection>;
 
 /// Checks everything but the name, and places the replicas.
@@ -266,12 +236,12 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (auto check = begin_hash_ranges(topic.name, partition_count, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (auto check = record_authors(state, author, {}, *configs); !check) {
+    if (auto check = record_authors(author, {}, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     DLOG_TRY(check_protection_change(author, {}, *configs));
     DLOG_TRY(check_may_change_copy(author, {}, *configs));
-    if (auto check = change_tiering(state, author, nullptr, *configs, defaults.broker); !check) {
+    if (auto check = change_tiering(author, nullptr, *configs, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     if (auto check = check_replication(*configs, layout->factor, defaults.is_clustered); !check) {
@@ -280,11 +250,10 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (auto check = check_new_quorum({}, *configs, layout->factor); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (std::string fault = fault_of_configs(state, *configs, defaults); !fault.empty()) {
+    if (std::string fault = fault_of_checks(*configs); !fault.empty()) {
         return reject(ErrorCode::kInvalidConfig, std::move(fault));
     }
-    if (auto fault = fault_of_keyed_partitions(state, {}, *configs, layout->count);
-        !fault.empty()) {
+    if (auto fault = fault_of_keyed_partitions(*configs, layout->count); !fault.empty()) {
         return reject(ErrorCode::kInvalidConfig, std::move(fault));
     }
     CreatedTopic created{.name = topic.name,
@@ -310,9 +279,6 @@ CheckedTopic check_topic(const State& state, const NewTopic& topic, const Author
 std::expected<std::vector<Record>, Rejection> hidden_topic_records(const State& state,
                                                                    const CreateHidden& request,
                                                                    const Defaults& defaults) {
-    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
-        return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
-    }
     DLOG_TRY(check_request_size(request.topics, defaults, &HiddenTopic::topic));
     Placer placer(state, defaults.scatter_width, defaults.down);
     std::vector<Record> records;
@@ -438,9 +404,8 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
         accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];
-            record_created_topic(decision.records, created,
-                                 entry_of_created(state, request, created), assignments,
-                                 defaults.broker);
+            record_created_topic(decision.records, created, entry_of_created(request, created),
+                                 assignments, defaults.broker);
         }
         decision.reply.emplace_back(topic.name, std::move(created));
     }

@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "base/trim.h"
-#include "metadata/copy_origin.h"
-#include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
 #include "rules/topic_rules.h"
 #include "schema/columns.h"
@@ -65,15 +63,10 @@ std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic) 
     return rules->is_empty() ? nullptr : rules;
 }
 
-std::string fault_of_new_checks(const ConfigMap& present, const ConfigMap& next) {
-    const auto untranslated = [](const ConfigMap& topic) {
-        const auto rules = topic_rules_of(topic);
-        return rules ? rules->untranslated() : "";
-    };
-    const std::string fault = untranslated(next);
-    const bool is_copy = !rule_input(next, kMirrorSourceSetting).empty() ||
-                         !rule_input(present, kMirrorWriterSetting).empty();
-    if (fault.empty() || is_copy || fault == untranslated(present)) return {};
+std::string fault_of_checks(const ConfigMap& topic) {
+    const auto rules = topic_rules_of(topic);
+    const std::string fault = rules ? rules->untranslated() : "";
+    if (fault.empty()) return {};
     return "Configuration schema.validation=true makes each CHECK bind Kafka's writers, but " +
            fault + ". Simplify or drop the constraint, or set schema.validation=false.";
 }

@@ -31,8 +31,8 @@ inline constexpr std::string_view kRuleSetting = "rule";
 [[nodiscard]] std::vector<schema::Column> rule_columns_of(const ConfigMap& topic);
 /// Returns null if the topic has no rule, and no constraint that binds Kafka's writers.
 [[nodiscard]] std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic);
-/// Returns an error message if `next` gets a CHECK that validation cannot enforce, else an empty
-/// string. A topic that had one before level 17 keeps it, and so do its copies.
-[[nodiscard]] std::string fault_of_new_checks(const ConfigMap& present, const ConfigMap& next);
+/// Returns an error message if the topic has a CHECK that validation cannot enforce, else an empty
+/// string.
+[[nodiscard]] std::string fault_of_checks(const ConfigMap& topic);
 
 }  // namespace dlog::metadata

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/parse_number.h"
 #include "base/result.h"
@@ -18,7 +19,7 @@ namespace dlog::node {
 
 namespace {
 
-constexpr std::string_view kFirstLine = "dlog meta 1\n";
+constexpr char kFormatLine[] = "dlog meta";
 constexpr std::size_t kMetaBytesMax = 4096;
 constexpr char kMetadataChangedFile[] = "/metadata.changed";
 
@@ -45,6 +46,17 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
     const std::string_view value = text.substr(name.size() + 1, end - name.size() - 1);
     text.remove_prefix(end + 1);
     return value;
+}
+
+std::string checksum_line(std::string_view covered) {
+    return "crc32c " + hex(codec::crc32c(as_bytes(covered)), 8) + "\n";
+}
+
+/// Returns the format version of a file `meta`, unless it is corrupt. Every format keeps the first
+/// line and the checksum, so that a flipped bit is not taken for another format.
+std::optional<std::int32_t> format_of_meta(std::string_view text) {
+    if (!text.ends_with(checksum_line(text.substr(0, text.rfind("crc32c "))))) return std::nullopt;
+    return parse_as<std::int32_t>(take_line(text, kFormatLine).value_or(""));
 }
 
 std::string rescue_text(const ControllerRecovery& rescue) {
@@ -114,7 +126,7 @@ ClusterName ClusterName::parse(std::string_view text) {
 }
 
 Buffer encode_node_meta(const NodeMeta& meta) {
-    std::string text(kFirstLine);
+    std::string text = kFormatLine + (" " + std::to_string(kFormatVersion)) + "\n";
     text += "node.id " + std::to_string(meta.node_id.value) + "\n";
     text += "cluster.id " + meta.cluster_id + "\n";
     text += "epoch " + std::to_string(meta.epoch.value) + "\n";
@@ -124,16 +136,17 @@ Buffer encode_node_meta(const NodeMeta& meta) {
     if (meta.is_refilling) text += "refilling yes\n";
     if (meta.rescue.count > 0) text += "rescue " + rescue_text(meta.rescue) + "\n";
     if (meta.is_taking_over) text += "taking.over yes\n";
-    text += "crc32c " + hex(codec::crc32c(as_bytes(text)), 8) + "\n";
+    text += checksum_line(text);
     return Buffer::copy_of(as_bytes(text));
 }
 
 std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
     std::string_view text = as_text(bytes);
-    if (!text.starts_with(kFirstLine)) {
-        return std::unexpected("its first line is not \"dlog meta 1\"");
-    }
-    text.remove_prefix(kFirstLine.size());
+    const auto format = format_of_meta(text);
+    if (!format) return std::unexpected("its checksum or its first line is wrong");
+    if (*format != kFormatVersion)
+        return std::unexpected("it has format " + std::to_string(*format));
+    (void)take_line(text, kFormatLine);
     const auto node = take_line(text, "node.id");
     const auto cluster = node ? take_line(text, "cluster.id") : std::nullopt;
     const auto epoch = cluster ? take_line(text, "epoch") : std::nullopt;
@@ -150,12 +163,8 @@ std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
     const auto rescue_line = take_line(text, "rescue");
     const auto rescue = rescue_line ? parse_rescue(*rescue_line) : ControllerRecovery{};
     const bool is_taking_over = take_line(text, "taking.over") == "yes";
-    const std::size_t covered = bytes.size() - text.size();
     const auto crc = epoch ? take_line(text, "crc32c") : std::nullopt;
     if (!crc || !text.empty()) return std::unexpected("it has missing or unexpected lines");
-    if (*crc != hex(codec::crc32c(bytes.first(covered)), 8)) {
-        return std::unexpected("its checksum is wrong");
-    }
     const auto node_id = parse_as<std::int32_t>(*node);
     const auto starts = parse_as<std::int32_t>(*epoch);
     if (!node_id || !starts || *starts < 0 || !rescue)
@@ -234,10 +243,23 @@ LeaderEpoch next_standalone_epoch(LeaderEpoch last, Timestamp now) {
     return is_in_phase || last.value > INT32_MAX / 4 * 3 ? last + 1 : last + (kPeriodS - lead_s);
 }
 
+port::Task<std::expected<void, std::string>> check_data_format(port::Disk* disk, std::string path) {
+    const auto contents = co_await port::read_file(*disk, path + "/meta", kMetaBytesMax);
+    const auto format = contents ? format_of_meta(as_text(contents->view())) : std::nullopt;
+    if (!format || *format == kFormatVersion) co_return {};
+    co_return std::unexpected(
+        "The data directory " + path + " has format " + std::to_string(*format) +
+        ", and this dlog reads only format " + std::to_string(kFormatVersion) +
+        ". It is unchanged. Choose another directory with --data-dir; to keep the data, " +
+        std::string(kOtherFormatHint) + ".");
+}
+
 port::Task<std::expected<DataDirectory, std::string>> open_data_dir(port::Ports ports,
                                                                     std::string path,
                                                                     DirectoryUser user) {
     port::Disk& disk = ports.disk;
+    // Taking the lock already writes to the directory.
+    DLOG_CO_TRY(co_await check_data_format(&disk, path));
     if (const auto made = co_await disk.make_directories(path); !made) {
         co_return std::unexpected(
             port::disk_failure("Cannot create the data directory", path, made.error()) + ".");

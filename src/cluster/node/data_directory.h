@@ -89,9 +89,14 @@ struct DirectoryUser {
     std::int64_t process_id = 0;  ///< Shown to a second node that finds the lock held.
 };
 
+/// Returns an error message if the directory has data of another `kFormatVersion`. Writes nothing.
+[[nodiscard]] port::Task<std::expected<void, std::string>> check_data_format(port::Disk* disk,
+                                                                             std::string path);
+
 /// Creates the directory if needed, locks it, and advances the start epoch. Returns an error
-/// message if another process holds the lock, the directory belongs to another node, a clustered
-/// node is started standalone, `mark_metadata_changed` was called, or I/O fails.
+/// message if the directory has another format or belongs to another node, another process holds
+/// the lock, a clustered node is started standalone, `mark_metadata_changed` was called, or I/O
+/// fails.
 [[nodiscard]] port::Task<std::expected<DataDirectory, std::string>> open_data_dir(
     port::Ports ports, std::string path, DirectoryUser user);
 

@@ -49,8 +49,6 @@ struct InternalAppended {
     HybridTime time = {};
     /// Set if the topic uses LogAppendTime.
     Timestamp log_append_time = kNoTimestamp;
-    /// False while an open transaction hides the records from read_committed readers.
-    bool is_visible = false;
 };
 
 }  // namespace dlog::node

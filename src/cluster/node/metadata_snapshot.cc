@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
-#include "metadata/features.h"
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
@@ -40,11 +39,6 @@ std::size_t decompressed_bytes_max(const metadata::ConfigMap& topic,
     return wanted ? std::min(most, static_cast<std::size_t>(*wanted)) : most;
 }
 
-/// Otherwise the validity of a record would depend on the version of its partition's leader.
-bool enforces_rules(const metadata::State& state) {
-    return state.feature_level() >= metadata::kRulesLevel;
-}
-
 storage::TierConfig tier_config_of(const metadata::TopicTiering& tiering) {
     return {.is_enabled = tiering.is_enabled,
             .is_copy_disabled = tiering.is_copy_disabled,
@@ -70,7 +64,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->is_validated = metadata::is_validated(topic->configs);
     const std::string_view tenant = access::tenant_of(topic->catalog.current.name);
     if (state.tenants().contains(tenant)) view->tenant = tenant;
-    if (enforces_rules(state)) view->rules = metadata::topic_rules_of(topic->configs);
+    view->rules = metadata::topic_rules_of(topic->configs);
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = metadata::is_internal_topic(topic->name);
@@ -95,7 +89,6 @@ MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfig
         return one.first == other.first;
     };
     if (!has_settings_of(previous) ||
-        enforces_rules(*image_) != enforces_rules(previous->state()) ||
         !std::ranges::equal(image_->tenants(), previous->state().tenants(), has_same_name)) {
         for (const auto& [name, topic] : image_->topics()) {
             add(make_topic_view(topic, broker_effective_, viewer, *image_));

@@ -60,7 +60,7 @@ struct NodeConfig {
     /// Called on core 0 if the node must restart: the cluster had an unclean recovery without it,
     /// or its metadata log was modified.
     std::function<void()> restart;
-    /// The highest supported feature level; lowered only to simulate an older version.
+    /// The highest supported feature level. Tests raise it to simulate the next release.
     std::int16_t feature_level = latest_feature_level();
     /// How long a node must be unresponsive before its partitions elect new leaders.
     Duration failure_detection = milliseconds(300);

@@ -8,7 +8,6 @@
 #include "access/rules.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
 #include "metadata/settings/external_settings.h"
@@ -55,9 +54,7 @@ bool is_first_database(const Core& core, const metadata::NewTopic& topic) {
 }
 
 std::string stored_caller(const Core& core, const access::Caller& caller) {
-    const metadata::State& state = core.view->state();
-    return access::caller_text(caller, state.rules(),
-                               state.feature_level() >= metadata::kRulesLevel);
+    return access::caller_text(caller, core.view->state().rules());
 }
 
 }  // namespace

@@ -30,7 +30,8 @@ std::string_view frame_fault_name(FrameFault fault) {
         case FrameFault::kMalformed:
             return "the peer sent a malformed frame";
         case FrameFault::kUnsupportedVersion:
-            return "the peer uses a newer protocol version";
+            return "the peer has another format version: run the same dlog on all nodes, and see "
+                   "\"Move data between formats\" in docs/install.md";
     }
     return "unknown fault";
 }

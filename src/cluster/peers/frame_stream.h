@@ -28,7 +28,7 @@ enum class FrameFault : std::uint8_t {
     kFinished,            ///< The peer closed between two frames.
     kBroken,              ///< The connection failed, or ended within a frame.
     kMalformed,           ///< The frame is invalid, too large or corrupt.
-    kUnsupportedVersion,  ///< The frame has a newer protocol version.
+    kUnsupportedVersion,  ///< The frame has another format version.
 };
 
 [[nodiscard]] std::string_view frame_fault_name(FrameFault fault);

@@ -86,7 +86,7 @@ TEST_CASE("a wrong greeting is refused, counted, and nobody is taken for a node 
         {},
     };
     Buffer newer = with([](Greeting&) {});
-    newer.mutable_data()[4] = 2;
+    ++newer.mutable_data()[4];
     wrong.push_back(newer);
     for (const Buffer& words : wrong) {
         Intrusion intrusion;

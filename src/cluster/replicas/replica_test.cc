@@ -269,9 +269,8 @@ Task<void> delete_before(Partition* partition, Offset start) {
 
 /// Returns the Install of a leader whose log has lost the only batch of producer 7 to
 /// DeleteRecords.
-raft::Install install_after_deletion(bool is_level_18) {
+raft::Install install_after_deletion() {
     ReplicaHarness harness;
-    if (is_level_18) harness.program().shard.enable_install_state();
     harness.run(open_replica(&harness.program(), {.segment_bytes = 200}));
     const LeaderEpoch term = elect(harness);
     for (const ProducerId producer : {ProducerId(7), ProducerId(8)}) {
@@ -297,8 +296,7 @@ raft::Install install_after_deletion(bool is_level_18) {
 }
 
 TEST_CASE("a replica that began with an Install detects duplicates when it leads") {
-    CHECK(install_after_deletion(false).state.empty());
-    const raft::Install install = install_after_deletion(true);
+    const raft::Install install = install_after_deletion();
     ReplicaHarness harness;
     harness.run(open_replica(&harness.program()));
     raft::Install corrupt = install;

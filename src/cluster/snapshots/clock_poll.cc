@@ -25,15 +25,11 @@ struct PollResult {
     /// The nodes that any response has listed.
     std::set<std::int32_t> members;
     std::set<std::int32_t> polled;
-    /// The incarnation of each node that has responded.
-    std::map<NodeId, std::uint64_t> reached;
 };
 
 Task<void> read_core_clock(node::Core* home, node::Core* owner, ClockCall call, ClockReply* reply) {
     const auto [time, is_refilling] = co_await node::on(home, owner, [call](node::Core& there) {
         partition::HybridClock& clock = there.shard.hybrid_clock();
-        // The caller is at feature level 14, so this node is too, even if its metadata lags.
-        clock.enable();
         if (call.raise_to > 0) clock.observe(HybridTime(call.raise_to));
         const bool advances = call.wants_current_time || clock.last() == HybridTime{};
         return std::pair(advances ? clock.read() : clock.last(),
@@ -60,13 +56,11 @@ Task<ClockReply> read_node_clock(node::Core* home, ClockCall call) {
 
 Task<void> poll_node(node::Core* home, NodeId node, ClockCall call, PollResult* result) {
     std::optional<ClockReply> reply;
-    std::uint64_t incarnation = 0;
     if (node == home->config.node_id) {
         reply = co_await read_node_clock(home, call);
     } else {
         const auto peer = home->shared.cluster->at(home->id()).links().peers().of(node);
         if (!peer.is_supported) co_return;
-        incarnation = peer.incarnation;
         reply = co_await call_node<ClockReply>(home, node, replicas::kClockCall, call,
                                                home->ports.clock.now());
     }
@@ -74,11 +68,10 @@ Task<void> poll_node(node::Core* home, NodeId node, ClockCall call, PollResult* 
     result->time = std::max(result->time, HybridTime(reply->time));
     result->members.insert(reply->nodes.begin(), reply->nodes.end());
     if (!reply->is_refilling) result->polled.insert(node.value);
-    result->reached[node] = incarnation;
 }
 
 Task<PollResult> poll_nodes(node::Core* home, ClockCall call) {
-    // The time 0 means that there are no timestamps.
+    // A snapshot's time is positive, even before any clock has physical time.
     PollResult result{.time = HybridTime(1)};
     std::vector<Task<void>> polls;
     polls.push_back(poll_node(home, home->config.node_id, call, &result));
@@ -93,7 +86,6 @@ Task<PollResult> poll_nodes(node::Core* home, ClockCall call) {
 }  // namespace
 
 Task<Snapshot> ClockPoll::take(bool wants_current_time) {
-    DLOG_ASSERT(core_.shard.hybrid_clock().is_enabled());
     // A poll in flight may have read a clock before a write that this caller must see.
     const std::uint64_t needed = started_ + 1;
     next_wants_current_time_ = next_wants_current_time_ || wants_current_time;
@@ -113,13 +105,7 @@ Task<Snapshot> ClockPoll::take(bool wants_current_time) {
 Task<Snapshot> ClockPoll::poll(bool wants_current_time) {
     ClockCall call;
     call.wants_current_time = wants_current_time;
-    PollResult result;
-    // Until its first poll, a node may decide commits without a timestamp, which every snapshot
-    // sees (marker_writer.cc). Only a second poll is certain to be after all of their batches.
-    do {
-        for (const auto& [node, incarnation] : result.reached) enabled_[node] = incarnation;
-        result = co_await poll_nodes(&core_, call);
-    } while (!std::ranges::includes(enabled_, result.reached));
+    const PollResult result = co_await poll_nodes(&core_, call);
     core_.shard.hybrid_clock().observe(result.time);
     Snapshot snapshot{.time = result.time};
     std::ranges::set_difference(result.members, result.polled,

@@ -43,12 +43,10 @@ class ClockPoll {
     bool next_wants_current_time_ = false;
     Snapshot latest_;
     port::Notifier polled_;
-    /// The incarnation of each node whose clocks an earlier poll has enabled.
-    std::map<NodeId, std::uint64_t> enabled_;
 };
 
 /// Raises the clocks of all reachable nodes, so that every later write is stamped above `time`,
-/// which must come from a node's clock. Requires feature level 14.
+/// which must come from a node's clock.
 [[nodiscard]] port::Task<void> raise_clocks(node::Core* home, HybridTime time);
 
 /// The RPC handler for a poll. Returns nullopt to reject the request.

@@ -109,8 +109,8 @@ const Error* worst_error(const CutResults& results) {
 
 Task<Result<Cuts>> find_cuts(node::Core* home, CutsRequest request) {
     std::optional<Snapshot>& snapshot = request.snapshot;
-    const bool is_untimed = snapshot && snapshot->time <= HybridTime{};
-    if (is_untimed || !home->shard.hybrid_clock().is_enabled()) co_return Cuts{};
+    // No write has a timestamp below 1.
+    if (snapshot) snapshot->time = std::max(snapshot->time, HybridTime(1));
     Snapshots& part = home->part<Snapshots>();
     ++part.counters().snapshots;
     // The time raises the leaders' clocks, so some node's clock must have reached it.
@@ -142,13 +142,6 @@ Task<Result<Cuts>> find_cuts(node::Core* home, CutsRequest request) {
     Cuts found{.snapshot = *std::move(snapshot)};
     for (Result<Cut>& result : results) found.cuts.push_back(*std::move(result));
     co_return found;
-}
-
-Task<bool> are_snapshots_enabled(node::Core* home) {
-    if (!home->shard.hybrid_clock().is_enabled()) co_return false;
-    ClockPoll& poll = home->part<Snapshots>().poll();
-    if (poll.count() == 0) (void)co_await poll.take(false);
-    co_return true;
 }
 
 }  // namespace dlog::snapshots

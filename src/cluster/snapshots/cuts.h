@@ -37,13 +37,7 @@ struct Cuts {
     std::vector<Cut> cuts = {};
 };
 
-/// Never waits for an open transaction. Retries during elections, until the deadline. Below feature
-/// level 14, or for a snapshot with the time 0, it returns the time 0 and no cuts: the caller then
-/// uses client/untimed_ranges.h.
+/// Never waits for an open transaction. Retries during elections, until the deadline.
 [[nodiscard]] port::Task<Result<Cuts>> find_cuts(node::Core* home, CutsRequest request);
-
-/// True if every reachable node reads at timestamps. A commit is then visible from its decision on,
-/// and need not wait for its markers. Only a core's first call at feature level 14 polls the nodes.
-[[nodiscard]] port::Task<bool> are_snapshots_enabled(node::Core* home);
 
 }  // namespace dlog::snapshots

@@ -10,7 +10,6 @@
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
 #include "coordinators/marker_writer.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "partition/hybrid_clock.h"
 #include "protocol/messages/list_ranges.h"
@@ -25,11 +24,8 @@ using namespace broker::testing;
 
 /// Has the topic "t", with one partition.
 struct CutCluster : Nodes {
-    explicit CutCluster(std::int32_t count = 3, std::int16_t level = metadata::kLatestFeatureLevel)
-        : Nodes(count == 1 ? 0 : count) {
+    explicit CutCluster(std::int32_t count = 3) : Nodes(count == 1 ? 0 : count) {
         if (count == 1) add(1, {});
-        // The nodes have not run yet, so the cluster is formed at this level.
-        if (level < metadata::kLatestFeatureLevel) restart_all_at(level);
         wait_for_all();
         run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
         world.run_for(seconds(2));
@@ -38,14 +34,6 @@ struct CutCluster : Nodes {
         follower = leader % count + 1;
     }
 
-    /// Restarts the nodes with a version that supports `level`.
-    void restart_all_at(std::int16_t level) {
-        for (auto& [node, config] : configs) {
-            config.feature_level = level;
-            world.kill(host(node));
-            world.restart(host(node));
-        }
-    }
     node::Core* core(std::int32_t node) { return program(node).node->cores()[0]; }
 
     template <class T>
@@ -282,56 +270,6 @@ TEST_CASE("a read in a gap names the nearest readable time, and a new snapshot s
     CHECK(error.code == kInGap);
     CHECK_MESSAGE(error.message.contains("the nearest readable time"), error.message);
     CHECK(cluster.cut(1).value().cuts.at(0).range.end == Offset(2));
-}
-
-TEST_CASE("a transaction that began below feature level 14 is excluded until it commits") {
-    CutCluster cluster(3, metadata::kCommitTimesLevel - 1);
-    const Identity open = cluster.begin("old");
-    cluster.write("a");
-    cluster.restart_all_at(metadata::kLatestFeatureLevel);
-    cluster.wait_for_all();
-    cluster.world.run_for(seconds(3));
-    CHECK(cluster.cut(1).value().snapshot.time == HybridTime{});
-    CHECK_FALSE(cluster.await(1, are_snapshots_enabled(cluster.core(1))));
-    protocol::UpdateFeaturesRequest request;
-    request.timeout_ms = 5000;
-    request.feature_updates.push_back({.feature = std::string(metadata::kFeatureName),
-                                       .max_version_level = metadata::kCommitTimesLevel});
-    cluster.run(1, [&](Wire& wire) -> Task<void> {
-        CHECK((co_await call(wire, 1, request)).message.error_code == ErrorCode::kNone);
-    });
-    cluster.world.run_for(milliseconds(200));
-    const Cut before = cluster.cut(1).value().cuts.at(0);
-    CHECK(before.range.end == Offset(2));
-    CHECK(before.excluded.size() == 1);
-    CHECK_FALSE(before.has_commit_times);
-    cluster.commit("old", open);
-    CHECK(cluster.cut(2).value().cuts.at(0).range.record_count == 2);
-}
-
-TEST_CASE("a poll enables the clocks of the nodes that have not yet learned the feature level") {
-    CutCluster cluster(3, metadata::kCommitTimesLevel - 1);
-    cluster.core(1)->shard.hybrid_clock().enable();
-    CHECK(cluster.await(1, are_snapshots_enabled(cluster.core(1))));
-    CHECK(cluster.cut(2).value().snapshot.time > HybridTime{});
-}
-
-TEST_CASE("a commit without a timestamp is visible although its marker follows the snapshot") {
-    CutCluster cluster(1);
-    const Identity open = cluster.begin("old");
-    cluster.write("a");
-    const Snapshot snapshot = cluster.cut(1).value().snapshot;
-    // This is the marker of a coordinator that decided below feature level 14.
-    const coordinators::PlacedMarker marker{.topic = cluster.topic,
-                                            .partition = PartitionId(0),
-                                            .marker = {.producer_id = ProducerId(open.id),
-                                                       .producer_epoch = ProducerEpoch(open.epoch),
-                                                       .is_commit = true}};
-    CHECK(cluster.await(1, coordinators::write_markers(cluster.core(1), {marker}, kNever)) ==
-          std::vector{ErrorCode::kNone});
-    const Cut cut = cluster.cut(1, snapshot).value().cuts.at(0);
-    CHECK(cut.range.end == Offset(2));
-    CHECK(cut.excluded.empty());
 }
 
 }  // namespace

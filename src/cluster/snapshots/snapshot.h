@@ -15,7 +15,6 @@
 namespace dlog::snapshots {
 
 struct Snapshot {
-    /// 0 if the cluster assigns no timestamps yet (below feature level 14).
     HybridTime time;
     /// The ids of the nodes whose clocks `time` does not include. Empty for time travel.
     std::vector<std::int32_t> unpolled_nodes = {};
@@ -36,7 +35,7 @@ struct Cut {
     partition::CommittedRange range;
     /// Sorted, and all before `range.end`. Each hides its producer's batches from its first offset.
     std::vector<storage::TransactionStart> excluded = {};
-    /// False if the records at the cut were copied, or written before feature level 14.
+    /// False if the records at the cut were copied.
     bool has_commit_times = true;
     NodeId leader = {};
     /// If requested, the last batch with records, or else one without. Empty if the range is.

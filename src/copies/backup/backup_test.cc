@@ -11,6 +11,7 @@
 #include "backup/record_time.h"
 #include "backup/selection.h"
 #include "backup/source.h"
+#include "base/format_version.h"
 #include "base/hybrid_conversions.h"
 #include "record/builder.h"
 
@@ -88,7 +89,9 @@ TEST_CASE("a manifest is read as it was written, and not with any bit flipped") 
 }
 
 TEST_CASE("a manifest with a right checksum is still checked") {
-    CHECK(rejection_of("\"dlog_backup\": 2", "\"dlog_backup\": 4").starts_with("has format 4"));
+    const auto format = [](int version) { return "\"dlog_backup\": " + std::to_string(version); };
+    for (const int other : {kFormatVersion - 1, kFormatVersion + 1})
+        CHECK(rejection_of(format(kFormatVersion), format(other)).starts_with("has format"));
     CHECK(rejection_of("\"snapshot\"", "\"other\"").contains("\"snapshot\""));
     CHECK(rejection_of("\"first\":6", "\"first\":7").contains("\"first\""));
     CHECK(rejection_of("\"end\":9,\"latest\"", "\"end\":8,\"latest\"").contains("commit_index"));

@@ -200,7 +200,7 @@ std::string change_between(const SavedTopic& before, const Manifest& later) {
         versioned != later.topics.end() ? &*versioned : later.find(before.definition.name);
     if (after == nullptr) return "was deleted";
     if (after->definition.id != before.definition.id) return "was deleted and recreated";
-    // A definition from before feature level 15 has no commit timestamp.
+    // Apache Kafka's definitions, and the first one of a copy, have no commit timestamp.
     const auto& catalog = after->definition.catalog;
     const bool has_history = catalog && catalog->time > HybridTime{};
     if (!has_history && transfer::setting_of(after->definition, "schema") !=

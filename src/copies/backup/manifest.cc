@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/joined.h"
 #include "base/json.h"
@@ -117,8 +118,6 @@ std::string offset_json(const client::CommittedOffset& offset) {
 
 std::string group_json(const transfer::GroupOffsets& group) {
     const std::string offsets = lines(group.offsets, 4, offset_json);
-    if (group.settings.empty())
-        return json_object({{"group", json_string(group.group)}, {"offsets", offsets}});
     const auto setting_json = [](const auto& setting) {
         return json_object(
             {{"name", json_string(setting.first)}, {"value", json_string(setting.second)}});
@@ -126,12 +125,6 @@ std::string group_json(const transfer::GroupOffsets& group) {
     return json_object({{"group", json_string(group.group)},
                         {"offsets", offsets},
                         {"settings", json_array(group.settings, setting_json)}});
-}
-
-std::int64_t format_version_of(const Manifest& manifest) {
-    const auto has_history = [](const SavedTopic& one) { return !one.history.versions.empty(); };
-    if (std::ranges::any_of(manifest.topics, has_history)) return kFormatVersion;
-    return manifest.snapshot_time == HybridTime{} ? 1 : 2;
 }
 
 }  // namespace
@@ -203,7 +196,7 @@ std::string with_checksum(std::string_view body) {
 
 std::string manifest_text(const Manifest& manifest) {
     const std::pair<std::string_view, std::string> members[] = {
-        {"dlog_backup", std::to_string(format_version_of(manifest))},
+        {"dlog_backup", std::to_string(kFormatVersion)},
         {"id", json_string(manifest.id)},
         {"started_at", json_string(utc_text(manifest.started_at))},
         {"written_at", json_string(utc_text(manifest.written_at))},

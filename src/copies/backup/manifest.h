@@ -23,9 +23,6 @@
 
 namespace dlog::backup {
 
-/// Version 2 adds the snapshot and version 3 the histories, which an older reader must not ignore.
-/// A backup gets the lowest version that can express it, so that a cluster can still be downgraded.
-inline constexpr std::int64_t kFormatVersion = 3;
 inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
 /// Every file in a manifest is under this directory, in the subdirectory of the backup that wrote
 /// it.

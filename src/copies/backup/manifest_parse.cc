@@ -6,6 +6,7 @@
 
 #include "backup/manifest.h"
 #include "base/ascii.h"
+#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/time_text.h"
 
@@ -89,14 +90,12 @@ class Reader {
     HybridTime hybrid_time(const json& object, const char* name, HybridTime least = {}) {
         return HybridTime(number(object, name, least.value, kHybridTimeMax.value - 1));
     }
-    /// Manifests of earlier versions lack some members.
     static bool has_value(const json& object, const char* name) {
         const auto found = object.find(name);
         return found != object.end() && !found->is_null();
     }
-    std::set<std::string> optional_names(const json& object, const char* name) {
+    std::set<std::string> name_set(const json& object, const char* name) {
         std::set<std::string> names;
-        if (!object.contains(name)) return names;
         for (const json& one : array(object, name)) {
             if (require(one.is_string(), name)) names.insert(one.get<std::string>());
         }
@@ -256,15 +255,14 @@ transfer::GroupOffsets Reader::group(const json& value) {
                                 .offset = Offset(number(one, "offset", INT64_MIN, INT64_MAX)),
                                 .metadata = text(one, "metadata")});
     }
-    if (!has_value(value, "settings")) return read;
     for (const json& one : array(value, "settings"))
         read.settings[text(one, "name")] = text(one, "value");
     return read;
 }
 
 Manifest Reader::manifest(const json& value) {
-    number(value, "dlog_backup", 1, kFormatVersion);
-    if (has_value(value, "snapshot")) snapshot_time_ = hybrid_time(value, "snapshot");
+    number(value, "dlog_backup", kFormatVersion, kFormatVersion);
+    snapshot_time_ = hybrid_time(value, "snapshot");
     Manifest read{.id = text(value, "id"),
                   .started_at = time(value, "started_at"),
                   .written_at = time(value, "written_at"),
@@ -275,8 +273,8 @@ Manifest Reader::manifest(const json& value) {
                   .has_whole_transactions = flag(value, "whole_transactions"),
                   .has_secrets = flag(value, "secrets")};
     require(is_id(read.id), "id");
-    read.unselected = optional_names(value, "unselected");
-    read.incomplete = optional_names(value, "incomplete");
+    read.unselected = name_set(value, "unselected");
+    read.incomplete = name_set(value, "incomplete");
     if (const json& state = member(value, "state"); !state.is_null()) read.state = file(state);
     std::set<std::string> names;
     for (const json& one : array(value, "topics")) {
@@ -300,10 +298,10 @@ Result<Manifest> parse_manifest(std::string_view text) {
     if (!value.is_object()) return failed("is corrupt: it is not a JSON manifest");
     const auto version = value.find("dlog_backup");
     if (version != value.end() && version->is_number_integer() &&
-        version->get<std::int64_t>() > kFormatVersion) {
+        version->get<std::int64_t>() != kFormatVersion) {
         return failed("has format " + std::to_string(version->get<std::int64_t>()) +
-                          ", and this dlog reads format " + std::to_string(kFormatVersion),
-                      "use the dlog version that created it, or a newer one");
+                          ", and this dlog reads only format " + std::to_string(kFormatVersion),
+                      std::string(kOtherFormatHint));
     }
     Reader reader;
     Manifest manifest = reader.manifest(value);

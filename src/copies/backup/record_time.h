@@ -1,6 +1,6 @@
 /// Truncates a restored partition before its first record with a later timestamp. This serves
-/// `--record-time`, and records without commit timestamps: those of Apache Kafka, of feature levels
-/// below 14, and copied ones. Each partition is cut by itself, so it can divide a transaction.
+/// `--record-time`, and records without commit timestamps: those of Apache Kafka, and copied ones.
+/// Each partition is cut by itself, so it can divide a transaction.
 #pragma once
 
 #include <map>

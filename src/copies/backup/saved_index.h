@@ -26,7 +26,7 @@ namespace dlog::backup {
 /// The relation between a partition's commit timestamps and its history at a given time.
 enum class History : std::uint8_t {
     kExact,
-    /// The cut has only records from before feature level 14, which may be later than the time.
+    /// The cut's records have lost their timestamps, and may be later than the time.
     kUnstamped,
     /// Records were copied into the partition after that time, or the backup has no index.
     kUnknown,

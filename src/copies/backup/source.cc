@@ -105,18 +105,16 @@ Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, clien
 Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics,
                                  std::optional<client::Snapshot> snapshot) {
     if (topics->empty()) co_return Ranges{};
-    // Without timestamps, the cuts would end at the last stable offsets. So test for them first.
     client::TopicSizes sizes;
-    DLOG_CO_TRY_ASSIGN(client::Cuts cuts, co_await client::list_cuts(cluster, sizes, std::nullopt,
-                                                                     cluster.default_deadline()));
-    if (cuts.snapshot.time > HybridTime{}) {
-        for (const SavedTopic& topic : *topics) {
-            sizes[topic.definition.address()] = topic.partitions.back().number + 1;
-        }
-        DLOG_CO_TRY_ASSIGN(
-            cuts, co_await client::list_cuts(cluster, sizes, snapshot, cluster.default_deadline()));
+    for (const SavedTopic& topic : *topics) {
+        sizes[topic.definition.address()] = topic.partitions.back().number + 1;
     }
-    if (cuts.snapshot.time == HybridTime{}) co_return co_await read_written_ranges(cluster, topics);
+    const auto found =
+        co_await client::list_cuts(cluster, sizes, snapshot, cluster.default_deadline());
+    if (!found && found.error().kind == client::ErrorKind::kUnsupported)
+        co_return co_await read_written_ranges(cluster, topics);
+    if (!found) co_return unexpected(found.error());
+    const client::Cuts& cuts = *found;
     Ranges ranges{.snapshot = cuts.snapshot};
     for (const SavedTopic& topic : *topics) {
         const auto& partitions = cuts.ranges.at(topic.definition.address());

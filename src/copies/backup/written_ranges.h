@@ -1,5 +1,5 @@
-/// Finds the end offsets of a backup without a snapshot. This serves Apache Kafka, feature levels
-/// below 14, mirror topics, and the readable partitions of a topic that is partly unavailable.
+/// Finds the end offsets of a backup without a snapshot. This serves Apache Kafka, mirror topics,
+/// and the readable partitions of a topic that is partly unavailable.
 #pragma once
 
 #include <cstdint>

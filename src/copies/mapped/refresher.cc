@@ -149,7 +149,6 @@ Task<Result<void>> Refresher::resume() {
                        converted(table.tail().progress(), config_.path));
     reader_ = std::make_unique<TopicReader>(cluster_, config_.topic);
     DLOG_CO_TRY(co_await reader_->resume(table.header().topic_id, std::move(progress)));
-    // Older versions keep the last record of each key, regardless of the compaction strategy.
     if (table.header().has_ranks != reader_->has_ranks()) {
         co_return unexpected(
             Error{ErrorKind::kOutdated,

@@ -93,12 +93,9 @@ Task<Result<void>> TopicReader::choose_address() {
     if (!response && response.error().kind == client::ErrorKind::kUnsupported) co_return {};
     if (!response) co_return unexpected(error_of(response.error()));
     constexpr int kDigits = 16;
-    if ((*response)->has_catalog) {
-        address_ =
-            std::string(kReservedNamePrefix) + hex(id_.high, kDigits) + hex(id_.low, kDigits);
-        // An earlier reader may have cached fewer partitions.
-        cluster_.forget_topic(address_);
-    }
+    address_ = std::string(kReservedNamePrefix) + hex(id_.high, kDigits) + hex(id_.low, kDigits);
+    // An earlier reader may have cached fewer partitions.
+    cluster_.forget_topic(address_);
     co_return {};
 }
 
@@ -169,10 +166,6 @@ Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
 /// Detects changes that fetches do not show: new settings, and a log that was replaced by one of
 /// the same length.
 Task<Result<void>> TopicReader::recheck() {
-    if (address_ == topic_) {
-        DLOG_CO_TRY(co_await choose_address());
-        if (address_ != topic_) co_return outdated("is in a cluster that has been upgraded");
-    }
     const bool has_skipped = skips_misplaced_;
     DLOG_CO_TRY(co_await check_settings());
     if (has_skipped != skips_misplaced_) co_return outdated("has gained or lost its PRIMARY KEY");

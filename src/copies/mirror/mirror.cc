@@ -241,7 +241,7 @@ port::Task<Result<void>> Mirror::update_topics() {
 /// Precedes the creation of tables. A node with stale metadata could otherwise know a table but not
 /// the served cuts, and let SQL read a part of its first copy.
 port::Task<Result<void>> Mirror::create_served_cuts(std::int16_t replication_factor) {
-    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await has_snapshots(sites_.source)));
+    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await takes_copies(sites_.source)));
     if (!has_rounds || stopping_.is_raised()) co_return Result<void>();
     ServedCuts served(link_.target, link_.writer, source_cluster_);
     DLOG_CO_TRY_ASSIGN(const bool exists, at_target(co_await served.is_listed()));

@@ -25,7 +25,6 @@ namespace {
 constexpr Duration kRoundInterval = seconds(1);
 /// The pause while no table is ready for a round.
 constexpr Duration kReadyPause = milliseconds(100);
-constexpr Duration kUpgradeCheckInterval = seconds(30);
 /// A round that waits longer is restarted, because the list of tables may have changed.
 constexpr Duration kSnapshotTimeout = seconds(5);
 
@@ -56,11 +55,7 @@ port::Task<Result<client::Cuts>> list_cuts_of(client::Cluster* source, const Tab
         sizes[table.source_address] = static_cast<std::int32_t>(table.partitions.size());
     }
     const Instant deadline = source->ports().clock.now() + kSnapshotTimeout;
-    auto cuts = co_await client::list_cuts(*source, std::move(sizes), std::nullopt, deadline);
-    if (!cuts || cuts->snapshot.time > HybridTime{}) co_return cuts;
-    // A node may learn of the cluster's upgrade later than another.
-    co_return unexpected(
-        client::broker_error(ErrorCode::kOffsetNotAvailable, "a node returns no snapshot"));
+    co_return co_await client::list_cuts(*source, std::move(sizes), std::nullopt, deadline);
 }
 
 bool is_reservation(const record::BatchSplitter::Item& batch, record::ReaderScratch& scratch) {
@@ -149,15 +144,6 @@ std::set<std::string> tables_among(const std::vector<transfer::TopicDefinition>&
     return names;
 }
 
-port::Task<Result<bool>> has_snapshots(client::Cluster& cluster) {
-    DLOG_CO_TRY_ASSIGN(const bool is_dlog, co_await takes_copies(cluster));
-    if (!is_dlog) co_return false;
-    DLOG_CO_TRY_ASSIGN(
-        const client::Cuts cuts,
-        co_await client::list_cuts(cluster, {}, std::nullopt, cluster.default_deadline()));
-    co_return cuts.snapshot.time > HybridTime{};
-}
-
 port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
                              std::function<Work()> list_work, Duration interval) {
     client::Cluster& target = link_.sites.target;
@@ -218,17 +204,14 @@ port::Task<Result<bool>> Rounds::attempt(Work work) {
 /// Finds out whether the source has snapshots, and which tables need a first copy.
 port::Task<Result<void>> Rounds::prepare(const Work* work) {
     client::Cluster& source = link_.sites.source;
-    const Instant now = source.ports().clock.now();
     if (journal_ && journal_->name() == work->journal) co_return Result<void>();
-    if (next_check_ && now < *next_check_) co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await has_snapshots(source)));
+    if (is_source_kafka_) co_return Result<void>();
+    DLOG_CO_TRY_ASSIGN(const bool has_rounds, at_source(co_await takes_copies(source)));
     if (!has_rounds) {
-        if (!next_check_) {
-            link_.sites.say(
-                "the source has no snapshots, because it is Apache Kafka or below feature level "
-                "14; a forced failover may divide transactions between partitions");
-        }
-        next_check_ = now + kUpgradeCheckInterval;
+        link_.sites.say(
+            "the source has no snapshots, because it is Apache Kafka; a forced failover may divide "
+            "transactions between partitions");
+        is_source_kafka_ = true;
         journal_.reset();
         co_return Result<void>();
     }

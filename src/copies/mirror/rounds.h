@@ -52,8 +52,6 @@ namespace dlog::mirror {
 [[nodiscard]] std::set<std::string> tables_among(
     const std::vector<transfer::TopicDefinition>& definitions);
 
-[[nodiscard]] port::Task<Result<bool>> has_snapshots(client::Cluster& cluster);
-
 /// Belongs to one core.
 class Rounds {
   public:
@@ -124,8 +122,7 @@ class Rounds {
     port::Gate& copies_;
     port::StopSignal& stopping_;
     std::optional<Journal> journal_;  ///< Set if the source has snapshots.
-    /// Until then, a source without snapshots is not checked for an upgrade.
-    std::optional<Instant> next_check_;
+    bool is_source_kafka_ = false;
     /// The mirror topics that need no first copy.
     std::set<TopicId> loaded_;
     /// The source topics that were dropped, or renamed out of the selection, at the last snapshot.

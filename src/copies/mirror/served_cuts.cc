@@ -22,7 +22,7 @@ std::pair<std::int64_t, bool> progress_of(const TopicCut& cut) {
     return {cut.time, !cut.partitions.empty()};
 }
 
-/// A journal that an earlier version has written lacks the offsets.
+/// A journal is input from the target, so the two lists may disagree.
 bool has_excluded_offsets(const PartitionCut& cut) {
     return cut.excluded_offsets.size() == cut.excluded_producers.size();
 }

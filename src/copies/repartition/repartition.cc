@@ -330,12 +330,13 @@ class Copier final : client::DeliveryListener {
                     co_return refused(plan_.from + " has deleted records that " + plan_.to +
                                       " lacks" + kBeginAgain);
                 }
-                // Earlier versions stored only the id.
-                if (const auto parts = split_at(one.metadata, ' '); parts.size() == 3) {
-                    start.value = metadata::parse_integer(parts[1]).value_or(0);
-                    tombstones_kept_until_.ms = std::min(
-                        tombstones_kept_until_.ms, metadata::parse_integer(parts[2]).value_or(0));
-                }
+                const auto parts = split_at(one.metadata, ' ');
+                if (parts.size() != 3)
+                    co_return refused("the committed offsets of the copy are invalid" +
+                                      std::string(kBeginAgain));
+                start.value = metadata::parse_integer(parts[1]).value_or(0);
+                tombstones_kept_until_.ms = std::min(tombstones_kept_until_.ms,
+                                                     metadata::parse_integer(parts[2]).value_or(0));
                 sources_.emplace_back(cluster_, plan_.from, one.partition, one.offset);
             }
             co_return {};

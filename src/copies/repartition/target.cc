@@ -25,7 +25,7 @@ constexpr std::pair<const char*, const char*> kHeldBack[] = {
     {"message.timestamp.type", "CreateTime"},
     {"schema.validation", "false"}};
 
-/// It is held back too, but named only if the source has it, because older nodes do not know it.
+/// It is held back too, by leaving it unset.
 constexpr const char* kRule = "rule";
 
 /// These constraints keep their state in other topics, under the table's name.

@@ -370,7 +370,10 @@ storage::Result<ListRequest> decode_request(ByteView bytes) {
     while (request.segments.size() < segments) {
         DLOG_TRY_ASSIGN(request.segments.emplace_back(), take_segment(bytes));
     }
-    if (request.operation == ListOperation::kSetTable) request.table = take_table(fields);
+    if (request.operation == ListOperation::kSetTable) {
+        request.table = take_table(fields);
+        fields.require(request.table.version > 0);
+    }
     DLOG_TRY(fields.result());
     if (!bytes.empty()) return unexpected(storage::Error::kBadLength);
     return request;

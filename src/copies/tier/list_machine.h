@@ -22,7 +22,7 @@ enum class ListOperation : std::uint8_t {
     kAdd =
         2,  ///< `segments`, which continue the list, and the `sequence` that the sender saw last.
     /// `pages` hold the recent entries, and possibly those of the last page. The list must still
-    /// have `sequence`. From feature level 19, `segments` are appended first, and are in `pages`.
+    /// have `sequence`. `segments` are appended first, and are in `pages`.
     kMoveToPages = 3,
     /// Unlists the entries that end after `from`, and appends `segments`. `from` is the start of an
     /// entry, the list's end, or at most the list's start, which then becomes `from`. If it is
@@ -38,7 +38,7 @@ enum class ListOperation : std::uint8_t {
     kManifestWritten = 8,  ///< `sequence`
     kCollected = 9,        ///< All objects that were unlisted up to `sequence` are deleted.
     kPurged = 10,          ///< All objects of the retired list with this `sequence` are deleted.
-    /// Needs the current `claim`, and feature level 19. `table` replaces the version before it.
+    /// Needs the current `claim`. `table` replaces the version before it.
     kSetTable = 11,
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/result.h"
 #include "storage/record_count.h"
@@ -13,9 +14,7 @@
 namespace dlog::tier {
 namespace {
 
-constexpr std::int64_t kListVersion = 1;
-/// A list without a table pointer keeps the older version, which feature level 18 can read.
-constexpr std::int64_t kTableListVersion = 2;
+constexpr std::int64_t kListVersion = kFormatVersion;
 constexpr std::string_view kPageMagic = "DLTP";
 /// These keep sums over a whole list, and increments, far from overflow.
 constexpr std::int64_t kPageLogBytesMax = std::int64_t{1} << 50;
@@ -166,15 +165,13 @@ void put_table(FieldWriter& fields, const TablePointer& table) {
 }
 
 TablePointer take_table(FieldReader& fields) {
-    TablePointer table{fields.number(kCounterMax), fields.text(TablePointer::kBytesMax)};
-    fields.require(table.version > 0);
-    return table;
+    return {fields.number(kCounterMax), fields.text(TablePointer::kBytesMax)};
 }
 
 void put_list(std::string& out, const SegmentList& list) {
     FieldWriter fields(out);
-    fields.number(list.table.version == 0 ? kListVersion : kTableListVersion);
-    if (list.table.version != 0) put_table(fields, list.table);
+    fields.number(kListVersion);
+    put_table(fields, list.table);
     fields.key(list.key);
     fields.number(static_cast<std::int64_t>(list.state));
     fields.term(list.leader);
@@ -197,10 +194,8 @@ void put_list(std::string& out, const SegmentList& list) {
 storage::Result<SegmentList> take_list(ByteView& in) {
     SegmentList list;
     FieldReader fields(in);
-    const std::int64_t version = fields.number();
-    fields.require(version == kListVersion || version == kTableListVersion,
-                   storage::Error::kBadVersion);
-    if (version == kTableListVersion) list.table = take_table(fields);
+    fields.require(fields.number() == kListVersion, storage::Error::kBadVersion);
+    list.table = take_table(fields);
     list.key = fields.key();
     list.state = static_cast<ListState>(fields.number(std::to_underlying(ListState::kDeleted)));
     list.leader = fields.term();

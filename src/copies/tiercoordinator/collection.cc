@@ -404,9 +404,6 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
     std::vector<std::string> orphans;
     std::optional<tier::SegmentId> of_later_claim;
     for (objects::Entry& entry : entries) {
-        // Nodes of feature level 18 record a conflict for each partition.
-        if (entry.name == prefix + "conflict")
-            co_return unexpected(clone_error(*store_, entry.name));
         bool is_orphan = false;
         if (const auto id = tier::parse_object_name(entry.name)) {
             if (id->claim > (of_later_claim ? of_later_claim->claim : list->claim))

@@ -8,7 +8,6 @@
 #include "coordinators/core_shards_impl.h"
 #include "coordinators/state_topic.h"
 #include "coordinators/transaction_calls.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "replicas/cluster.h"
@@ -175,9 +174,7 @@ std::vector<Coordinators::Due> Coordinators::due(const node::Core& core) const {
 port::Task<ListResponse> call_coordinator(node::Core* home, tier::ListRequest request,
                                           port::StopSignal* stopping) {
     const auto unavailable = unexpected(tier::ListFault::kUnavailable);
-    if (stopping->is_raised() || home->view->state().feature_level() < metadata::kTiersLevel) {
-        co_return unavailable;
-    }
+    if (stopping->is_raised()) co_return unavailable;
     if (home->view->find(ListCoordinator::kTopicName) == nullptr) {
         const protocol::ErrorCode code = co_await coordinators::ensure_state_topic(
             *home, {.name = ListCoordinator::kTopicName,

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "port/entropy.h"
 #include "tiercoordinator/coordinators.h"
@@ -287,8 +286,7 @@ Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
 Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tier::RemoteSegment> segments) {
     DLOG_ASSERT(!segments.empty() && segments.size() <= tier::kPageEntriesMax, segments.size());
     DLOG_CO_TRY_ASSIGN(const ListPtr known, co_await cached_or_current(claim.key));
-    if (segments.size() >= kRecentEntriesMax &&
-        core_.view->state().feature_level() >= metadata::kLakehouseLevel) {
+    if (segments.size() >= kRecentEntriesMax) {
         // A recovery's large batches would otherwise stay in memory until the list's next change.
         // After a failure, the steps below recognize a repeated request, and need no store.
         if (auto paged = co_await page_recent(claim, known, segments)) co_return paged;

@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "control/catalog_calls.h"
-#include "metadata/features.h"
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
@@ -38,8 +37,7 @@ bool TieredPartition::needs_age() const {
 }
 
 bool TieredPartition::needs_disabling() const {
-    return !log_->config().tier.is_enabled && !is_disabled_ &&
-           context_.core.view->state().feature_level() >= metadata::kTiersLevel;
+    return !log_->config().tier.is_enabled && !is_disabled_;
 }
 
 bool TieredPartition::has_retention_work() const {
@@ -68,7 +66,7 @@ Task<void> TieredPartition::read_age() {
     const auto page = co_await log_->commit_times().read_index(from);
     const tier::LocalLog log = local();
     aged_offset_ = from;
-    // Records from before feature level 14 have no commit timestamp.
+    // The commit index may have lost the record's entry.
     aged_time_ = std::min(log.now, log.segment_with(from).last_append);
     if (!page || page->start > from || page->end() <= from) co_return;
     const Timestamp committed{Duration{page->find(from)->latest.value}.ms()};

@@ -67,10 +67,7 @@ void plan_additions(const ClusterState& wanted, Rules& next, AccessDifference& d
             next.add_role(role.name);
         }
         for (const std::string& member : role.members) {
-            // Earlier versions accepted a tenant's wildcard as a member, which matches nobody.
-            if (has_member(next, role.name, member) ||
-                member == access::every_user_of(access::tenant_of_principal(member)))
-                continue;
+            if (has_member(next, role.name, member)) continue;
             difference.roles.push_back({RoleChange::kGrant, role.name, member});
             next.add_member(role.name, member);
         }

@@ -85,11 +85,6 @@ Task<Result<DescribeCatalogResponse>> request_catalog_page(client::Cluster* clus
         co_return unexpected(
             client::broker_error(response->error_code, "the catalog: " + response->error_message));
     }
-    // A node may learn of the cluster's upgrade later than another.
-    if (!response->has_catalog) {
-        co_return unexpected(
-            client::broker_error(ErrorCode::kOffsetNotAvailable, "a node has no catalog"));
-    }
     co_return std::move(response.message);
 }
 
@@ -149,7 +144,7 @@ Task<Result<bool>> has_catalog(client::Cluster& cluster, Instant deadline) {
     DescribeCatalogRequest request;
     request.snapshot_time = -1;
     const auto response = co_await cluster.call_any(std::move(request), deadline);
-    if (response) co_return (*response)->has_catalog;
+    if (response) co_return true;
     if (response.error().kind == client::ErrorKind::kUnsupported) co_return false;
     co_return unexpected(response.error());
 }
@@ -165,10 +160,6 @@ Task<Result<Catalog>> read_catalog(client::Cluster& cluster, CatalogQuery query,
             cluster.ports().clock.now() >= deadline) {
             co_return catalog;
         }
-    }
-    if (*query.time == HybridTime{}) {
-        co_return unexpected(
-            client::broker_error(ErrorCode::kOffsetNotAvailable, "a node returns no snapshot"));
     }
     DescribeCatalogRequest request;
     request.snapshot_time = query.time->value;

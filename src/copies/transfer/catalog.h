@@ -1,5 +1,4 @@
-/// Reads and changes the versioned catalog (docs/decisions/0044-versioned-catalog.md) of a cluster
-/// with feature level 15.
+/// Reads and changes the versioned catalog (docs/decisions/0044-versioned-catalog.md).
 #pragma once
 
 #include <optional>
@@ -26,6 +25,7 @@ namespace dlog::transfer {
 /// The inverse of `client::topic_id_text`.
 [[nodiscard]] std::optional<TopicId> parse_topic_id_text(std::string_view text);
 
+/// False for Apache Kafka.
 [[nodiscard]] port::Task<Result<bool>> has_catalog(client::Cluster& cluster, Instant deadline);
 
 struct TopicHistory {

@@ -200,8 +200,6 @@ Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster, Instant 
     if (!is_dlog) co_return state;
     auto tenants =
         co_await read_named_settings(&cluster, client::ConfigTarget::Kind::kTenant, deadline);
-    // An earlier version has no tenants.
-    if (!tenants && tenants.error().code == ErrorCode::kUnsupportedVersion) tenants.emplace();
     DLOG_CO_TRY(keep(std::move(tenants), state.tenants, "tenants", notes));
     co_return state;
 }

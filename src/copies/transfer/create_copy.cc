@@ -109,9 +109,6 @@ class CopyMaker {
     }
 
     Task<Result<CreatedCopy>> run() {
-        if (wanted_.catalog) {
-            DLOG_CO_TRY_ASSIGN(has_catalog_, co_await has_catalog(cluster_, deadline_));
-        }
         if (options_.creates_hidden) {
             DLOG_CO_TRY(co_await create());
             co_return std::move(outcome_);
@@ -143,7 +140,7 @@ class CopyMaker {
     [[nodiscard]] std::string subject() const { return "topic " + printable(wanted_.name); }
     /// A renamed topic is created hidden under its first name, and so keeps its origin.
     [[nodiscard]] const std::string& first_name() const {
-        return has_catalog_ ? wanted_.catalog->first_name : wanted_.name;
+        return wanted_.catalog ? wanted_.catalog->first_name : wanted_.name;
     }
     [[nodiscard]] bool starts_hidden() const {
         return options_.creates_hidden || first_name() != wanted_.name;
@@ -485,10 +482,7 @@ class CopyMaker {
         if (options_.keeps_definition || !wanted_.catalog || wanted_.catalog->owner.empty()) {
             co_return Result<void>();
         }
-        if (has_catalog_) co_return co_await set_name_and_owner(topic->id);
-        if (outcome_.is_new)
-            note("its owner is not copied, because the cluster is below feature level 15");
-        co_return Result<void>();
+        co_return co_await set_name_and_owner(topic->id);
     }
 
     client::Cluster& cluster_;
@@ -496,7 +490,6 @@ class CopyMaker {
     const std::string source_;
     const Instant deadline_;
     const CopyOptions options_;
-    bool has_catalog_ = false;  ///< Both the source and the target have one.
     CreatedCopy outcome_;
 };
 

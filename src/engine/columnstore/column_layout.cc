@@ -42,7 +42,7 @@ std::int32_t hashed_id(const std::string& text) {
 
 std::string describe_field(const contract::Topic& topic, const contract::Field& field) {
     return std::string(kColumnFormat) + '\t' + field.member() + '\t' + field.type +
-           decoding_revision(field.type) + generation_version(topic, field);
+           generation_version(topic, field);
 }
 
 /// A new schema version can change how older records are read, through defaults and aliases.

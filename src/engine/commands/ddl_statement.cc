@@ -103,9 +103,7 @@ class SessionDatabase : public ddl::Database {
             report_large_drop();
         });
     }
-    Result<bool> has_catalog() override { return session_.state().log->has_catalog(); }
     std::string_view database_name() override { return session_.state().log->database(); }
-    Result<bool> has_namespaces() override { return session_.state().log->has_namespaces(); }
     Done purge(const TopicPtr& topic) override {
         return in_transaction([&] { value_or_raise(staged().purge(topic)); });
     }
@@ -138,9 +136,6 @@ class SessionDatabase : public ddl::Database {
             }
             return first;
         });
-    }
-    Result<bool> has_column_ids() override {
-        return in_transaction([&] { return value_or_raise(transaction().log().has_column_ids()); });
     }
     Result<std::vector<std::string>> column_names(const std::string& query) override {
         return caught([&] {
@@ -269,7 +264,7 @@ class SessionDatabase : public ddl::Database {
                              partitions > schema::kDroppedPartitionsMax;
         // Unlike `notice`, this also reaches the clients of the native protocol.
         contract::Client* const client = NoticeReceiver::of(context_).client;
-        if (!has_reported_drop_ || client == nullptr || !value_or_raise(has_catalog())) return;
+        if (!has_reported_drop_ || client == nullptr) return;
         client->notice(
             {.sqlstate = sqlstate::kWarning,
              .message = "this transaction drops more than " +

@@ -217,32 +217,6 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: UNDROP follows ids, not reused name
     CHECK(bob("SELECT count(*) FROM c WHERE t = 1") == "1\n");
 }
 
-TEST_CASE_FIXTURE(CatalogSessions, "catalog: below its level, a statement fails and not COMMIT") {
-    log->disable_catalog();
-    const std::vector<std::pair<std::string, std::string>> rejected = {
-        {"ALTER TABLE t ADD a INT", "INSERT INTO l VALUES (3)"},
-        {"UPDATE t SET n = 0", "DROP TABLE l"},
-        {"SELECT n FROM t FOR UPDATE", "TRUNCATE l"},
-        {"SELECT 1", "ALTER TABLE t ADD a INT DEFAULT 1"},
-        {"SELECT 1", "ALTER TABLE t RENAME TO u"},
-        {"DROP TABLE l", "CREATE TABLE l (n INT)"}};
-    for (const auto& [first, second] : rejected) {
-        CAPTURE(second);
-        run_all(ann, {"BEGIN", first});
-        const Answer answer = ann.run(second);
-        REQUIRE(answer.error);
-        CHECK(answer.error->sqlstate == "0A000");
-        CHECK(answer.error->hint.contains("dlog cluster upgrade"));
-        run_all(ann, {"COMMIT"});
-        CHECK(bob("SELECT *, (SELECT sum(n) FROM l) FROM t WHERE id = 1") == "1|10|3\n");
-    }
-    run_all(ann, {"BEGIN", "INSERT INTO l VALUES (3)", "TRUNCATE l", "ALTER TABLE t ADD a INT",
-                  "CREATE TABLE c (id SERIAL PRIMARY KEY, u INT UNIQUE)",
-                  "INSERT INTO c (u) VALUES (7)", "ALTER TABLE c RENAME TO d", "COMMIT", "BEGIN",
-                  "DELETE FROM t", "DROP TABLE t", "COMMIT"});
-    CHECK(bob("SELECT *, (SELECT count(*) FROM l) FROM d") == "1|7|0\n");
-}
-
 TEST_CASE_FIXTURE(CatalogSessions, "catalog: DDL after a truncation notices rows without a lock") {
     run_all(ann, {"BEGIN", "DELETE FROM l"});
     log->append("l", 0, R"({"n":5})");

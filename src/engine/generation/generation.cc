@@ -156,8 +156,7 @@ std::string generation_version(const contract::Topic& topic, const contract::Fie
     for (const contract::Field& input : topic.fields)
         if (ddl::mentions(field.generation, input.name))
             version += '\t' + input.name + '\t' + input.member() + '\t' + input.type +
-                       input.domain + decoding_revision(input.type) +
-                       (input.is_generated() ? "\tgenerated" : "");
+                       input.domain + (input.is_generated() ? "\tgenerated" : "");
     return version;
 }
 

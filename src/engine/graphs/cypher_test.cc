@@ -182,7 +182,7 @@ TEST_CASE("the past of a graph can be asked") {
     CHECK(graph("MATCH (u {name: 'Ada'}) SET u.age = 37 RETURN u.age") == "37\n");
     CHECK(graph("MATCH (u {name: 'Cid'}) DETACH DELETE u") == "");
     CHECK(graph("MATCH (u) RETURN count(*)") == "2\n");
-    graph.log->disable_timestamps();
+    graph.log->mark_copied("social");
     // The testing log's records are a second apart; six were there before the changes.
     CHECK(graph
               .sql("SELECT * FROM cypher('social', 'MATCH (u:User) RETURN u.age ORDER BY u.age', "
@@ -443,7 +443,7 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
     // These queries exceed the interpreter's limits, or fail.
     CHECK(compare("MATCH (a:N {i: 5}), (b:N) RETURN count(b)") == "10000\n");
     CHECK(sql(call("large", "MATCH (a:N {i: 5}) RETURN a.i[0]")).starts_with("42804 "));
-    log->disable_timestamps();
+    log->mark_copied("large");
     CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5}) RETURN a', "
               "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
               .starts_with("72000 "));

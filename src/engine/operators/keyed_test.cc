@@ -286,7 +286,7 @@ TEST_CASE("AT shows the rows as they were, as far back as the topic keeps them")
     CHECK(sql("CREATE TABLE brief (id BIGINT PRIMARY KEY) "
               "WITH (\"min.compaction.lag.ms\" = 1000)") == "");
     CHECK(sql("INSERT INTO brief VALUES (1), (2)") == "");
-    log->disable_timestamps();  // The history then starts by the records' old timestamps.
+    log->mark_copied("brief");  // The history then starts by the records' old timestamps.
     const auto early = sql.run("SELECT * FROM brief AT (VERSION => 1)");
     REQUIRE(early.error);
     CHECK(early.error->sqlstate == "72000");

@@ -200,8 +200,8 @@ void RowStore::open(const Reader& reader, const contract::OffsetRange& range) {
     duckdb::Connection connection(database_);
     if (!attach(connection, reader)) restart_empty(connection, reader);
     take_copy(connection, reader, range);
-    // A file's history counts only as far as the log still has it. An earlier release may have
-    // built it from compacted records, and no file can say that its history starts after its end.
+    // A file's history counts only as far as the log still has it, because no file can say that its
+    // history starts after its end.
     if (state_.merged > 0) unchecked_gap_ = state_.first;
     StoreState next = state_;
     auto tail = begin_tail(next, 0);

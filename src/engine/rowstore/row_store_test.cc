@@ -163,7 +163,6 @@ TEST_CASE("the history in a file counts only as far as the log still has it") {
     };
     CHECK(at("5") == "4\n");
     CHECK(at("5") == "4\n");
-    // A file of an earlier release may have been built after this.
     log->compact("t", 0, 50);
     CHECK(at("5").starts_with("72000 "));
     CHECK(at("50") == "49\n");

@@ -33,8 +33,8 @@ std::string version_of(const contract::Topic& topic) {
     if (!topic.subjects.digest.empty()) described += "\tsubjects " + topic.subjects.digest;
     if (topic.cdc) described += "\tcdc " + topic.cdc->version;
     for (const auto& field : topic.fields)
-        described += '\n' + field.name + '\t' + field.type + decoding_revision(field.type) +
-                     generation_version(topic, field) + (field.is_key ? "\tkey" : "") +
+        described += '\n' + field.name + '\t' + field.type + generation_version(topic, field) +
+                     (field.is_key ? "\tkey" : "") +
                      (field.member_clause.empty() ? "" : "\tmember " + field.member_clause);
     std::array<char, 17> version{};
     (void)std::snprintf(

@@ -12,7 +12,7 @@ namespace {
 /// The longest use of a sampled stable end, since the topic's compaction lag can be lowered.
 constexpr std::int64_t kSampleMsMax = 10'000;
 
-/// Returns nothing if the log fails. Without timestamps, no cut has commit times.
+/// Returns nothing if the log fails.
 std::optional<std::vector<contract::OffsetRange>> cuts_at_time(contract::Log& log,
                                                                const contract::TopicPtr& topic,
                                                                std::int64_t time_ms) {
@@ -20,8 +20,6 @@ std::optional<std::vector<contract::OffsetRange>> cuts_at_time(contract::Log& lo
         return std::vector<contract::OffsetRange>(static_cast<std::size_t>(topic->partition_count));
     auto found = log.ranges_at({&topic, 1}, contract::Snapshot{.time_ns = time_ms * 1'000'000});
     if (!found) return std::nullopt;
-    if (found->snapshot.time_ns == 0)
-        for (contract::OffsetRange& cut : found->ranges.at(0)) cut.has_commit_times = false;
     return std::move(found->ranges.at(0));
 }
 
@@ -58,7 +56,7 @@ bool may_lack_tombstones(const StoreReader& reader, std::int32_t partition, std:
         const auto cuts = cuts_at_time(reader.shared_log, topic, expired_ms);
         return !cuts || !cuts->at(i).has_commit_times || cuts->at(i).end > first;
     }
-    // A leader below feature level 14 reports no `compacted_end`, and compacts by record time.
+    // The source of copied records may have compacted them.
     if (range.has_commit_times || topic->history_ms >= expired_ms) return false;
     return value_or_raise(reader.log.first_at(topic, expired_ms - topic->history_ms)).at(i) > first;
 }

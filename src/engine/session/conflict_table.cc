@@ -45,27 +45,17 @@ digest::Bytes key_digest(const Key& key) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(key_text(key)));
 }
 
-/// The kinds of entries that represent a table's values. An encrypted table has both kinds during a
-/// rolling upgrade, so that old and new nodes detect each other's conflicts.
-struct EntryKinds {
-    bool has_shared = false;
-    bool has_hashes = true;
-};
-
-EntryKinds entry_kinds(ClientContext& context, const std::string& table) {
+/// All values of an encrypted table share one entry, because hashes of them would outlast `forget`.
+bool is_encrypted_table(ClientContext& context, const std::string& table) {
     const contract::TopicPtr topic = value_or_raise(log_of(context).find(table));
-    if (!topic || topic->secrecy.empty()) return {};
-    return {.has_shared = true, .has_hashes = topic->needs_hashed_claims};
+    return topic && !topic->secrecy.empty();
 }
 
 std::set<std::string> buckets_of(ClientContext& context, const std::string& table,
                                  const schema::Constraint& foreign_key, const Keys& keys) {
+    if (is_encrypted_table(context, table) || is_encrypted_table(context, foreign_key.table))
+        return {foreign_key.name + " all."};
     std::set<std::string> buckets;
-    for (const std::string& side : {table, foreign_key.table}) {
-        const EntryKinds kinds = entry_kinds(context, side);
-        if (kinds.has_shared) buckets.insert(foreign_key.name + " all.");
-        if (!kinds.has_hashes) return buckets;
-    }
     for (const Key& key : keys) {
         const digest::Bytes hash = key_digest(key);
         buckets.insert(foreign_key.name + ' ' +
@@ -191,10 +181,11 @@ void change(ClientContext& context, const std::string& table, const Entries& ent
 
 void claim_keys(ClientContext& context, const std::string& table, const std::string& constraint,
                 const Keys& added, const Keys& removed, bool has_conflict_clause) {
-    const EntryKinds kinds = entry_kinds(context, table);
     Entries entries;
-    if (kinds.has_shared && !added.empty()) entries[constraint + " all"] = true;
-    if (!kinds.has_hashes) return change(context, table, entries, has_conflict_clause);
+    if (is_encrypted_table(context, table)) {
+        if (!added.empty()) entries[constraint + " all"] = true;
+        return change(context, table, entries, has_conflict_clause);
+    }
     const auto entry_of = [&](const Key& key) {
         const digest::Bytes hash = key_digest(key);
         return constraint + ' ' + hex(ByteView(hash).first(kHashBytes));

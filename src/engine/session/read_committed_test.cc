@@ -60,43 +60,6 @@ TEST_CASE("a statement sees rows that were merged since the previous one") {
     }
 }
 
-/// Records which topics each snapshot names.
-struct SnapshotRecordingLog : TestingLog {
-    Result<std::vector<std::vector<OffsetRange>>> ranges(
-        std::span<const TopicPtr> topics) override {
-        for (const TopicPtr& topic : topics) calls += topic->name;
-        calls += ' ';
-        return TestingLog::ranges(topics);
-    }
-    Result<OffsetRange> range_of(const TopicPtr& topic, std::int32_t partition) override {
-        return TestingLog::ranges({&topic, 1})->at(0).at(static_cast<std::size_t>(partition));
-    }
-    std::string calls;
-};
-
-TEST_CASE("below feature level 14, a snapshot also covers the tables read earlier") {
-    const auto log = std::make_shared<SnapshotRecordingLog>();
-    log->disable_timestamps();
-    TestingSession sql(log);
-    for (const std::string name : {"a", "b", "c", "unused"})
-        run_all(sql, {"CREATE TABLE " + name + " (id INT PRIMARY KEY, n INT)",
-                      "INSERT INTO " + name + " VALUES (1, 0)"});
-    log->calls.clear();
-    run_all(sql,
-            {"BEGIN", "FROM a", "UPDATE b SET n = 1 WHERE id = 1", "SELECT n FROM b WHERE id = 1"});
-    CHECK(std::exchange(log->calls, "") == "a ");
-    // No lock confirms that the row is absent.
-    run_all(sql, {"DELETE FROM b WHERE id = 2"});
-    CHECK(std::exchange(log->calls, "") == "ba ");
-    run_all(sql, {"FROM c"});
-    CHECK((log->calls == "cab " || log->calls == "cba "));
-    REQUIRE(log->drop(*log->find("a")));
-    run_all(sql, {"FROM c", "ROLLBACK", "ALTER TABLE c ADD UNIQUE (n)"});
-    log->calls.clear();
-    run_all(sql, {"INSERT INTO c VALUES (2, 2)"});
-    CHECK(!log->calls.contains("unused"));
-}
-
 TEST_CASE_FIXTURE(LockingSessions, "a writer waits, and then changes the new row") {
     for (const std::string begin : {"SELECT 1", "BEGIN"})
         for (const std::string condition : {"id = 1", "id < 2"}) {

@@ -172,11 +172,6 @@ TEST_CASE_FIXTURE(SessionsAndProducer, "time travel can use the records' own tim
     SUBCASE("in copied topics") {
         for (const char* const name : {"t", "l"}) log->mark_copied(name);
     }
-    SUBCASE("below feature level 14") {
-        log->disable_timestamps();
-        REQUIRE(log->alter(*log->find("t"),
-                           {.settings = {{"min.compaction.lag.ms", "3153600000000"}}}));
-    }
     CHECK(sums(first) == "10|1\n");
 }
 

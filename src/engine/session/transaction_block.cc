@@ -346,7 +346,6 @@ void TransactionBlock::run_statement(const std::function<void()>& body) {
             transaction.expect_no_erasure();
             try {
                 body();
-                transaction.check_feature_level();
                 state.locks.acquire(transaction);
                 break;
             } catch (const std::exception& thrown) {

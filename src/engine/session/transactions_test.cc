@@ -230,13 +230,10 @@ TEST_CASE_FIXTURE(TwoSessions, "SERIALIZABLE allows no write skew") {
         }
 }
 
-TEST_CASE_FIXTURE(TwoSessions, "a SERIALIZABLE reader is validated only below feature level 15") {
-    for (const std::string outcome : {"ok", "40001"}) {
-        run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "FROM t, l"});
-        run_all(bob, {"INSERT INTO l VALUES (3)"});
-        CHECK(state_after(ann, "COMMIT") == outcome);
-        log->disable_catalog();
-    }
+TEST_CASE_FIXTURE(TwoSessions, "a SERIALIZABLE reader needs no validation") {
+    run_all(ann, {"BEGIN ISOLATION LEVEL SERIALIZABLE", "FROM t, l"});
+    run_all(bob, {"INSERT INTO l VALUES (3)"});
+    CHECK(state_after(ann, "COMMIT") == "ok");
 }
 
 /// Reports its topics as encrypted.
@@ -301,41 +298,6 @@ TEST_CASE_FIXTURE(TwoSessions, "AND CHAIN keeps the modes, which are fixed by th
         CHECK_MESSAGE(state_after(ann, wrong) == "42601", wrong);
 }
 
-/// Drops the table "stuck" when a snapshot includes it.
-struct DroppingLog : TestingLog {
-    Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override {
-        for (const TopicPtr& topic : topics)
-            if (topic->name == "stuck" && drops_table) REQUIRE(drop(topic));
-        return TestingLog::ranges(topics);
-    }
-    bool drops_table = false;
-};
-
-TEST_CASE("below feature level 14, a transaction never reads a table outside of its snapshot") {
-    const auto log = std::make_shared<DroppingLog>();
-    log->disable_timestamps();
-    TestingSession reader(log);
-    TestingSession writer(log);
-    for (const std::string name : {"cash", "bank", "stuck"})
-        REQUIRE(writer("CREATE TABLE " + name + " (id INT PRIMARY KEY)") == "");
-    SUBCASE("another table is unavailable") {
-        log->set_available("stuck", false);
-    }
-    SUBCASE("another table is dropped") {
-        log->drops_table = true;
-    }
-    REQUIRE(reader(kBeginRepeatableRead) == "");
-    CHECK(reader("SELECT count(*) FROM cash") == "0\n");
-    REQUIRE(writer("INSERT INTO bank VALUES (1)") == "");
-    REQUIRE(reader("SAVEPOINT before_read") == "");
-    for (const char* const query : {"SELECT id FROM bank", "SELECT id FROM bank WHERE id = 1"}) {
-        const Answer result = reader.run(query);
-        CHECK(result.rows.empty());
-        CHECK(result.error.value_or(Error()).hint.contains("upgrade") == !log->drops_table);
-        REQUIRE(reader("ROLLBACK TO before_read") == "");
-    }
-}
-
 TEST_CASE("constraint topics reveal nothing about the values of an encrypted table") {
     const auto entries_for = [](const std::string& phone) {
         const auto log = std::make_shared<TestingLog>();
@@ -359,19 +321,6 @@ TEST_CASE("constraint topics reveal nothing about the values of an encrypted tab
         return entries;
     };
     CHECK(entries_for("555-0101") == entries_for("555-0199"));
-}
-
-TEST_CASE("before the upgrade, an encrypted table also writes the entries of older nodes") {
-    const auto log = std::make_shared<TestingLog>();
-    log->add_topic({.name = "t",
-                    .fields = {{"id", "INT", true}, {"n", "INT"}},
-                    .secrecy = "1",
-                    .needs_hashed_claims = true});
-    TestingSession sql(log);
-    REQUIRE(sql("ALTER TABLE t ADD UNIQUE (n)") == "");
-    REQUIRE(sql("INSERT INTO t VALUES (1, 1)") == "");
-    CHECK(sql("SELECT length(split_part(entry, ' ', 2)) FROM t__constraints ORDER BY 1") ==
-          "3\n24\n");
 }
 
 }  // namespace

@@ -186,9 +186,6 @@ class FunctionChange {
         read_name();
         Routine routine = value_or_raise(routines::read_routine(reader_));
         value_or_raise(ddl::expect_end(reader_));
-        if (!value_or_raise(session_.state().log->has_namespaces()))
-            reject("CREATE FUNCTION needs feature level 21",
-                   "Run `dlog cluster upgrade` once all nodes run this version.");
         check_not_builtin(name_);
         resolve_types(routine);
         std::erase_if(overloads_, [](const Routine& invalid) { return invalid.body.empty(); });

@@ -110,19 +110,6 @@ TEST_CASE_FIXTURE(FailingView, "a failed record is listed for as long as its top
     CHECK(counted() == 3);
 }
 
-TEST_CASE("below feature level 16, a view gets no options and no state table") {
-    struct EarlierLog : TestingLog {
-        Result<bool> has_live_options() override { return false; }
-    };
-    const auto log = std::make_shared<EarlierLog>();
-    TestingSession sql{log};
-    const std::string query = "SELECT n FROM t ORDER BY n LIMIT 1";
-    REQUIRE(sql("CREATE TABLE t (n INT)") == "");
-    REQUIRE(sql("CREATE MATERIALIZED VIEW v WITH (on_error = 'stop') AS " + query) == "");
-    CHECK(log->find("v").value()->live.query == query);
-    CHECK(log->find("v.state").value() == nullptr);
-}
-
 TEST_CASE_FIXTURE(FailingView, "pg_catalog shows a view's options, but not its tables") {
     create("SELECT g, window_start AS w FROM t GROUP BY g, TUMBLE(id, INTERVAL '1 s') EMIT FINAL",
            "WITH (on_error = 'stop', key = 'g, w')");

@@ -224,11 +224,6 @@ void LiveInputs::read_times(std::int64_t now_us) {
 std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
     const std::vector<live::TimeIndex>& exact = times(*plan_.clock);
     auto& capped = progress_.times[input_of(*plan_.clock).topic->first_id() + ".watermark"];
-    // Progress saved by an earlier release has only the uncapped times.
-    for (std::size_t i = capped.size(); i < exact.size(); ++i) {
-        capped.emplace_back();
-        if (exact[i].last().newest <= now_us) capped[i].add(exact[i].last());
-    }
     capped.resize(exact.size());
     return capped;
 }

@@ -488,19 +488,14 @@ class LivePlanner {
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
             described += topic->subjects.digest;
-            // For a windowed view, changes to unused columns or to type decoding must not trigger a
-            // rebuild, which would lose the windows whose records have been deleted.
+            // For a windowed view, changes to unused columns must not trigger a rebuild, which
+            // would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)
                 if (!first.clock || field.is_key || ddl::mentions(text_, field.name))
                     described += '\t' + field.name + ' ' + field.type + field.member_clause +
-                                 generation_version(*topic, field) + (field.is_key ? " key" : "") +
-                                 (first.clock ? "" : decoding_revision(field.type));
+                                 generation_version(*topic, field) + (field.is_key ? " key" : "");
         }
-        // An earlier release reruns such a query, and stores other keys.
-        if (plan_.way != Strategy::kWhole && (is_inlined_ || contents_.subquery_count > 0))
-            described += "\nsubqueries";
         if (plan_.state) described += "\nstate";
-        if (!first.clock) described += '\n' + std::to_string(live::kSemanticsRevision);
         plan_.shape = 1 + std::stoll(hex(sha256_of(described)).substr(0, 15), nullptr, 16);
         if (!plan_.state) return;
         plan_.named.push_back({.topic = plan_.state_table});

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 #include <unordered_map>
 #include <utility>
 
@@ -50,7 +49,7 @@ class Refresh {
         is_stored_ = options.is_stored;
         if (is_stored_) retention_.check_stored_windows();
         const bool may_recompute = !options.only_appends && !plan_.definition.is_final;
-        const bool is_whole = may_recompute && needs_whole();
+        const bool is_whole = may_recompute && retention_.can_rebuild() && is_outdated();
         // A merge of logs cannot tell which windows are complete, so it keeps them all.
         const bool recomputes = may_recompute && is_outdated() &&
                                 (plan_.way != LivePlan::Strategy::kMerge || plan_.subtracts());
@@ -61,21 +60,17 @@ class Refresh {
         inputs_.pin(options.only_appends && !options.skips_records ? options.records_max
                                                                    : INT64_MAX);
         progress_.shape = plan_.shape;
-        if (has_computed_window_keys() && (is_whole || is_of_other_revision()))
-            progress_.key_check = {.revision = live::kSemanticsRevision,
-                                   .time = is_whole ? live::kNoTime : -live::kNoTime};
         refreshed.is_behind = inputs_.is_behind();
         refreshed.watched = inputs_.watched();
         const std::int64_t now_us = now_ms() * 1000;
         inputs_.read_times(now_us);
-        if (retention_.count_new_records(was_running)) find_changed_windows();
+        retention_.count_new_records(was_running);
         if (plan_.definition.closes_windows()) refreshed.due_at_us = close_windows(now_us);
         refreshed.is_timed = plan_.is_timed || (plan_.definition.closes_windows() &&
                                                 inputs_.has_active_partition(now_us));
         refreshed.has_worked =
             is_whole || recomputes || plan_.is_timed || inputs_.has_changed() || has_closed_some();
         if (!refreshed.has_worked || options.skips_records) return;
-        if (has_computed_window_keys()) check_stored_keys();
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
         if (is_whole || recomputes || plan_.way == LivePlan::Strategy::kWhole || !write_changes())
@@ -83,20 +78,6 @@ class Refresh {
     }
 
   private:
-    /// Whether a grouping key is a computed expression, for which another DLog release may have
-    /// produced different values from the same records. The last grouping expression is the window.
-    bool has_computed_window_keys() const {
-        if (!plan_.keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
-        const ExpressionTrees& groups = plan_.select().groups.group_expressions;
-        return std::any_of(groups.begin(), groups.end() - 1, [](const ExpressionTree& group) {
-            return group->GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF;
-        });
-    }
-
-    bool is_of_other_revision() const {
-        return progress_.key_check.revision != live::kSemanticsRevision;
-    }
-
     /// Whether the stored rows differ from the result by more than the inputs' new records.
     bool is_outdated() const {
         const auto has_lost_start = [&](const auto& input) {
@@ -104,12 +85,6 @@ class Refresh {
         };
         return progress_.shape != plan_.shape || inputs_.have_lost_end() ||
                (!plan_.keeps_windows() && std::ranges::any_of(plan_.inputs, has_lost_start));
-    }
-
-    bool needs_whole() const {
-        if (!retention_.can_rebuild()) return false;
-        return is_outdated() || (has_computed_window_keys() && is_of_other_revision() &&
-                                 was_closed_ == live::kNoTime);
     }
 
     /// Refreshes incrementally. Returns false, with the store unchanged, if the whole query must
@@ -137,7 +112,7 @@ class Refresh {
                 writer_.add(*session_.run(std::move(variant)));
         } else if (may_merge) {
             if (!inputs_.read_changed_rows()) return false;
-            return merge() || (plan_.keys && write_groups(false));
+            merge();
         } else if (only_grows && plan_.has_sessions()) {
             write_sessions();
         } else {
@@ -175,14 +150,7 @@ class Refresh {
         return reranked.has_value();
     }
 
-    /// Earlier versions summed quotients as DOUBLE, without the counts that subtraction needs.
-    bool may_lack_states() const { return plan_.subtracts() && !plan_.merge->hidden_names.empty(); }
-    bool lacks_states(const std::string& value) const {
-        return may_lack_states() && !value.contains('"' + plan_.merge->hidden_names.back() + "\":");
-    }
-
-    /// Returns false, with the store unchanged, if a stored group must be recomputed.
-    bool merge() {
+    void merge() {
         const MergePlan& plan = *plan_.merge;
         const SelectTree open = copy_of(*plan.partials);
         keep_open(*open);
@@ -206,19 +174,14 @@ class Refresh {
             query = std::move(regrouped);
         }
         const Collected partials = session_.run(std::move(query));
-        // Only the first batch may fall back, because it has changed no row yet.
-        if (partials->ChunkCount() > kMergedChunksMax && may_lack_states()) return false;
         for (duckdb::idx_t first = 0; first < partials->ChunkCount(); first += kMergedChunksMax)
-            if (!merge_batch(*partials, first)) return false;
-        return true;
+            merge_batch(*partials, first);
     }
 
-    bool merge_batch(duckdb::ColumnDataCollection& partials, duckdb::idx_t first_chunk) {
+    void merge_batch(duckdb::ColumnDataCollection& partials, duckdb::idx_t first_chunk) {
         const MergePlan& plan = *plan_.merge;
         std::unordered_map<std::string, std::string> old;
         const Collected both = with_old_states(partials, first_chunk, old);
-        if (std::ranges::any_of(old, [&](const auto& row) { return lacks_states(row.second); }))
-            return false;
         SelectTree merged = copy_of(*plan.merged);
         merged->from_table = as_table(*both, "$merged", plan.merged_names);
         const Collected rows = session_.run(std::move(merged));
@@ -228,7 +191,6 @@ class Refresh {
             drop_unchanged(records, old);
             store_.put(std::move(records));
         }
-        return true;
     }
 
     /// Deletes the groups that have lost their last row, and removes them from `records`.
@@ -356,19 +318,6 @@ class Refresh {
         return before;
     }
 
-    /// Finds the open windows that lost records before an upgrade, and so would shrink.
-    void find_changed_windows() {
-        if (plan_.definition.is_final) return;
-        SelectTree old = copy_of(plan_.select());
-        keep_open(*old);
-        for (std::size_t source = 0; source < plan_.sources.size(); ++source)
-            if (plan_.sources[source].is_log())
-                inputs_.keep_since(*old, source, live::kNoTime, true);
-        std::set<std::int64_t> starts = writer_.differing_windows(*session_.run(std::move(old)));
-        starts.erase(starts.begin(), starts.upper_bound(was_closed_ - plan_.window->size_us));
-        retention_.note_changed_windows(starts);
-    }
-
     /// Returns the time at which the idle timeout will close further windows.
     std::optional<std::int64_t> close_windows(std::int64_t now_us) {
         DLOG_ASSERT(plan_.window && plan_.clock);
@@ -436,38 +385,6 @@ class Refresh {
         keep_ending(*select, false, retention_.incomplete_after().value_or(live::kNoTime));
         inputs_.keep_since(*select, *plan_.clock, start, is_old);
         return select;
-    }
-
-    /// Returns the oldest event time among the new records, or INT64_MAX if none has one. Runs a
-    /// query, because the merge strategy keeps no time index.
-    std::int64_t read_oldest_new_time() {
-        SelectTree records = select_of("SELECT 1", table_of(plan_.sources[*plan_.clock]));
-        records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.record_time.get()});
-        inputs_.keep_new(*records, *plan_.clock);
-        const Collected rows = session_.run(std::move(records));
-        const duckdb::Value oldest = rows->GetRows().GetValue(0, 0);
-        return oldest.IsNull() ? INT64_MAX : oldest.GetValue<std::int64_t>();
-    }
-
-    /// Throws if an old record of an affected window has no stored group. That record was counted
-    /// under a different key, so the group would be split.
-    void check_stored_keys() {
-        if (progress_.key_check.time <= was_closed_) return;
-        const std::int64_t time = std::max(read_oldest_new_time(), was_closed_);
-        if (time >= progress_.key_check.time) return;
-        // Skip the check if a joined table changed, which may also change the keys of old records.
-        for (std::size_t source = 0; source < plan_.sources.size(); ++source)
-            if (source != plan_.clock && inputs_.has_changed(source)) return;
-        const std::int64_t start =
-            plan_.has_sessions() ? start_of_sessions(time) : time - plan_.window->size_us;
-        const Collected old = session_.run(windows_after(time, start, true));
-        for (DataChunk& chunk : old->Chunks())
-            if (store_.find(keys_in(chunk, plan_.names.size(), plan_)).size() < chunk.size())
-                raise(
-                    sqlstate::kObjectNotInPrerequisiteState,
-                    "an earlier DLog release computed different GROUP BY values for an open window",
-                    kRecreateHint);
-        progress_.key_check.time = time;
     }
 
     /// A new record starts a session window, extends one, or merges two.

@@ -14,7 +14,7 @@ namespace {
 
 using duckdb::SelectNode;
 
-/// Marks that all records have been counted. The progress of an earlier release has no counts.
+/// Marks that all records have been counted.
 constexpr live::RecordCounts::Span kCountedMark = {.from = live::kNoTime, .to = live::kNoTime + 1};
 
 /// Returns the other log of an interval join, if the join compares it with the windows' time.
@@ -36,11 +36,6 @@ std::vector<contract::TopicPtr> uncounted_logs(const LivePlan& plan) {
         if (i != plan.counted && i != joined) logs.push_back(plan.sources[i].topic);
     std::erase_if(logs, [](const auto& topic) { return topic->is_keyed(); });
     return logs;
-}
-
-bool has_subquery_source(const LivePlan& plan) {
-    return std::ranges::any_of(plan.sources,
-                               [](const auto& one) { return !one.path.empty() || one.test; });
 }
 
 [[noreturn]] void reject_dropped_windows(const LivePlan& plan, const contract::Topic& log) {
@@ -113,8 +108,7 @@ bool WindowRetention::can_rebuild() const {
     if (!plan_.keeps_windows() || !inputs_.has_trimmed_log() || progress_.shape <= 0) return true;
     for (const contract::TopicPtr& input : plan_.inputs)
         if (!input->is_keyed() && inputs_.is_unknown(*input)) return true;
-    // An earlier release has rerun such a query, and so has kept no windows.
-    return has_subquery_source(plan_) && progress_.counts.spans().empty();
+    return false;
 }
 
 bool WindowRetention::must_store_counts() const {
@@ -127,31 +121,21 @@ bool WindowRetention::must_store_counts() const {
                                [&](const auto& input) { return inputs_.has_lost_start(*input); });
 }
 
-bool WindowRetention::count_new_records(bool was_running) {
-    bool has_unknown_losses = false;
-    if (plan_.counted)
-        has_unknown_losses = count(*plan_.counted, was_running);
-    else if (plan_.keeps_windows() && has_subquery_source(plan_))
-        progress_.counts.add(kCountedMark);
-    if (const auto log = find_joined_log(plan_)) has_unknown_losses |= count(*log, was_running);
-    return has_unknown_losses;
-}
-
-void WindowRetention::note_changed_windows(const std::set<std::int64_t>& starts) {
-    for (const std::optional<std::size_t> source : {plan_.counted, find_joined_log(plan_)})
-        for (const std::int64_t start : starts)
-            if (source && inputs_.may_have_lost(*source, start))
-                counts_of(*source).add({.from = start, .to = start + 1, .count = 1});
+void WindowRetention::count_new_records(bool was_running) {
+    if (plan_.counted) count(*plan_.counted, was_running);
+    if (const auto log = find_joined_log(plan_)) count(*log, was_running);
 }
 
 live::RecordCounts& WindowRetention::counts_of(std::size_t source) {
     return source == plan_.counted ? progress_.counts : progress_.joined_counts;
 }
 
-bool WindowRetention::count(std::size_t source, bool was_running) {
+void WindowRetention::count(std::size_t source, bool was_running) {
     live::RecordCounts& counts = counts_of(source);
     const bool is_first = counts.spans().empty();
-    if (!is_first && !inputs_.has_changed(source)) return false;
+    if (!is_first && !inputs_.has_changed(source)) return;
+    const contract::Topic& log = *plan_.sources[source].topic;
+    if (is_first && was_running && inputs_.is_trimmed(log)) reject_dropped_windows(plan_, log);
     SelectTree records = record_times(plan_, source);
     if (is_first)
         counts.add(kCountedMark);
@@ -172,38 +156,6 @@ bool WindowRetention::count(std::size_t source, bool was_running) {
         for (duckdb::idx_t i = 0; i < chunk.size(); ++i)
             counts.add({.from = starts[i], .to = starts[i] + cell, .count = sizes[i]}, retained);
     }
-    if (!is_first || !was_running || !inputs_.is_trimmed(*plan_.sources[source].topic))
-        return false;
-    note_unknown_losses(source);
-    return true;
-}
-
-void WindowRetention::note_unknown_losses(std::size_t source) {
-    SelectTree old = record_times(plan_, *plan_.counted);
-    old->select_list[0] = expression_of("-$1", {old->select_list[0].get()});
-    inputs_.keep_since(*old, *plan_.counted, live::kNoTime, true);
-    const std::int64_t newest = -least_value(session_, std::move(old)).value_or(live::kNoTime);
-    std::int64_t end = std::min(newest, now_ms() * 1000);
-    if (plan_.definition.closes_windows() && newest != -live::kNoTime) end = progress_.closed;
-    // A window is not over while a record that arrives in time can still reach it.
-    if (const auto log = find_joined_log(plan_)) end -= 2 * *plan_.sources[*log].pair_reach_us;
-    end = std::max(end - plan_.window->size_us * (plan_.has_sessions() ? 2 : 1) + 1, live::kNoTime);
-    const std::string& id = plan_.sources[source].topic->first_id();
-    // A count would spread to newer windows when its span is merged.
-    progress_.times[id + ".lost"] = {{{1, end}, {}}};
-    SelectTree records = record_times(plan_, source);
-    for (const char* const name : {"_partition", "_offset"})
-        records->select_list.push_back(expression_of(name));
-    SelectTree firsts = select_of("SELECT -arg_min(t, o) GROUP BY p HAVING min(o) > 0",
-                                  as_table(std::move(records), "r", {"t", "p", "o"}));
-    std::int64_t time = -least_value(session_, std::move(firsts)).value_or(-live::kNoTime);
-    // Only the time index still knows a partition that has lost all its records.
-    const auto known = progress_.times.find(id + '.' + std::to_string(source));
-    for (std::size_t i = 0; known != progress_.times.end() && i < known->second.size(); ++i)
-        if (const auto last = known->second[i].last();
-            last.offset <= progress_.inputs.at(id).at(i).first)
-            time = std::max(time, std::min(last.newest, now_ms() * 1000));
-    if (time > live::kNoTime) counts_of(source).add({.from = time, .to = time + 1, .count = 1});
 }
 
 std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
@@ -217,19 +169,16 @@ std::int64_t WindowRetention::incomplete_before(std::int64_t since) {
 
 std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since) {
     if (!inputs_.may_have_lost(source, since)) return live::kNoTime;
-    const auto noted = progress_.times.find(plan_.sources[source].topic->first_id() + ".lost");
-    std::int64_t least = noted == progress_.times.end() ? since : noted->second[0].last().newest;
-    if (least <= since) least = live::kNoTime;
     std::vector<live::RecordCounts::Span> spans;
     std::string counts;
     for (const live::RecordCounts::Span& span : counts_of(source).spans()) {
-        if (span.to <= std::max(since, least) || span.count == 0) continue;
+        if (span.to <= since || span.count == 0) continue;
         spans.push_back(span);
         counts += std::string(counts.empty() ? "SELECT" : ",") +
                   " count(*) FILTER (WHERE t >= " + std::to_string(span.from) + " AND t < " +
                   std::to_string(span.to) + ')';
     }
-    if (spans.empty()) return least;
+    if (spans.empty()) return live::kNoTime;
     SelectTree records = record_times(plan_, source);
     if (plan_.clock && plan_.sources[*plan_.clock].time)
         inputs_.keep_since(*records, source, spans.front().from, false);
@@ -244,7 +193,7 @@ std::int64_t WindowRetention::lost_before(std::size_t source, std::int64_t since
         if (spans[i].from <= until) return spans[i].to;
         incomplete_after_ = std::min(incomplete_after_.value_or(INT64_MAX), spans[i].from - reach);
     }
-    return least;
+    return live::kNoTime;
 }
 
 void WindowRetention::expect_losses_known() const {

@@ -15,7 +15,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include "live/progress.h"
@@ -48,12 +47,8 @@ class WindowRetention {
     [[nodiscard]] bool must_store_counts() const;
 
     /// Step 1. Call it once in each refresh, after `LiveInputs::pin`. `was_running` is false in the
-    /// first refresh, and in a rebuild. Returns true if an earlier release has deleted records
-    /// without counting them. Then call `note_changed_windows`.
-    [[nodiscard]] bool count_new_records(bool was_running);
-    /// Takes the starts of the windows whose stored rows differ from the result of their remaining
-    /// records, and counts a missing record in each that can have lost one.
-    void note_changed_windows(const std::set<std::int64_t>& starts);
+    /// first refresh, and in a rebuild.
+    void count_new_records(bool was_running);
     /// Steps 2 and 3, for the records from the time `since` on. Returns the time before which
     /// windows are incomplete, or kNoTime.
     [[nodiscard]] std::int64_t incomplete_before(std::int64_t since);
@@ -78,12 +73,8 @@ class WindowRetention {
 
   private:
     [[nodiscard]] live::RecordCounts& counts_of(std::size_t source);
-    /// Returns true if it has noted unknown losses.
-    bool count(std::size_t source, bool was_running);
+    void count(std::size_t source, bool was_running);
     [[nodiscard]] std::optional<std::int64_t> first_start(const duckdb::SelectNode& sessions);
-    /// Records that were deleted before an upgrade have unknown times. This assumes them in all
-    /// windows that are over, and at the time of each partition's first record.
-    void note_unknown_losses(std::size_t source);
     /// Returns the end of the newest span from `since` on in which the log has lost records. A span
     /// in the future lowers `incomplete_after_` instead.
     [[nodiscard]] std::int64_t lost_before(std::size_t source, std::int64_t since);

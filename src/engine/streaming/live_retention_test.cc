@@ -31,7 +31,6 @@ struct ExpiringInput {
         REQUIRE(log->delete_before({.topic = log->find(topic).value(), .ends = {end}}));
     }
 
-    /// Leaves the progress of a release before feature level 16.
     void forget_counts() {
         NewRecord last = log->records("v").back();
         live::Progress earlier = live::parse_progress(*last.headers.back().second).value();
@@ -252,70 +251,35 @@ TEST_CASE_FIXTURE(ExpiringInput, "a new joined table recomputes only the complet
     }
 }
 
-TEST_CASE_FIXTURE(ExpiringInput, "windows that lost records before an upgrade are not recomputed") {
+TEST_CASE_FIXTURE(ExpiringInput, "a view stops if it has lost records that it has not counted") {
     create(distinct + days);
     (void)add_hours(0, 80);
     expire(30);
     (void)add_hours(80, 81);
     forget_counts();
-    CHECK(add_hours(81, 82) == "24 24 24 10\n");
-    CHECK(add_hours(25, 26).contains(lost));
-}
-
-TEST_CASE_FIXTURE(ExpiringInput,
-                  "records that were deleted before an upgrade may be out of order") {
-    create(distinct + days);
-    (void)add_hours(60, 62);
-    SUBCASE("the window is over") {
-        (void)add_hours(0, 50);
-        (void)add_hours(100, 101);
-    }
-    SUBCASE("the window is open") {
-        (void)add_hours(62, 63);
-        (void)add_hours(0, 1);
-    }
-    expire(2);
-    forget_counts();
-    CHECK(add_hours(63, 64).contains(lost));
-}
-
-TEST_CASE_FIXTURE(ExpiringInput, "an open window may have lost all its records before an upgrade") {
-    // The second partition keeps the window from being over.
-    run("CREATE TABLE p (ms BIGINT) WITH (partitions = 2)");
-    create("SELECT window_start AS w, count(DISTINCT ms) AS n FROM p" + days);
-    run("INSERT INTO p (_partition, ms) VALUES (0, 1), (1, 2)");
-    run("REFRESH MATERIALIZED VIEW v");
-    REQUIRE(log->delete_before({.topic = log->find("p").value(), .ends = {1, 0}}));
-    forget_counts();
-    run("REFRESH MATERIALIZED VIEW v");
-    run("INSERT INTO p (_partition, ms) VALUES (1, 3)");
-    CHECK(sql("REFRESH MATERIALIZED VIEW v").contains(lost));
+    CHECK(add_hours(81, 82).contains("cannot tell which those are"));
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "a future window that has lost a record does not shrink") {
     constexpr int kFuture = 24 * 50'000;
     const std::string insert =
         "INSERT INTO t SELECT unnest([4, " + std::to_string(kFuture + 2) + "]) * 3600000::BIGINT";
-    for (const bool is_before_upgrade : {false, true}) {
-        for (const std::string& windows : {days, sessions}) {
-            CAPTURE(is_before_upgrade);
-            CAPTURE(windows);
-            ExpiringInput input;
-            input.create(distinct + windows, "skip");
-            (void)input.add_hours(-100, -99);
-            (void)input.add_hours(kFuture, kFuture + 1);
-            (void)input.add_hours(-99, -98);
-            (void)input.add_hours(kFuture + 1, kFuture + 2);
-            input.expire(2);
-            if (is_before_upgrade) input.forget_counts();
-            const std::string stored = input.add_hours(0, 0);
-            CHECK(stored == "2 2\n");
-            // One refresh has a record of the present, and one of that window.
-            input.run(insert);
-            input.run("REFRESH MATERIALIZED VIEW v");
-            CHECK(input.sql("SELECT max(source_offset) FROM \"v.errors\"") == "5\n");
-            CHECK(input.add_hours(0, 0).ends_with(is_before_upgrade ? " 2\n" : "2 1 2\n"));
-        }
+    for (const std::string& windows : {days, sessions}) {
+        CAPTURE(windows);
+        ExpiringInput input;
+        input.create(distinct + windows, "skip");
+        (void)input.add_hours(-100, -99);
+        (void)input.add_hours(kFuture, kFuture + 1);
+        (void)input.add_hours(-99, -98);
+        (void)input.add_hours(kFuture + 1, kFuture + 2);
+        input.expire(2);
+        const std::string stored = input.add_hours(0, 0);
+        CHECK(stored == "2 2\n");
+        // One refresh has a record of the present, and one of that window.
+        input.run(insert);
+        input.run("REFRESH MATERIALIZED VIEW v");
+        CHECK(input.sql("SELECT max(source_offset) FROM \"v.errors\"") == "5\n");
+        CHECK(input.add_hours(0, 0).ends_with("2 1 2\n"));
     }
 }
 
@@ -328,25 +292,6 @@ TEST_CASE_FIXTURE(ExpiringInput, "a record fails at the start of an incomplete f
     run("INSERT INTO t SELECT unnest([4, " + std::to_string(kFuture - 1) + "]) * 3600000::BIGINT");
     CHECK(add_hours(0, 0) == "1 11\n");
     CHECK(sql("SELECT source_offset FROM \"v.errors\"") == "12\n");
-}
-
-TEST_CASE_FIXTURE(ExpiringInput, "a view of a trimmed log goes on after an upgrade") {
-    run("CREATE TABLE u (at_ms BIGINT)");
-    run("INSERT INTO u SELECT range * 3600000 FROM range(200)");
-    SUBCASE("final") {
-        create(distinct + days + " EMIT FINAL WITHIN INTERVAL '30' HOUR");
-    }
-    SUBCASE("hopping") {
-        create(distinct + "GROUP BY HOP(ms, INTERVAL '1' HOUR, INTERVAL '1' DAY)");
-    }
-    SUBCASE("interval join") {
-        create(distinct + "JOIN u ON at_ms BETWEEN ms AND ms + 1000" + days);
-    }
-    (void)add_hours(0, 150);
-    expire(10);
-    expire(10, "u");
-    forget_counts();
-    CHECK(!add_hours(150, 180).contains(lost));
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "records that were deleted before CREATE do not stop a view") {
@@ -368,13 +313,6 @@ TEST_CASE_FIXTURE(ExpiringInput, "an intact window near the end of the retention
     (void)add_hours(0, 10'000);
     expire(10);
     CHECK(!add_hours(1000, 1001).contains(lost));
-}
-
-TEST_CASE_FIXTURE(ExpiringInput, "an earlier view with a star can get options") {
-    const std::string query = count + "(SELECT * FROM t)" + days;
-    create(query);
-    REQUIRE(log->alter(log->find("v").value(), {.settings = {{"live.query", query}}}));
-    run("CREATE OR REPLACE MATERIALIZED VIEW v AS " + query);
 }
 
 TEST_CASE_FIXTURE(ExpiringInput, "the progress of session windows is not on a tombstone") {

@@ -257,7 +257,7 @@ class CreateStatement final : public contract::Statement {
 
   private:
     Result<live::Definition> read_definition(ddl::Database& database, SqlReader& reader,
-                                             const TopicPtr& replaced, bool is_changefeed) {
+                                             bool is_changefeed) {
         std::string target;
         if (reader.take({"into"})) {
             DLOG_TRY_ASSIGN(target, ddl::read_relation(reader));
@@ -277,8 +277,6 @@ class CreateStatement final : public contract::Statement {
                              is_continuous_ ? "a continuous query needs INTO and a topic"
                                             : "a view cannot have INTO",
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
-        // An earlier release may have stored the stars, and the query of windows cannot change.
-        if (!is_continuous_ && has_query(replaced, definition)) return definition;
         if (is_changefeed) return definition;  // Its events follow the table's columns.
         const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_stars_expanded;
         DLOG_TRY_ASSIGN(definition.query, fix(database, definition.query));
@@ -290,21 +288,9 @@ class CreateStatement final : public contract::Statement {
                                 const TopicPtr& replaced) const {
         std::string name = schema::state_topic_of(name_);
         const bool is_same = has_query(replaced, definition);
-        const bool is_allowed = is_same ? schema::has_input(replaced->live.inputs, name)
-                                        : !is_continuous_ && has_live_options_;
+        const bool is_allowed =
+            is_same ? schema::has_input(replaced->live.inputs, name) : !is_continuous_;
         return is_allowed ? name : std::string();
-    }
-
-    /// Moves the options out of `settings`. Skipping is the default if the cluster supports it.
-    Result<live::Options> read_options(ddl::Database& database, ddl::Settings& settings) const {
-        if (has_live_options_) return live::take_options(settings, {.skips_errors = true});
-        if (!settings.contains("on_error"))
-            database.notice("a record that fails the query will stop " + ddl::quoted(name_) +
-                            ", because the cluster's feature level is below 16");
-        DLOG_TRY_ASSIGN(live::Options options, live::take_options(settings));
-        // A query without options stops too.
-        options.declares_stop = false;
-        return options;
     }
 
     /// Returns the view or query that the statement replaces, or null if the name is free.
@@ -356,11 +342,9 @@ class CreateStatement final : public contract::Statement {
         }
         has_replaced_ = *replaced != nullptr;
         if (has_replaced_) name_ = (*replaced)->name;
-        DLOG_TRY_ASSIGN(
-            live::Definition definition,
-            read_definition(database, reader, *replaced, settings.contains("envelope")));
-        DLOG_TRY_ASSIGN(has_live_options_, session_.state().log->has_live_options());
-        DLOG_TRY_ASSIGN(definition.options, read_options(database, settings));
+        DLOG_TRY_ASSIGN(live::Definition definition,
+                        read_definition(database, reader, settings.contains("envelope")));
+        DLOG_TRY_ASSIGN(definition.options, live::take_options(settings, {.skips_errors = true}));
         if (definition.options.skips_snapshot && !(is_alone && is_filled_))
             return ddl::reject("a changefeed with snapshot = 'never' would miss its first changes",
                                "Create it outside of a transaction, and without WITH NO DATA.");
@@ -448,7 +432,6 @@ class CreateStatement final : public contract::Statement {
     // The name of the view or query, set by the last execution.
     std::string name_;
     bool has_replaced_ = false;
-    bool has_live_options_ = false;
     bool is_filled_ = false;  ///< Whether the statement waits for the initial refresh.
 };
 

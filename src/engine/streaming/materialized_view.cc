@@ -297,8 +297,7 @@ Refreshed refresh_changefeed(LiveSession& session, const LivePlan& plan, std::st
             .watched = {std::move(watched)}};
 }
 
-/// Earlier versions declared averages and quotients as DOUBLE, and all integer sums as HUGEINT.
-/// Their views keep running, and keep those column types.
+/// A view keeps its column types if the types of its inputs change, as long as the values fit.
 bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::LogicalType& declared) {
     using duckdb::LogicalTypeId;
     if (computed.id() == LogicalTypeId::DECIMAL && declared.id() == LogicalTypeId::DECIMAL)

@@ -83,19 +83,4 @@ void LiveRowWriter::replace_all(duckdb::ColumnDataCollection& rows, const KeyFil
     store_.keep_only(offsets, among);
 }
 
-std::set<std::int64_t> LiveRowWriter::differing_windows(duckdb::ColumnDataCollection& rows) {
-    std::set<std::int64_t> starts;
-    std::vector<std::int64_t> offsets;
-    for (DataChunk& chunk : rows.Chunks())
-        for (const contract::NewRecord& record :
-             changed_records(encoder_.encode(session_.context(), chunk), &offsets))
-            starts.insert(window_start_in(*record.key, plan_));
-    std::ranges::sort(offsets);
-    store_.keep_only(offsets, [&](std::string_view key) {
-        starts.insert(window_start_in(key, plan_));
-        return false;
-    });
-    return starts;
-}
-
 }  // namespace dlog::duck

@@ -33,8 +33,6 @@ class LiveRowWriter {
     /// `old` (starting at column `first_key`) but not in `rows`.
     void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
                   std::size_t first_key = 0);
-    /// Returns the starts of the windows that `replace_all` would change, and changes nothing.
-    [[nodiscard]] std::set<std::int64_t> differing_windows(duckdb::ColumnDataCollection& rows);
 
   private:
     /// Writes the rows that differ from the stored ones. `look` may remove records first. `offsets`

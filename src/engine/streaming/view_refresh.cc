@@ -58,11 +58,8 @@ InputCuts cuts_in_round(MaterializedView& view, const live::Round& round) {
         (is_input_view(input) ? views : tables).push_back(input);
     CutsById cuts;
     if (!tables.empty()) {
-        // Below feature level 14, engines cannot share a snapshot. Each one takes a later one.
         add_cuts(cuts, tables,
-                 round.snapshot.time_ns == 0
-                     ? value_or_raise(log.ranges_at(tables, std::nullopt)).ranges
-                     : value_or_raise(contract::exact_cuts_at(log, tables, round.snapshot)));
+                 value_or_raise(contract::exact_cuts_at(log, tables, round.snapshot)));
     }
     if (!views.empty()) add_cuts(cuts, views, value_or_raise(log.ranges(views)));
     for (const TopicPtr& input : views) {

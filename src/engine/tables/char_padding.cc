@@ -379,7 +379,7 @@ class ResultPadder {
             pad(*value);
         } else if (write_target(*source) != nullptr ||
                    (source->type == Operator::LOGICAL_GET && source->children.empty())) {
-            return false;  // Earlier releases created `bpchar` columns, and stored no padding.
+            return false;  // A stored column without a length has no padding.
         } else {
             reject_lost_padding();
         }

@@ -10,16 +10,11 @@
 namespace dlog::contract {
 namespace {
 
-struct LeveledLog : TestingLog {
-    Result<bool> has_column_ids() override { return is_upgraded; }
-    bool is_upgraded = true;
-};
-
 struct ColumnIds {
     void must(const std::string& statement) { REQUIRE_MESSAGE(sql(statement) == "", statement); }
     std::string sqlstate(const std::string& statement) { return sql(statement).substr(0, 5); }
 
-    std::shared_ptr<LeveledLog> log = std::make_shared<LeveledLog>();
+    std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
     TestingSession sql{log};
 };
 
@@ -56,15 +51,6 @@ TEST_CASE_FIXTURE(ColumnIds, "only MEMBER shows the values of a dropped column")
     CHECK((*log->find("t"))->dropped == DroppedColumns{{2, "note"}, {3, "n"}});
     CHECK(sqlstate("ALTER TABLE t ADD other TEXT MEMBER 'note'") == "42701");
     CHECK(sqlstate("ALTER TABLE t ADD other INT DEFAULT 1 MEMBER 'n'") == "0A000");
-}
-
-TEST_CASE_FIXTURE(ColumnIds, "below feature level 14 a schema gets no MEMBER clause") {
-    log->is_upgraded = false;
-    must("CREATE TABLE t (a INT, b INT)");
-    CHECK(sql("ALTER TABLE t RENAME a TO c").contains("dlog cluster upgrade"));
-    must("ALTER TABLE t DROP b, ADD b INT");
-    CHECK((*log->find("t"))->dropped.empty());
-    CHECK((*log->find("t"))->fields.at(1).member() == "b");
 }
 
 TEST_CASE_FIXTURE(ColumnIds, "a view keeps the columns that its stars had") {

@@ -57,8 +57,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
     }
     // A table keeps its rows forever, while a topic's default retention is one week.
     topic.settings.emplace("retention.ms", "-1");
-    if (!topic.settings.contains("model") && value_or_raise(transaction.log().has_namespaces()))
-        ddl::allow_row_ids(topic.settings);
+    if (!topic.settings.contains("model")) ddl::allow_row_ids(topic.settings);
     value_or_raise(transaction.log().create(std::move(topic)));
 
     const auto created = transaction.find(info.table);

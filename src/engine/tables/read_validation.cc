@@ -57,28 +57,6 @@ void expect_no_newer(contract::Log& log, const contract::Scan& scan, const Locke
     }
 }
 
-/// Throws if a Kafka transaction that `seen` does not show has committed in the only partition.
-void expect_no_new_transaction(contract::Log& log, const TopicPtr& topic,
-                               const contract::OffsetRange& seen) {
-    const contract::OffsetRange now = value_or_raise(log.range_of(topic, 0));
-    const std::int64_t first = std::max(now.first, seen.stable_end());
-    if (first >= now.end || (now.end == seen.end && now.excluded == seen.excluded)) return;
-    const auto cursor = log.read({.topic = topic, .range = now.part(first, now.end)});
-    const auto is_new = [&](const contract::Record& record) {
-        return record.producer != contract::kNoTransaction &&
-               !seen.shows(record.offset, record.producer);
-    };
-    while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
-        if (std::ranges::none_of(records->all(), is_new)) continue;
-        raise({.sqlstate = sqlstate::kSerializationFailure,
-               .message =
-                   "could not serialize access due to read/write dependencies among transactions",
-               .detail =
-                   "Another transaction has written to " + topic->name + " since this one read it.",
-               .hint = "Run the transaction again. REPEATABLE READ does not check reads."});
-    }
-}
-
 }  // namespace
 
 ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
@@ -159,14 +137,6 @@ std::vector<contract::TopicEnds> ReadValidation::locked_tables() const {
     return tables;
 }
 
-std::vector<TopicPtr> ReadValidation::rewritten_tables() const {
-    const auto is_shared = [](const auto& lock) { return lock.second.is_shared(); };
-    std::vector<TopicPtr> tables;
-    for (const auto& [id, use] : topics_)
-        if (!std::ranges::all_of(use.row_locks, is_shared)) tables.push_back(use.topic);
-    return tables;
-}
-
 void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::int32_t partition,
                                       bool is_shared,
                                       const std::function<void(const contract::Record&)>& each) {
@@ -243,28 +213,10 @@ void ReadValidation::check_shared_rows(contract::StagedLog& log, contract::Log& 
     check_locked_rows(log, present, true);
 }
 
-void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present,
-                                  bool checks_reads) const {
+void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present) const {
     for (const bool is_shared : {false, true}) check_locked_rows(log, present, is_shared);
-    std::int64_t partition_count = 0;
-    for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
-    contract::CommitRequest request{.unchanged_since = locked_tables()};
-    std::vector<TopicPtr> read;
-    if (checks_reads) read = read_topics([](const auto&, const auto&) { return std::nullopt; });
-    // A snapshot follows the order of commits, which can differ from the serial order if a commit
-    // was between its validation and its decision. Such a commit is a Kafka transaction, so a
-    // reader of one partition tolerates other writes. It is either still open, or visible by now.
-    std::optional<contract::OffsetRange> only_cut;
-    if (partition_count > 1) {
-        request.unchanged = read;
-    } else if (!read.empty() && log.has_snapshot(*read[0])) {
-        only_cut = value_or_raise(log.ranges_of(read[0]))->at(0);
-        request.unchanged_since.push_back(
-            {.topic = read[0], .ends = {only_cut->stable_end()}, .checks_only_open_commits = true});
-    }
-    if (!request.unchanged.empty() || !request.unchanged_since.empty())
-        value_or_raise(log.commit(request));
-    if (only_cut) expect_no_new_transaction(present, read[0], *only_cut);
+    const contract::CommitRequest request{.unchanged_since = locked_tables()};
+    if (!request.unchanged_since.empty()) value_or_raise(log.commit(request));
 }
 
 }  // namespace dlog::duck

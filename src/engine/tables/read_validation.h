@@ -49,8 +49,6 @@ class ReadValidation {
     [[nodiscard]] std::vector<contract::TopicPtr> read_topics(
         const WrittenOver& written_over) const;
     [[nodiscard]] std::vector<contract::TopicEnds> locked_tables() const;
-    /// Returns the topics for which `rewrite_locked_rows` may return records.
-    [[nodiscard]] std::vector<contract::TopicPtr> rewritten_tables() const;
     /// For a read-write transaction: returns conditional records that rewrite the exclusively
     /// locked rows unchanged. The transaction then conflicts with any other that locked or changed
     /// one of those rows. Each list is for one topic.
@@ -60,8 +58,8 @@ class ReadValidation {
     /// holders.
     void check_shared_rows(contract::StagedLog& log, contract::Log& present) const;
     /// Performs the whole COMMIT of a read-only transaction. `present` is the current log, outside
-    /// the transaction. SERIALIZABLE needs `checks_reads` only below feature level 15.
-    void check_reader(contract::StagedLog& log, contract::Log& present, bool checks_reads) const;
+    /// the transaction. Reads need no validation, because commit timestamps are a serial order.
+    void check_reader(contract::StagedLog& log, contract::Log& present) const;
 
   private:
     struct RowLock {

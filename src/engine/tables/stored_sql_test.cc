@@ -184,23 +184,6 @@ TEST_CASE_FIXTURE(StoredSql, "a default cannot absorb a new column, and so get a
     must("ALTER TABLE bob_t ADD z INT");
 }
 
-TEST_CASE("without versions, ALTER TABLE names the authors of the defaults that it writes back") {
-    struct RecordingLog : TestingLog {
-        Result<void> alter(const TopicPtr& topic, TopicChange change) override {
-            authors += change.settings["sql.authors"] + ';';
-            return TestingLog::alter(topic, change);
-        }
-        std::string authors;
-    };
-    const auto log = std::make_shared<RecordingLog>();
-    log->add_topic({.name = "t", .fields = {{"id", "INT"}}, .authors = "1 bob"});
-    log->disable_catalog();
-    TestingSession sql(log);
-    REQUIRE(sql("ALTER TABLE t ADD z INT") == "");
-    REQUIRE(sql("ALTER TABLE t ADD PRIMARY KEY (id)") == "");
-    CHECK(log->authors == "1 bob;1 bob;");
-}
-
 TEST_CASE_FIXTURE(StoredSql, "a transaction cannot probe a user's privileges by naming an author") {
     must("BEGIN");
     CHECK(sqlstate("CREATE TABLE t (n INT) WITH (sql.authors = '1 bob')") == "0A000");

@@ -241,12 +241,11 @@ std::optional<PartitionCuts> cut_by_commit_time(duckdb::ClientContext& context, 
     const std::int64_t time_us = commit_time_of(at) / 1000;
     auto cuts = cut_at_microsecond(snapshot, topic, time_us);
     if (!cuts) {
-        warn_client(
-            context,
-            "time travel in \"" + topic->name +
-                "\" uses record timestamps, and may show part of a transaction",
-            "Records have no commit times if they were copied from another topic, or written "
-            "before dlog cluster upgrade. SET time_travel_by = record_time hides this warning.");
+        warn_client(context,
+                    "time travel in \"" + topic->name +
+                        "\" uses record timestamps, and may show part of a transaction",
+                    "Records have no commit times if they were copied from another topic. SET "
+                    "time_travel_by = record_time hides this warning.");
         return std::nullopt;
     }
     // A client with a resolution of milliseconds sends the first or the last microsecond of one.

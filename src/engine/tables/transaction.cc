@@ -164,7 +164,7 @@ struct LogTransaction::State {
         const bool has_order = topics.size() > 1 || topics.front()->partition_count > 1;
         const bool is_serializable =
             has_order && session->block != nullptr && session->block->is_serializable();
-        return is_serializable && shared_log.has_catalog().value_or(true) ? kLasting : kStatement;
+        return is_serializable ? kLasting : kStatement;
     }
 
     template <class T>
@@ -430,7 +430,7 @@ void LogTransaction::pin_partition(const TopicPtr& topic, std::int32_t partition
     State::Partition place(topic->id, partition);
     if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
         return;
-    const auto range = value_or_raise(state_->snapshot.cut_partition(topic, partition));
+    const auto range = value_or_raise(state_->shared_log.range_of(topic, partition));
     state_->lone_ranges.emplace(std::move(place), range);
     state_->has_pinned = true;
 }
@@ -521,18 +521,6 @@ void LogTransaction::release_savepoints() {
     state_->spilled.release_savepoints();
 }
 
-void LogTransaction::check_feature_level() {
-    if (!state_ || !state_->log.changes_existing()) return;
-    const auto has_record = [](const RowChange& change) {
-        return change.value || change.expected != contract::kNoRecord;
-    };
-    std::vector<TopicPtr> written = state_->checks.rewritten_tables();
-    for (const auto& [id, changed] : state_->changes)
-        if (spilled().has(*changed.first) || std::ranges::any_of(changed.second.all(), has_record))
-            written.push_back(changed.first);
-    value_or_raise(state_->log.check_feature_level(written));
-}
-
 void LogTransaction::commit() {
     if (!state_ || std::exchange(state_->has_committed, true)) return;
     const auto client = context.lock();
@@ -544,10 +532,7 @@ void LogTransaction::commit() {
         write_changes(*client);
     } else if (const TransactionControl* const block = SessionState::of(*client)->block;
                block != nullptr && block->is_open()) {
-        // From feature level 15 on, the order of commit timestamps is a serial order.
-        const bool checks_reads =
-            block->is_serializable() && !value_or_raise(state_->shared_log.has_catalog());
-        state_->checks.check_reader(state_->log, state_->shared_log, checks_reads);
+        state_->checks.check_reader(state_->log, state_->shared_log);
     }
     try {
         discard_stores();
@@ -595,8 +580,7 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
         {.more = std::ref(more),
          .unchanged = is_serializable ? checks.read_topics(written_over) : std::vector<TopicPtr>(),
          .unchanged_since = checks.locked_tables(),
-         .was_read = [&](const contract::Topic& topic) { return checks.was_read(topic); },
-         .checks_constraints = block != nullptr && block->is_open()}));
+         .was_read = [&](const contract::Topic& topic) { return checks.was_read(topic); }}));
     DLOG_ASSERT(next == state_->changes.end() && locked.empty(), locked.size());
 }
 

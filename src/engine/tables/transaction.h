@@ -235,8 +235,6 @@ class LogTransaction : public duckdb::Transaction {
 
     /// Stages records, which later statements can read. Unlike `commit`, it is thread-safe.
     void write(std::vector<contract::NewRecord> records);
-    /// Throws 0A000 if the cluster's feature level would make COMMIT reject the changes so far.
-    void check_feature_level();
     /// Does nothing if it was already called.
     void commit();
     void roll_back();

@@ -114,7 +114,7 @@ contract::LockOptions TransactionLocks::options_of(LogTransaction& transaction, 
 
 bool TransactionLocks::are_enforced() {
     const std::lock_guard lock(mutex_);
-    return locks_ && !has_unknown_grant_;
+    return locks_ != nullptr;
 }
 
 void TransactionLocks::release(contract::Step step) {
@@ -123,7 +123,6 @@ void TransactionLocks::release(contract::Step step) {
     if (step == 0) {
         held_.clear();
         step_ = 0;
-        has_unknown_grant_ = false;
     }
     for (auto& [id, table] : held_) {
         std::erase_if(table.locks, [&](const HeldLock& held) { return held.step >= step; });
@@ -178,10 +177,7 @@ contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_loc
         if (held.covers(kind.mode, keys[i])) continue;
         grants[i].is_granted = granted[i].is_granted;
         if (!granted[i].is_granted) continue;
-        if (granted[i].latest == contract::RowGrant::kUnknown)
-            has_unknown_grant_ = true;
-        else
-            grants[i].latest = granted[i].latest;
+        grants[i].latest = granted[i].latest;
         held.rows[keys[i]].at(static_cast<std::size_t>(kind.mode)) = options.step;
     }
     return grants;

@@ -99,7 +99,7 @@ class TransactionLocks {
     [[nodiscard]] bool holds(const contract::Topic& topic, const std::string& key);
     /// Whether this many more new keys may be locked.
     [[nodiscard]] bool has_capacity(const contract::Topic& topic, std::size_t count);
-    /// False if a granted lock may exclude nobody, because a leader runs the previous release.
+    /// False if the log has no locks.
     [[nodiscard]] bool are_enforced();
 
     /// Makes `end_attempt` report the running statement as stale.
@@ -160,7 +160,6 @@ class TransactionLocks {
     std::shared_ptr<contract::Locks> locks_;
     /// The step of the last request. The transaction's own returns to 0 without savepoints.
     contract::Step step_ = 0;
-    bool has_unknown_grant_ = false;
     // Keyed by topic id.
     std::map<std::pair<std::string, LockKind>, Request> requests_;
     std::map<std::string, HeldTable> held_;

@@ -40,29 +40,6 @@ using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
 
-/// DuckDB's names for unnamed outputs that a statement refers to. Such an output keeps its name,
-/// because the views that earlier versions stored have these names in place of `*`.
-class NativeNames {
-  public:
-    explicit NativeNames(std::string_view text) {
-        for (SqlReader reader(text); !reader.is_at_end();) {
-            const std::optional<std::string> name = reader.take_name();
-            if (!name) {
-                reader.skip();
-                continue;
-            }
-            if (name->find_first_of("([. ") != std::string::npos) expressions_.insert(*name);
-        }
-    }
-
-    [[nodiscard]] bool has(const duckdb::ParsedExpression& output) const {
-        return !expressions_.empty() && expressions_.contains(output.GetName());
-    }
-
-  private:
-    duckdb::case_insensitive_set_t expressions_;
-};
-
 /// Translates all expressions of a statement, innermost first.
 class Translator {
   public:
@@ -189,7 +166,6 @@ class Translator {
             const bool is_changed = change_count_ > before;
             if (name.empty() || name == "regexp_full_match") continue;
             if (!is_changed && (aliases == nullptr || taken.contains(name))) continue;
-            if (!is_changed && native_names().has(*output)) continue;
             call_keyword(output, name);
             // Unlike a positional alias, an output's alias hides an outer column from its query.
             const bool may_hide =
@@ -344,10 +320,6 @@ class Translator {
         const auto& rows = select.from_table->Cast<duckdb::ExpressionListRef>().values;
         while (aliases.size() < rows.at(0).size())
             aliases.push_back("column" + std::to_string(aliases.size() + 1));
-    }
-
-    const NativeNames& native_names() {
-        return native_names_ ? *native_names_ : native_names_.emplace(text_);
     }
 
     /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide. Without an
@@ -570,7 +542,6 @@ class Translator {
     bool may_be_correlated_ = false;
     Outer outer_ = Outer::kNone;
     std::optional<LateralTables> lateral_tables_;
-    std::optional<NativeNames> native_names_;
     /// For the visited query and each one around it, the aliases that could hide an outer column.
     std::vector<duckdb::case_insensitive_set_t> visible_aliases_;
     /// The names in the visited query that DuckDB may bind to one of these aliases.

@@ -386,7 +386,7 @@ TEST_CASE("bit(n) and varbit(n) columns check the length of their values") {
     }
 }
 
-TEST_CASE("a BIT column of an earlier version takes any length") {
+TEST_CASE("a BIT column that a topic setting declares takes any length") {
     const auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "t", .fields = {{"b", "BIT"}}});
     TestingSession sql(log);

@@ -451,15 +451,6 @@ bool has_undeclared_members(yyjson_val* value, const LogicalType& type) {
     return input.has_undeclared_members;
 }
 
-std::string decoding_revision(std::string_view type) {
-    const std::string lower = lower_ascii(type);
-    if (lower.contains("date") || lower.contains("time") || ddl::is_padded(type)) return "\t4";
-    if (lower.contains("jsonb")) return "\t5";
-    if (lower.contains("json")) return "\t3";
-    return lower.contains("struct") || lower.contains("row") || lower.contains("union") ? "\t2"
-                                                                                        : "";
-}
-
 std::string shortened(std::string text) {
     std::size_t shown = 100;
     if (text.size() <= shown) return text;

@@ -14,10 +14,6 @@ namespace dlog::duck {
 /// Truncates a string to at most 100 bytes, for use in messages.
 std::string shortened(std::string text);
 
-/// Returns a tag that changes whenever the decoding of this column type changes. Stored rows
-/// include it in their version, so that an upgrade rebuilds only the affected ones.
-std::string decoding_revision(std::string_view type);
-
 /// Whether the value has a member, at any depth, that a STRUCT in `type` does not declare.
 bool has_undeclared_members(duckdb_yyjson::yyjson_val* value, const duckdb::LogicalType& type);
 

@@ -34,7 +34,7 @@ struct FileName {
     /// The `contract::Topic::cleanup_generation` in which the records were read.
     std::int64_t generation = 0;
     /// A hash of the columns by which the rows are sorted, or 0 if they are in offset order. It is
-    /// appended to `columns` as `-<clustering>`, so that older versions do not take the file.
+    /// appended to `columns` as `-<clustering>`.
     std::uint32_t clustering = 0;
     /// If it is not 0, the file is a segment of the search index with this hash, and its name ends
     /// in `index-<series>.segment`.

@@ -21,7 +21,7 @@ struct EndMarker {
     /// The leader epoch of the transaction coordinator's log when it wrote the marker.
     std::int32_t coordinator_epoch = 0;
     bool is_commit = false;  ///< Otherwise the transaction is aborted.
-    /// 0 for an abort, and in markers of earlier versions and of Apache Kafka.
+    /// 0 for an abort, and in markers of an administrator and of Apache Kafka.
     HybridTime commit_time = {};
     bool operator==(const EndMarker&) const = default;
 };

@@ -241,15 +241,6 @@ std::expected<std::vector<Column>, std::string> parse_columns(std::string_view t
     return std::move(schema->columns);
 }
 
-bool has_member_clauses(std::string_view text) {
-    while (!(text = trim(text)).empty()) {
-        const std::size_t end = end_of_column(text);
-        if (!read_column(text.substr(0, end)).member_clause.empty()) return true;
-        text.remove_prefix(std::min(end + 1, text.size()));
-    }
-    return false;
-}
-
 std::string columns_text(const std::vector<Column>& columns) {
     return schema_text({.columns = columns});
 }
@@ -275,7 +266,6 @@ std::string schema_text(const Schema& schema) {
         if (!column.default_value.empty()) text += " DEFAULT " + column.default_value;
         if (column.is_required) text += " NOT NULL";
         if (!column.is_key) continue;
-        // PRIMARY KEY must be last: older nodes treat everything before it as the type.
         if (key_count == 1) text += " PRIMARY KEY";
         key += (key.empty() ? "" : ", ") + name;
     }

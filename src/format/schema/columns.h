@@ -48,8 +48,6 @@ struct Schema {
 /// Like `parse_schema`, without the dropped columns.
 [[nodiscard]] std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text);
 [[nodiscard]] std::string columns_text(const std::vector<Column>& columns);
-/// Whether the setting has a MEMBER clause, which nodes below feature level 14 cannot parse.
-[[nodiscard]] bool has_member_clauses(std::string_view text);
 /// Returns true if there is a PRIMARY KEY, in which case each key's latest record is a row.
 [[nodiscard]] bool has_key(const std::vector<Column>& columns);
 

@@ -76,8 +76,6 @@ TEST_CASE("a schema keeps the members of renamed columns and the ids of dropped 
     CHECK(schema->columns.at(0) == Column{"price", "INT", false, true, "0", "it's, cost"});
     CHECK(schema->columns.at(1).member() == "member");
     CHECK(schema_text(*schema) == text);
-    CHECK(has_member_clauses("a INT, DROPPED MEMBER 'b'"));
-    CHECK_FALSE(has_member_clauses("member TEXT DEFAULT ' member ''x'' '"));
     CHECK(parse_columns("a INT DEFAULT 1 member 'b'") ==
           parse_columns("a INT MEMBER 'b' DEFAULT 1"));
     CHECK(parse_schema("a INT, b INT MEMBER 'a'").error() == "two columns have the member a");

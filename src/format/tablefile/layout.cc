@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kMagic = "DLTB";
 constexpr std::uint16_t kVersion = 1;
-/// Used only for files with ranks, so that older programs can still read all other files.
+/// The version of a file whose entries have ranks.
 constexpr std::uint16_t kRanksVersion = 2;
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kFieldsAt = 6;

@@ -240,41 +240,6 @@ h_bucket{"le":"4"} 7
     CHECK(buckets(R"("scale":21)").empty());
 }
 
-TEST_CASE("below feature level 21, deltas are dropped with advice and resources have no id") {
-    SeriesLimit limit({}, 7);
-    const Rules rules{.now = kNow,
-                      .earliest = kNow,
-                      .latest = kNow,
-                      .series = &limit,
-                      .is_detailed = false,
-                      .identifies_resources = false};
-    const std::string points = R"("dataPoints":[{"timeUnixNano":)" + kNowNs + "}]}}";
-    const std::string body = R"({"resourceMetrics":[{"resource":{"attributes":[)" +
-                             attribute("a", R"({"stringValue":"b"})") +
-                             R"(]},"scopeMetrics":[{"metrics":[{"name":"g","gauge":{)" + points +
-                             R"(,{"name":"d","sum":{"aggregationTemporality":1,)" + points +
-                             "]}]}]}";
-    const Outcome outcome = decode({Table::kMetrics, Format::kOtlpJson, {}, body}, rules).value();
-    CHECK(samples_of(outcome) == "g{} 0\ntarget_info{\"a\":\"b\"} 1\n");
-    CHECK(outcome.dropped_count() == 1);
-    CHECK(outcome.complaint().contains("TEMPORALITY_PREFERENCE=cumulative"));
-}
-
-TEST_CASE("below feature level 21, a native histogram has only its classic form") {
-    SeriesLimit limit({}, 7);
-    const Rules rules{.now = kNow,
-                      .earliest = kNow,
-                      .latest = kNow,
-                      .series = &limit,
-                      .is_detailed = false,
-                      .adds_classic_histograms = false};
-    std::string histogram;
-    protozero::pbf_writer(histogram).add_int64(15, kNow.ms);
-    const std::string body = field(1, label("__name__", "h") + field(4, histogram));
-    CHECK(samples_of(*decode({Table::kMetrics, Format::kRemoteWrite1, {}, body}, rules)) ==
-          "h_count{} 0\nh_sum{} 0\nh_bucket{\"le\":\"+Inf\"} 0\n");
-}
-
 TEST_CASE("a bucket that Prometheus sends itself is not derived from the native histogram") {
     std::string histogram = field(11, "\x10\x01");  // One value, in the bucket that ends at 1.
     protozero::pbf_writer(histogram).add_sint64(12, 1);

@@ -22,7 +22,7 @@ std::string shown_time(Timestamp time) {
 
 std::string_view name_of(Reason reason) {
     constexpr std::array<std::string_view, kReasonCount> kNames = {
-        "too_old", "too_new", "too_large", "invalid", "delta", "label_values", "series"};
+        "too_old", "too_new", "too_large", "invalid", "label_values", "series"};
     return kNames.at(static_cast<std::size_t>(reason));
 }
 

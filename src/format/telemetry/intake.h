@@ -25,11 +25,10 @@ enum class Reason : std::uint8_t {
     kTooNew,
     kTooLarge,
     kInvalid,
-    kDelta,
     kLabelValues,
     kSeries,
 };
-inline constexpr std::size_t kReasonCount = 7;
+inline constexpr std::size_t kReasonCount = 6;
 
 /// The value of the `reason` label in the node's metrics.
 [[nodiscard]] std::string_view name_of(Reason reason);
@@ -56,13 +55,8 @@ struct Rules {
     std::optional<Duration> slow_span = {};
     /// Set only for metrics. Must not be used by two requests concurrently.
     SeriesLimit* series = nullptr;
-    /// True if every node can read native histograms and deltas, and the topic has their columns.
-    bool is_detailed = true;
     /// Whether a native histogram is also stored as classic `_bucket`, `_sum` and `_count` series.
     bool adds_classic_histograms = true;
-    /// True if every node adds `otel_resource_id`. Otherwise a sender's samples would alternate
-    /// between two series, depending on the node that receives them.
-    bool identifies_resources = true;
     /// Null for other senders.
     const KafkaClient* client = nullptr;
 };

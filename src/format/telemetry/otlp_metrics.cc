@@ -226,7 +226,7 @@ class MetricsReader {
         target_ = {};
         target_.add("job", space.empty() ? service : space + '/' + service);
         target_.add("instance", resource.take("service_instance_id"));
-        if (intake_.rules.identifies_resources && !resource.empty() && !intake_.is_too_large()) {
+        if (!resource.empty() && !intake_.is_too_large()) {
             intake_.spend(kResourceWorkBytes);
             target_.add("otel_resource_id", resource_id(resource, last_field(bytes, 1)));
         }
@@ -312,7 +312,6 @@ class MetricsReader {
         const std::uint32_t name_hash = codec::crc32c(as_bytes(own_name));
         const std::uint64_t accepted_before = intake_.outcome.accepted;
         for_each_field(points, 1, [&](std::string_view point) {
-            if (is_delta && !intake_.rules.is_detailed) return drop_delta(own_name);
             // A retry repeats the point's bytes. Other points of the same millisecond differ in
             // their times or values, so readers count each id once.
             std::optional<std::uint32_t> delta_id;
@@ -321,15 +320,6 @@ class MetricsReader {
         });
         if (intake_.outcome.accepted == accepted_before) return;
         writer_.describe(name, type_name, prometheus_unit(unit), last_field(metric, 2));
-    }
-
-    void drop_delta(std::string_view name) {
-        intake_.drop(Reason::kDelta, [name] {
-            return "the metric " + shown(name) +
-                   " has delta temporality, which needs feature level 21 and the column delta_id "
-                   "in dlog_metrics: finish the upgrade, or set "
-                   "OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE=cumulative";
-        });
     }
 
     void read_point(std::string_view name, Data data, std::string_view bytes,

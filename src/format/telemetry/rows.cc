@@ -75,7 +75,7 @@ bool Rows::add(const Sample& sample) {
     } else if (!sample.histogram.empty()) {
         append_json_member(row_, "histogram", sample.histogram);
     } else if (sample.value) {
-        // An older node that reads a copy of the topic would take `value` for a cumulative sample.
+        // A query of `value` must not take an increment for a cumulative sample.
         append_name(row_, sample.delta_id ? "delta" : "value");
         append_double(row_, *sample.value);
     }

@@ -287,8 +287,7 @@ void SeriesWriter::add(const Point& point, const histograms::Histogram& histogra
     histograms::append_json(json, histogram);
     intake_.spend(json.size());
     if (json.size() > kHistogramBytesMax) return drop(Reason::kTooLarge, "too many buckets");
-    const Rules& rules = intake_.rules;
-    const bool has_classic = rules.adds_classic_histograms || !rules.is_detailed;
+    const bool has_classic = intake_.rules.adds_classic_histograms;
     Distribution classic{.count = histogram.count};
     if (has_sum) classic.sum = histogram.sum;
     if (has_classic) classic.buckets = classic_buckets(histogram);
@@ -300,7 +299,7 @@ void SeriesWriter::add(const Point& point, const histograms::Histogram& histogra
     });
     // Exemplars are stored with both forms, and counted once.
     const std::uint64_t exemplars_before = intake_.outcome.exemplars;
-    if (rules.is_detailed && !write(name_, labels_, point, std::nullopt, 1, json)) return;
+    if (!write(name_, labels_, point, std::nullopt, 1, json)) return;
     if (has_classic) intake_.outcome.exemplars = exemplars_before;
     if (!has_classic || write_classic(point, classic)) ++intake_.outcome.accepted;
 }

@@ -248,8 +248,7 @@ bool CommitTimes::has_only_open_transactions_from(Offset start) const {
 // The functions below maintain the GC threshold.
 
 Offset CommitTimes::highest_compacted_end() const {
-    // `cleaned_to` covers the rounds that were completed below feature level 14.
-    return std::max({index_.compacted_end(), compacted_here_, log_.cleaned_to()});
+    return std::max(index_.compacted_end(), log_.cleaned_to());
 }
 
 Offset CommitTimes::compacted_end() const {
@@ -258,12 +257,11 @@ Offset CommitTimes::compacted_end() const {
 }
 
 void CommitTimes::compacted(Offset end) {
-    compacted_here_ = std::max(compacted_here_, end);
-    if (clock_.is_enabled()) index_.set_compacted_end(highest_compacted_end());
+    index_.set_compacted_end(std::max(highest_compacted_end(), end));
 }
 
 void CommitTimes::inherit_compacted_end(Offset end) {
-    if (end <= index_.compacted_end() || !clock_.is_enabled()) return;
+    if (end <= index_.compacted_end()) return;
     index_.set_compacted_end(end);
     needs_checkpoint_ = true;
 }
@@ -312,14 +310,13 @@ std::string CommitTimes::encode_entries(const CommitPage& page) const {
     storage::put_page(bytes, page);
     // The batches were read before this call, so the threshold covers what they lack.
     const Offset threshold = highest_compacted_end();
-    if (page.start < threshold && clock_.is_enabled()) {
+    if (page.start < threshold) {
         storage::put_number(bytes, static_cast<std::uint64_t>(threshold.value));
     }
     return bytes;
 }
 
 std::optional<std::string> CommitTimes::entries_now(Offset from, Offset to) const {
-    if (!clock_.is_enabled()) return std::string();
     if (from < index_.recent().start) return std::nullopt;
     const CommitPage page = index_.recent().slice(from, to, kMessageEntriesMax);
     if (page.end() < to) return std::nullopt;
@@ -356,17 +353,12 @@ Task<std::string> CommitTimes::read_entries(Offset from, Offset to, bool may_end
 void CommitTimes::replicated(ByteView entries) {
     const Offset end = log_.log_end_offset();
     if (index_.end() >= end) return;
-    const auto page = entries.empty() ? CommitPage{} : storage::take_page(entries);
+    const auto page = storage::take_page(entries);
     if (page && !page->entries.empty()) clock_.observe(page->entries.back().latest);
     if (page && !entries.empty()) {
-        // The leader has reached feature level 14, even if these batches have no timestamps.
-        clock_.enable();
         inherit_compacted_end(Offset(storage::take_number(entries).value_or(0)));
     }
-    // A leader sends no entries only if all of its batches have the timestamp 0.
-    const bool is_unstamped = page && page->entries.empty();
-    index_.add_replicated(page ? *page : CommitPage{}, end,
-                          is_unstamped ? HybridTime{} : clock_.read());
+    index_.add_replicated(page ? *page : CommitPage{}, end, clock_.read());
 }
 
 bool CommitTimes::refill(ByteView entries, Offset end) {

@@ -123,8 +123,6 @@ class CommitTimes {
     /// The number of files in the directory as of the last checkpoint, plus those created since.
     std::size_t file_count_;
     std::set<Offset> corrupt_files_;  ///< The start offsets of those that have been reported.
-    /// This process's compaction. Below feature level 14, the index must not store it.
-    Offset compacted_here_;
     bool needs_checkpoint_ = false;
 };
 

@@ -38,7 +38,6 @@ struct TimedNode {
         REQUIRE(co_await host.ports().disk.make_directories("data"));
         const auto stored = co_await read_clocks(&host.ports().disk, "data");
         clock().restore(stored.value());
-        clock().enable();
     }
     port::Task<void> open_log() { REQUIRE(co_await shard_on(host).open(kKey, config, ++epoch)); }
     port::Task<void> open() {

@@ -153,7 +153,6 @@ void HybridClock::check_wall_clock() {
 
 void HybridClock::housekeep() {
     check_wall_clock();
-    if (!is_enabled()) return;
     std::erase_if(promises_, [this](const auto& one) { return one.second <= last_; });
     // After a crash, the stale window of an idle core would widen the gaps of all cores.
     const bool is_stale = stored().floor != kHybridTimeMax && stored().ceiling < physical() &&
@@ -164,7 +163,6 @@ void HybridClock::housekeep() {
 
 HybridTime HybridClock::stamp(HybridTime above) {
     observe(above);
-    if (!is_enabled()) return {};
     const Instant now = ports_.clock.now();
     if (is_shared_ && now == turn_) return last_;
     last_ = std::max(last_ + 1, physical());
@@ -174,7 +172,7 @@ HybridTime HybridClock::stamp(HybridTime above) {
 }
 
 HybridTime HybridClock::read() {
-    if (is_enabled()) observe(std::max(last_, physical()));
+    observe(std::max(last_, physical()));
     return last_;
 }
 

@@ -52,9 +52,6 @@ class HybridClock {
     void restore(const StoredClocks& stored);
     /// In a cluster, physical time is the median of the nodes' wall clocks.
     void set_peers(PeerOffsets peers, bool expects_peers);
-    /// Call once every node supports timestamps. Observing a timestamp has the same effect.
-    void enable() { is_enabled_ = true; }
-    [[nodiscard]] bool is_enabled() const { return is_enabled_ || last_ > HybridTime{}; }
 
     /// Returns the cluster's wall clock time, without implausible jumps. It is 0 while a starting
     /// node has not heard any peer's wall clock.
@@ -66,7 +63,7 @@ class HybridClock {
     [[nodiscard]] bool is_wall_clock_wrong() const { return is_wall_clock_wrong_; }
 
     /// Returns a timestamp for a write: above `above` and above everything observed or read. Writes
-    /// in one event loop turn share it. Returns 0 unless the clock is enabled.
+    /// in one event loop turn share it.
     [[nodiscard]] HybridTime stamp(HybridTime above = {});
     /// Returns the current time. Later writes get greater timestamps.
     [[nodiscard]] HybridTime read();
@@ -126,7 +123,6 @@ class HybridClock {
     const port::Ports& ports_;
     const std::string name_;
     const std::string dir_;
-    bool is_enabled_ = false;
     HybridTime last_;
     /// The lease ceilings that may be above `last_`. They outlast a partition that is reopened.
     std::map<std::pair<TopicId, PartitionId>, HybridTime> promises_;

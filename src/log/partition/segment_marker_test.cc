@@ -102,7 +102,7 @@ TEST_CASE("the deletion of a last segment that no checkpoint lists is detected")
     CHECK(partition.reopen_and_append(0) == Offset{2});
 }
 
-TEST_CASE("a start writes the marker that an earlier version or a power failure has left out") {
+TEST_CASE("a start writes the marker that a power failure has left out") {
     MarkedPartition partition;
     auto& image = partition.host.disk().image;
     REQUIRE(partition.reopen_and_append(1) == Offset{1});

@@ -41,8 +41,6 @@ struct ShardServices {
     /// Null on a node without tiered storage.
     RemoteLog* remote_log = nullptr;
     RemoteFetches remote_fetches;
-    /// See `Shard::enable_install_state`.
-    bool sends_install_state = false;
     std::shared_ptr<CleanerBudget> cleaner_budget;
     /// The start of the current compaction backlog, if any.
     std::optional<Instant> compacting_since;

@@ -66,10 +66,6 @@ void Shard::set_remote_log(RemoteLog& remote) {
     services_->remote_log = &remote;
 }
 
-void Shard::enable_install_state() {
-    services_->sends_install_state = true;
-}
-
 void Shard::start() {
     port::Spawn& spawn = services_->ports.spawn;
     spawn.spawn(retention_loop(*this));

@@ -88,8 +88,6 @@ class Shard {
     void set_other_replicas(RecordSource& source);
     /// `remote` must stay valid until `stop` has returned, which waits for the calls in flight.
     void set_remote_log(RemoteLog& remote);
-    /// Called at feature level 18. From then on, leaders send the log's state with each Install.
-    void enable_install_state();
     /// Starts the flusher, retention and checkpoint loops.
     void start();
     /// Flushes, checkpoints and closes all partitions, and waits for pending operations.

@@ -164,7 +164,6 @@ Offset TieredLog::install_start() const {
 Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
     const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
     const bool is_tiered = log_.has_remote_range() || start > partition->first_offset();
-    if (!is_tiered && !state_.services.sends_install_state) co_return Buffer();
     // Time travel into the remote range needs the outcome of the transactions that span `start`.
     CommitTimes& times = partition->commit_times();
     storage::CommitPage last;

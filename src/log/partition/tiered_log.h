@@ -71,8 +71,8 @@ class TieredLog {
     /// or 0. A new replica need not copy earlier segments.
     [[nodiscard]] Offset install_start() const;
     /// Encodes the state of the log at `start`, a segment's base offset, for a follower that
-    /// restarts there (`Partition::reset_to`). It is empty below feature level 18. Returns nullopt
-    /// if the log no longer has `start`, or, with an error in the node's log, if it is too large.
+    /// restarts there (`Partition::reset_to`). Returns nullopt if the log no longer has `start`,
+    /// or, with an error in the node's log, if it is too large.
     [[nodiscard]] port::Task<std::optional<Buffer>> install_state(Offset start);
 
     /// Reads from the tier. `request.from` must be below `uploaded_end()`.

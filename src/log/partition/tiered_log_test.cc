@@ -114,7 +114,6 @@ class TierHarness {
         REQUIRE(run(host.ports().disk.make_directories("data")));
         const StoredClocks clocks = run(read_clocks(&host.ports().disk, "data")).value();
         shard_on(host).hybrid_clock().restore(clocks);
-        shard_on(host).hybrid_clock().enable();
         log = run(shard_on(host).open(kKey, config, LeaderEpoch(0))).value();
     }
     /// Cuts the power, and loses `file` of the partition's directory, if any.

@@ -12,25 +12,20 @@ namespace {
 
 // The file format is specified in docs/formats/checkpoint.md.
 constexpr std::uint32_t kMagic = 0x50'43'4c'44;  // "DLCP"
-constexpr std::uint16_t kCheckpointVersion = 1;
-/// Version 2 adds a transaction section. A log without transactions is written as version 1.
-constexpr std::uint16_t kVersionWithTransactions = 2;
+constexpr std::uint16_t kCheckpointVersion = 3;
 constexpr std::uint16_t kCleanFlag = 1;
-/// If this flag is set, each segment and transaction entry ends with its record count.
-constexpr std::uint16_t kCountedFlag = 2;
 /// If this flag is set, the commit index follows the header. Otherwise all timestamps are 0.
 constexpr std::uint16_t kCommitIndexFlag = 4;
 /// If this flag is set, the local log start offset follows the header and the commit index.
 constexpr std::uint16_t kTieredFlag = 8;
 constexpr std::size_t kCheckpointHeaderSize = 64;
-constexpr std::size_t kSegmentSize = 48;
-constexpr std::size_t kRecordCountSize = 8;
+constexpr std::size_t kSegmentSize = 56;
 constexpr std::size_t kEpochSize = 12;
 constexpr std::size_t kProducerSize = 20;
 constexpr std::size_t kProducerBatchSize = 24;
 constexpr std::size_t kTransactionCountsSize = 8;
-constexpr std::size_t kTransactionalSize = 28;
-constexpr std::size_t kAbortedSize = 32;
+constexpr std::size_t kTransactionalSize = 36;
+constexpr std::size_t kAbortedSize = 40;
 
 class Writer {
   public:
@@ -64,28 +59,17 @@ class Reader {
     ByteView bytes_;
 };
 
-bool has_record_counts(const LogImage& image) {
-    const auto is_counted = [](const auto& entry) { return entry.record_count != kNotCounted; };
-    const auto has_counted = [](const auto& producer) {
-        return producer.second.has_open_transaction() &&
-               producer.second.transaction_records != kNotCounted;
-    };
-    return std::ranges::any_of(image.segments, is_counted) ||
-           std::ranges::any_of(image.aborted, is_counted) ||
-           std::ranges::any_of(image.producers, has_counted);
-}
-
-void put_segment(Writer& out, const Segment& segment, bool has_counts) {
+void put_segment(Writer& out, const Segment& segment) {
     out.put(segment.base_offset.value);
     out.put(segment.end_offset.value);
     out.put(segment.size_bytes);
     out.put(segment.max_timestamp.ms);
     out.put(segment.max_timestamp_offset.value);
     out.put(segment.last_append.ms);
-    if (has_counts) out.put(segment.record_count);
+    out.put(segment.record_count);
 }
 
-Segment take_segment(Reader& in, bool has_counts) {
+Segment take_segment(Reader& in) {
     Segment segment;
     segment.base_offset = Offset{in.take<std::int64_t>()};
     segment.end_offset = Offset{in.take<std::int64_t>()};
@@ -93,7 +77,7 @@ Segment take_segment(Reader& in, bool has_counts) {
     segment.max_timestamp = Timestamp{in.take<std::int64_t>()};
     segment.max_timestamp_offset = Offset{in.take<std::int64_t>()};
     segment.last_append = Timestamp{in.take<std::int64_t>()};
-    if (has_counts) segment.record_count = in.take<std::int64_t>();
+    segment.record_count = in.take<std::int64_t>();
     return segment;
 }
 
@@ -157,57 +141,34 @@ bool is_transactional(const ProducerState& state) {
     return state.has_open_transaction() || state.marker_offset != kNoOffset;
 }
 
-/// The layout of the checkpoint's transaction section.
-struct TransactionSection {
-    std::vector<ProducerId> producers;  ///< ascending
-    std::size_t size_bytes = 0;         ///< 0 if the section is absent
-    bool has_counts = false;
-};
-
-TransactionSection plan_transactions(const LogImage& image, const std::vector<ProducerId>& ids,
-                                     bool has_counts) {
-    TransactionSection section{.has_counts = has_counts};
-    for (const ProducerId id : ids) {
-        if (is_transactional(image.producers.at(id))) section.producers.push_back(id);
-    }
-    if (section.producers.empty() && image.aborted.empty()) return section;
-    section.size_bytes = kTransactionCountsSize + section.producers.size() * kTransactionalSize +
-                         image.aborted.size() * kAbortedSize;
-    if (has_counts) {
-        section.size_bytes += (section.producers.size() + image.aborted.size()) * kRecordCountSize;
-    }
-    return section;
-}
-
-void put_transactions(Writer& out, const LogImage& image, const TransactionSection& section) {
-    if (section.size_bytes == 0) return;
-    out.put(static_cast<std::uint32_t>(section.producers.size()));
+void put_transactions(Writer& out, const LogImage& image,
+                      const std::vector<ProducerId>& producers) {
+    out.put(static_cast<std::uint32_t>(producers.size()));
     out.put(static_cast<std::uint32_t>(image.aborted.size()));
-    for (const ProducerId id : section.producers) {
+    for (const ProducerId id : producers) {
         const ProducerState& state = image.producers.at(id);
         out.put(id.value);
         out.put(state.marker_offset.value);
         out.put(state.coordinator_epoch);
         out.put(state.transaction_start.value);
-        if (section.has_counts) out.put(state.transaction_records);
+        out.put(state.transaction_records);
     }
     for (const AbortedTransaction& aborted : image.aborted) {
         out.put(aborted.producer_id.value);
         out.put(aborted.first_offset.value);
         out.put(aborted.marker_offset.value);
         out.put(aborted.last_stable_offset.value);
-        if (section.has_counts) out.put(aborted.record_count);
+        out.put(aborted.record_count);
     }
 }
 
 /// Decodes the transaction section, which must fill the rest of the file.
-Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
+Result<void> take_transactions(Reader& in, LogImage& image) {
     if (in.left() < kTransactionCountsSize) return unexpected(Error::kBadLength);
     const auto producer_count = in.take<std::uint32_t>();
     const auto aborted_count = in.take<std::uint32_t>();
-    const std::size_t count_size = has_counts ? kRecordCountSize : 0;
-    if (in.left() != std::uint64_t{producer_count} * (kTransactionalSize + count_size) +
-                         std::uint64_t{aborted_count} * (kAbortedSize + count_size)) {
+    if (in.left() != std::uint64_t{producer_count} * kTransactionalSize +
+                         std::uint64_t{aborted_count} * kAbortedSize) {
         return unexpected(Error::kBadLength);
     }
     const Offset end = image.segments.back().end_offset;
@@ -224,8 +185,7 @@ Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
             return unexpected(Error::kBadContent);
         }
         const bool is_open = state.has_open_transaction();
-        if (is_open) state.transaction_records = kNotCounted;
-        if (has_counts) state.transaction_records = in.take<std::int64_t>();
+        state.transaction_records = in.take<std::int64_t>();
         const bool is_count_sound =
             is_open ? is_sound_count(state.transaction_records, state.transaction_start, end)
                     : state.transaction_records == 0;
@@ -243,7 +203,7 @@ Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
         aborted.first_offset = Offset{in.take<std::int64_t>()};
         aborted.marker_offset = Offset{in.take<std::int64_t>()};
         aborted.last_stable_offset = Offset{in.take<std::int64_t>()};
-        if (has_counts) aborted.record_count = in.take<std::int64_t>();
+        aborted.record_count = in.take<std::int64_t>();
         if (aborted.first_offset < Offset{0} || aborted.marker_offset <= aborted.first_offset ||
             aborted.marker_offset <= last || aborted.marker_offset >= end ||
             !is_sound_count(aborted.record_count, aborted.first_offset, aborted.marker_offset)) {
@@ -266,8 +226,6 @@ Result<std::size_t> take_commit_index(ByteView rest, LogImage& image) {
 }
 
 struct Counts {
-    bool has_record_counts = false;
-    bool has_transactions = false;
     std::size_t sections_at = kCheckpointHeaderSize;
     std::uint32_t segments = 0;
     std::uint32_t epochs = 0;
@@ -279,13 +237,10 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     if (file.size() < kCheckpointHeaderSize) return unexpected(Error::kBadLength);
     Reader in(file.first(kCheckpointHeaderSize));
     if (in.take<std::uint32_t>() != kMagic) return unexpected(Error::kBadMagic);
-    const auto version = in.take<std::uint16_t>();
-    if (version != kCheckpointVersion && version != kVersionWithTransactions) {
-        return unexpected(Error::kBadVersion);
-    }
+    if (in.take<std::uint16_t>() != kCheckpointVersion) return unexpected(Error::kBadVersion);
     const auto flags = in.take<std::uint16_t>();
     const auto crc = in.take<std::uint32_t>();
-    Counts counts{.has_transactions = version == kVersionWithTransactions};
+    Counts counts;
     counts.segments = in.take<std::uint32_t>();
     image.log_start_offset = Offset{in.take<std::int64_t>()};
     image.active_first_timestamp = Timestamp{in.take<std::int64_t>()};
@@ -296,12 +251,11 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     image.cleaned_to = Offset{in.take<std::int64_t>()};
     const auto swapping = in.take<std::int64_t>();
     if (swapping > 0) image.swapping = Offset{swapping - 1};
-    if ((flags & ~(kCleanFlag | kCountedFlag | kCommitIndexFlag | kTieredFlag)) != 0 ||
+    if ((flags & ~(kCleanFlag | kCommitIndexFlag | kTieredFlag)) != 0 ||
         image.cleaned_to < Offset{0} || swapping < 0 || counts.segments == 0) {
         return unexpected(Error::kBadContent);
     }
     image.is_clean = (flags & kCleanFlag) != 0;
-    counts.has_record_counts = (flags & kCountedFlag) != 0;
     if ((flags & kCommitIndexFlag) != 0) {
         DLOG_TRY_ASSIGN(const std::size_t size,
                         take_commit_index(file.subspan(kCheckpointHeaderSize), image));
@@ -314,9 +268,7 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
         if (!image.has_remote_range()) return unexpected(Error::kBadContent);
         counts.sections_at += sizeof(Offset);
     }
-    const std::size_t segment_size =
-        kSegmentSize + (counts.has_record_counts ? kRecordCountSize : 0);
-    const std::uint64_t least = std::uint64_t{counts.segments} * segment_size +
+    const std::uint64_t least = std::uint64_t{counts.segments} * kSegmentSize +
                                 std::uint64_t{counts.epochs} * kEpochSize +
                                 std::uint64_t{counts.producers} * kProducerSize;
     if (least > file.size() - counts.sections_at) return unexpected(Error::kBadLength);
@@ -328,17 +280,18 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
 Buffer encode_checkpoint(const LogImage& image) {
     DLOG_ASSERT(!image.segments.empty());
     std::vector<ProducerId> ids;
-    const bool has_counts = has_record_counts(image);
-    const std::size_t segment_size = kSegmentSize + (has_counts ? kRecordCountSize : 0);
-    std::size_t size = kCheckpointHeaderSize + image.segments.size() * segment_size +
+    std::size_t size = kCheckpointHeaderSize + image.segments.size() * kSegmentSize +
                        image.epochs.size() * kEpochSize;
     for (const auto& [id, state] : image.producers) {
         ids.push_back(id);
         size += kProducerSize + state.batch_count * kProducerBatchSize;
     }
     std::ranges::sort(ids);  // makes the encoding deterministic
-    const TransactionSection transactions = plan_transactions(image, ids, has_counts);
-    size += transactions.size_bytes;
+    std::vector<ProducerId> transactional = ids;
+    std::erase_if(transactional,
+                  [&](ProducerId id) { return !is_transactional(image.producers.at(id)); });
+    size += kTransactionCountsSize + transactional.size() * kTransactionalSize +
+            image.aborted.size() * kAbortedSize;
     const bool is_stamped = image.commit_index.is_used();
     const std::string commit_index = is_stamped ? image.commit_index.encode() : std::string();
     if (is_stamped) size += sizeof(std::uint32_t) + commit_index.size();
@@ -347,10 +300,10 @@ Buffer encode_checkpoint(const LogImage& image) {
     Buffer file = Buffer::allocate(size);
     Writer out(file.mutable_data());
     out.put(kMagic);
-    out.put(transactions.size_bytes == 0 ? kCheckpointVersion : kVersionWithTransactions);
-    out.put(static_cast<std::uint16_t>(
-        (image.is_clean ? kCleanFlag : 0) | (has_counts ? kCountedFlag : 0) |
-        (is_stamped ? kCommitIndexFlag : 0) | (image.has_remote_range() ? kTieredFlag : 0)));
+    out.put(kCheckpointVersion);
+    out.put(static_cast<std::uint16_t>((image.is_clean ? kCleanFlag : 0) |
+                                       (is_stamped ? kCommitIndexFlag : 0) |
+                                       (image.has_remote_range() ? kTieredFlag : 0)));
     out.put(std::uint32_t{0});
     out.put(static_cast<std::uint32_t>(image.segments.size()));
     out.put(image.log_start_offset.value);
@@ -363,13 +316,13 @@ Buffer encode_checkpoint(const LogImage& image) {
     if (is_stamped) out.put(static_cast<std::uint32_t>(commit_index.size()));
     out.put_bytes(as_bytes(commit_index));
     if (image.has_remote_range()) out.put(image.remote_end.value);
-    for (const Segment& segment : image.segments) put_segment(out, segment, has_counts);
+    for (const Segment& segment : image.segments) put_segment(out, segment);
     for (const EpochStart& epoch : image.epochs) {
         out.put(epoch.epoch.value);
         out.put(epoch.start_offset.value);
     }
     for (const ProducerId id : ids) put_producer(out, id, image.producers.at(id));
-    put_transactions(out, image, transactions);
+    put_transactions(out, image, transactional);
     DLOG_ASSERT(out.at() == file.data() + size, size);
     store_little_endian(file.mutable_data() + kCrcAt, file_crc(file.view()));
     return file;
@@ -382,7 +335,7 @@ Result<LogImage> decode_checkpoint(ByteView file) {
 
     image.segments.reserve(counts.segments);
     for (std::uint32_t i = 0; i < counts.segments; ++i) {
-        const Segment segment = take_segment(in, counts.has_record_counts);
+        const Segment segment = take_segment(in);
         if (!is_sound(segment)) return unexpected(Error::kBadContent);
         // An empty segment cannot be followed by another one.
         if (i > 0 && (segment.base_offset < image.segments.back().end_offset ||
@@ -418,9 +371,7 @@ Result<LogImage> decode_checkpoint(ByteView file) {
     for (std::uint32_t i = 0; i < counts.producers; ++i) {
         DLOG_TRY_ASSIGN(last, take_producer(in, last, image.producers));
     }
-    if (counts.has_transactions) DLOG_TRY(take_transactions(in, image, counts.has_record_counts));
-    if (in.left() != 0) return unexpected(Error::kBadLength);
-    if (counts.has_record_counts != has_record_counts(image)) return unexpected(Error::kBadContent);
+    DLOG_TRY(take_transactions(in, image));
     const Offset end = image.segments.back().end_offset;
     if (!image.commit_index.is_used()) {
         image.commit_index = CommitIndex(image.segments.front().base_offset, end);

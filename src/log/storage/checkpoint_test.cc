@@ -113,15 +113,15 @@ TEST_CASE("the bytes of a checkpoint are those that docs/formats/checkpoint.md d
     state.batches[0] = {6, 1, Offset{2}, Timestamp{0x10}};
     const Buffer file = encode_checkpoint(image);
     const std::string text = hex(file.view());
-    REQUIRE(file.size() == 64 + 48 + 12 + 20 + 24);
-    CHECK(text.substr(0, 16) == "444c435001000100");  // magic, version, flags
+    REQUIRE(file.size() == 64 + 56 + 12 + 20 + 24 + 8);
+    CHECK(text.substr(0, 16) == "444c435003000100");  // magic, version, flags
     CHECK(text.substr(24) ==
           "01000000"          // segments
           "0100000000000000"  // log start offset
           "0f00000000000000"  // active first timestamp
           "01000000"
           "01000000"                          // epochs, producers
-          "a800000000000000"                  // file size
+          "b800000000000000"                  // file size
           "00000000000000000000000000000000"  // reserved
           "0100000000000000"
           "0300000000000000"
@@ -129,6 +129,7 @@ TEST_CASE("the bytes of a checkpoint are those that docs/formats/checkpoint.md d
           "1000000000000000"
           "0200000000000000"
           "2000000000000000"
+          "ffffffffffffffff"  // record count
           "04000000"
           "0100000000000000"
           "0900000000000000"
@@ -139,49 +140,41 @@ TEST_CASE("the bytes of a checkpoint are those that docs/formats/checkpoint.md d
           "06000000"
           "01000000"
           "0200000000000000"
-          "1000000000000000");
-    CHECK(text.substr(16, 8) == "62d2a6d5");
-    // Earlier versions wrote only checkpoints without record counts.
-    const auto again = decode_checkpoint(file.view());
-    REQUIRE(again);
-    CHECK(again->segments[0].record_count == kNotCounted);
+          "1000000000000000"
+          "0000000000000000");  // no transactions
+    CHECK(text.substr(16, 8) == "0c50fe98");
 }
 
-TEST_CASE("only a log with transactions has a checkpoint of version 2") {
+TEST_CASE("a checkpoint ends with its transactions") {
     const Buffer plain = encode_checkpoint(sample_image());
-    CHECK(hex(plain.view()).substr(8, 4) == "0100");
     LogImage image = sample_image();
     image.producers[ProducerId{7}].marker_offset = Offset{140};
     image.producers[ProducerId{7}].coordinator_epoch = 3;
     image.aborted = {{ProducerId{42}, Offset{110}, Offset{130}, Offset{120}}};
     const Buffer file = encode_checkpoint(image);
-    CHECK(hex(file.view()).substr(8, 4) == "0200");
-    CHECK(hex(file.view().subspan(plain.size())) ==
+    CHECK(hex(file.view().subspan(plain.size() - 8)) ==
           "01000000"
           "01000000"          // transactional producers, aborted transactions
           "0700000000000000"  // producer id
           "8c00000000000000"  // its last end marker
           "03000000"          // coordinator epoch
           "ffffffffffffffff"  // no open transaction
+          "0000000000000000"  // its records
           "2a00000000000000"
           "6e00000000000000"
           "8200000000000000"
-          "7800000000000000");
+          "7800000000000000"
+          "ffffffffffffffff");
 }
 
-TEST_CASE("where any number of records is known, each segment and transaction ends with its own") {
+TEST_CASE("each segment and transaction ends with its number of records") {
     LogImage image = sample_image();
     image.producers[ProducerId{7}].transaction_start = Offset{305};
-    image.producers[ProducerId{7}].transaction_records = kNotCounted;
     image.aborted = {{ProducerId{42}, Offset{110}, Offset{130}, Offset{120}}};
-    const Buffer before = encode_checkpoint(image);
-    CHECK(hex(before.view()).substr(8, 8) == "02000100");
     image.segments[1].record_count = 0x64;
     image.producers[ProducerId{7}].transaction_records = 4;
     image.aborted[0].record_count = 0x10;
     const Buffer file = encode_checkpoint(image);
-    CHECK(hex(file.view()).substr(8, 8) == "02000300");
-    REQUIRE(file.size() == before.size() + 5 * 8);
     const auto ending = [&](std::size_t at) { return hex(file.view().subspan(at - 8, 8)); };
     CHECK(ending(64 + 56) == "ffffffffffffffff");
     CHECK(ending(64 + 2 * 56) == "6400000000000000");

@@ -108,7 +108,7 @@ TEST_CASE("a start knows the numbers of records from the checkpoint, or by readi
     }
 }
 
-TEST_CASE("a checkpoint of an earlier version leaves its segments uncounted, not later ones") {
+TEST_CASE("uncounted segments in a checkpoint do not affect later ones") {
     TestPartition partition(tiny_segments());
     const auto fill = [&] {
         const std::size_t before = partition.log().segments().size();

@@ -95,7 +95,7 @@ TEST_CASE("a restart keeps both starts, and removes the files that local retenti
     CHECK(partition.recovered.damages.empty());
     CHECK(partition.dir.logs.size() == 2);
 
-    // Without a remote range the checkpoint has the earlier format again.
+    // Without a remote range the checkpoint has no section for it.
     (void)partition.log().delete_before(Offset{3});
     LogImage plain = partition.log().image(false);
     plain.remote_end = {};

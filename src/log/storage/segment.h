@@ -26,8 +26,7 @@ struct Segment {
     /// The local time of the last append. Used instead of max_timestamp if the records have no
     /// timestamps.
     Timestamp last_append = kNoTimestamp;
-    /// Includes aborted records. kNotCounted if the segment is empty, had corruption, or was
-    /// created by an earlier version of dlog.
+    /// Includes aborted records. kNotCounted if the segment is empty, or had corruption.
     std::int64_t record_count = kNotCounted;
 
     /// Accounts for `batch`, which must start at the segment's end.

@@ -56,17 +56,11 @@ constexpr std::string_view kStreamLabels[] = {"cloud_availability_zone",
 constexpr std::string_view kServiceLabel = "service_name";
 constexpr std::string_view kUnknownService = "unknown_service";
 
-/// Fallback for tables that earlier versions created without the column `extra_ns`. Their records
-/// contain the nanosecond digits, but their column files do not.
-constexpr std::string_view kExtraNsOfRecord =
-    R"(try_cast(regexp_extract(_value, '^\{"timestamp":"[^".]*\.\d{6}(\d{3})', 1) AS INTEGER))";
-
-std::string select_lines(std::string_view extra_ns) {
-    return "SELECT \"timestamp\", coalesce(" + std::string(extra_ns) +
-           ", 0)::INTEGER, _partition, _offset, service, resource, message, severity, attributes, "
-           "scope, trace_id, span_id, event_name, severity_text, severity_number::TEXT "
-           "FROM dlog_logs WHERE ";
-}
+constexpr char kSelectLines[] =
+    "SELECT \"timestamp\", coalesce(extra_ns, 0)::INTEGER, _partition, _offset, service, resource, "
+    "message, severity, attributes, "
+    "scope, trace_id, span_id, event_name, severity_text, severity_number::TEXT "
+    "FROM dlog_logs WHERE ";
 
 enum Column : std::uint8_t {
     kTime,
@@ -203,9 +197,7 @@ class LineReader {
             }
             return {};
         };
-        Result<void> result = api::read_rows(source_, select_lines("extra_ns") + sql, take);
-        if (result || result.error().sqlstate != sqlstate::kUndefinedColumn) return result;
-        return api::read_rows(source_, select_lines(kExtraNsOfRecord) + sql, take);
+        return api::read_rows(source_, kSelectLines + sql, take);
     }
 
     /// Includes the rows that were filtered out.

@@ -89,7 +89,7 @@ class SampleTable {
 
   private:
     [[nodiscard]] std::string statement(std::string_view columns, std::string_view condition) const;
-    /// Returns `name`, or "NULL" if the topic is from an earlier version and lacks that column.
+    /// Returns `name`, or "NULL" if the topic lacks that column.
     [[nodiscard]] std::string column(std::string_view name) const {
         return std::string(topic_ && topic_->find_field(name) != nullptr ? name : "NULL");
     }

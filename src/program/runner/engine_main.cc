@@ -79,7 +79,6 @@ void make_dir(const std::string& dir) {
     if (dir.empty()) return;
     std::error_code ignored;  // DuckDB reports a bad directory when it first needs it.
     std::filesystem::create_directories(dir, ignored);
-    // An earlier version left the directory accessible to all users.
     std::filesystem::permissions(dir, std::filesystem::perms::others_all,
                                  std::filesystem::perm_options::remove, ignored);
 }

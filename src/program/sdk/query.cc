@@ -239,9 +239,6 @@ port::Task<client::Result<void>> close_session(Session session) {
 Error sql_error(const client::SqlFailure& failure, bool is_endless) {
     std::string text = failure.message;
     if (!failure.hint.empty()) text += " (" + failure.hint + ")";
-    // Only releases without resume tokens word the error like this.
-    if (is_endless && failure.sqlstate == sqlstate::kSyntaxError && text.contains(" of SUBSCRIBE "))
-        text = "the broker is too old for subscriptions that resume; upgrade it";
     const bool has_gap = is_endless && failure.sqlstate == sqlstate::kSnapshotTooOld;
     return {.kind = has_gap ? ErrorKind::kCannotResume : ErrorKind::kBadRequest,
             .is_retriable = is_endless && is_transient_failure(failure),

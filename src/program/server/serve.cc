@@ -30,6 +30,7 @@
 #include "kafka/internal_audit.h"
 #include "kafka/internal_fetch.h"
 #include "kafka/internal_net.h"
+#include "node/data_directory.h"
 #include "node/tier_settings.h"
 #include "objects/open.h"
 #include "observe/topic_metrics.h"
@@ -523,6 +524,12 @@ port::Task<std::vector<port::Ports>> open_storage(Running* running, node::NodeCo
     }
     const auto cores = co_await running->encryption.open(std::move(plain), config);
     if (!cores) co_return failure("cannot open the data directory", cores.error());
+    // The server's parts clean up their directories before the broker starts.
+    if (const auto known = co_await node::check_data_format(&cores->front().disk, node->data_dir);
+        !known) {
+        running->log.error("cannot open the data directory", {{"reason", known.error()}});
+        co_return std::vector<port::Ports>();
+    }
     if (node->tier != nullptr) {
         const auto opened = co_await open_tier(running, node, master_keys_for(*config, "tier"));
         if (!opened) co_return failure("cannot open the object store in tier.url", opened.error());

@@ -18,7 +18,6 @@
 #include "coordinators/transactions.h"
 #include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
-#include "metadata/features.h"
 #include "node/engine_directories.h"
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
@@ -47,14 +46,8 @@ struct RowCommit {
 struct CommitterCluster {
     using Partitions = std::vector<std::pair<std::string, std::int32_t>>;
 
-    explicit CommitterCluster(std::uint64_t seed = 1, metadata::ConfigMap settings = {},
-                              std::optional<std::int16_t> feature_level = {})
+    explicit CommitterCluster(std::uint64_t seed = 1, metadata::ConfigMap settings = {})
         : nodes(3, seed, std::move(settings)) {
-        for (std::int32_t node = 1; feature_level && node <= 3; ++node) {
-            nodes.configs.at(node).feature_level = *feature_level;
-            nodes.world.crash(nodes.host(node));
-            nodes.world.restart(nodes.host(node));
-        }
         nodes.wait_for_all();
         create("t", 3);
         broker::Broker& node = *nodes.program(1).node;
@@ -303,7 +296,7 @@ port::Task<void> find_nonempty(node::Core* core, std::optional<std::string>* sho
 }
 
 /// Counts the snapshots that have a write, but lack an earlier commit that had read its topic.
-std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
+std::ptrdiff_t count_unserializable_snapshots() {
     std::ptrdiff_t count = 0;
     int validated = 0;
     for (std::int64_t round = 0; round < 48; ++round) {
@@ -311,8 +304,7 @@ std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
         // With one coordinator, it is on another node in most rounds.
         CommitterCluster cluster(static_cast<std::uint64_t>(round + 1),
                                  {{"transaction.state.log.num.partitions", "1"},
-                                  {"transaction.state.log.replication.factor", "3"}},
-                                 feature_level);
+                                  {"transaction.state.log.replication.factor", "3"}});
         cluster.create("x", 1);
         cluster.create("y", 1);
         sim::World& world = cluster.nodes.world;
@@ -344,9 +336,8 @@ std::ptrdiff_t count_unserializable_snapshots(std::int16_t feature_level) {
     return count;
 }
 
-TEST_CASE("from feature level 15 on, every snapshot is a state of the serial order") {
-    CHECK(count_unserializable_snapshots(metadata::kCatalogLevel) == 0);
-    CHECK(count_unserializable_snapshots(metadata::kCatalogLevel - 1) > 0);
+TEST_CASE("every snapshot is a state of the serial order") {
+    CHECK(count_unserializable_snapshots() == 0);
 }
 
 port::Task<void> change_owner(CommitterCluster* cluster, RowCommit* commit) {
@@ -387,26 +378,22 @@ port::Task<void> stream_rows(TopicWriter* writer, RowCommit* commit) {
     commit->outcome = done ? "done" : done.error().message;
 }
 
-TEST_CASE("a commit waits for an earlier SQL transaction only below feature level 14") {
-    for (const bool has_cuts : {true, false}) {
-        CAPTURE(has_cuts);
-        CommitterCluster cluster(1, {}, metadata::kCommitTimesLevel - (has_cuts ? 0 : 1));
-        TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
-        const auto write = [&](std::string key, bool is_commit) {
-            RowCommit& commit = cluster.prepare(std::move(key), {{"t", 0}, {"t", 1}, {"t", 2}});
-            commit.message.is_commit = is_commit;
-            cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
-            return cluster.finish(commit);
-        };
-        CHECK(write("open", false) == "done");
-        cluster.nodes.world.run_for(milliseconds(200));
-        const std::string early = has_cuts ? "done" : "";
-        CHECK(cluster.finish(cluster.start("behind"), milliseconds(300)) == early);
-        CHECK(cluster.finish(cluster.start("batch", {{"t", 1}}), milliseconds(300)) == early);
-        CHECK(write("last", true) == "done");
-        for (const RowCommit& commit : cluster.commits)
-            CHECK(cluster.finish(commit, seconds(1)) == "done");
-    }
+TEST_CASE("a commit does not wait for an earlier SQL transaction") {
+    CommitterCluster cluster;
+    TopicWriter writer(*cluster.committer, {.caller = {.is_owner = true}});
+    const auto write = [&](std::string key, bool is_commit) {
+        RowCommit& commit = cluster.prepare(std::move(key), {{"t", 0}, {"t", 1}, {"t", 2}});
+        commit.message.is_commit = is_commit;
+        cluster.core().ports.spawn.spawn(stream_rows(&writer, &commit));
+        return cluster.finish(commit);
+    };
+    CHECK(write("open", false) == "done");
+    cluster.nodes.world.run_for(milliseconds(200));
+    CHECK(cluster.finish(cluster.start("behind"), milliseconds(300)) == "done");
+    CHECK(cluster.finish(cluster.start("batch", {{"t", 1}}), milliseconds(300)) == "done");
+    CHECK(write("last", true) == "done");
+    for (const RowCommit& commit : cluster.commits)
+        CHECK(cluster.finish(commit, seconds(1)) == "done");
 }
 
 TEST_CASE("a decided commit succeeds although a partition cannot get its marker") {

@@ -20,7 +20,6 @@
 #include "kafka/internal_net.h"
 #include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"
-#include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "metadata/roles.h"
 #include "node/engine_directories.h"
@@ -93,7 +92,6 @@ port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
         message.unchanged.push_back({.name = "t",
                                      .id = node::id_text(table),
                                      .ends = std::vector(3, *write->read_end),
-                                     .checks_only_open_commits = false,
                                      .version = std::max<std::int64_t>(write->version, 0)});
     }
     metadata::Prepare change;
@@ -119,20 +117,9 @@ port::Task<void> run_ddl_write(DdlProcess* process, DdlWrite* write) {
 
 /// A cluster, or a standalone node, with the table "t" of three partitions.
 struct DdlCluster {
-    /// The nodes support the latest feature level, but the cluster stays at `level`.
-    explicit DdlCluster(std::int32_t count = 3, std::uint64_t seed = 1,
-                        std::int16_t level = metadata::kLatestFeatureLevel)
+    explicit DdlCluster(std::int32_t count = 3, std::uint64_t seed = 1)
         : nodes(count == 1 ? 0 : count, seed) {
         if (count == 1) nodes.add(1, {});
-        for (const std::int16_t supported : {level, metadata::kLatestFeatureLevel}) {
-            if (level == metadata::kLatestFeatureLevel) break;
-            for (auto& [node, config] : nodes.configs) {
-                config.feature_level = supported;
-                nodes.world.crash(nodes.host(node));
-                nodes.world.restart(nodes.host(node));
-            }
-            nodes.wait_for_all();
-        }
         nodes.wait_for_all();
         nodes.run(1, [](ddl_nodes::Wire& wire) { return create_replicated(wire, "t", 3); });
         nodes.world.run_for(seconds(2));
@@ -396,7 +383,6 @@ port::Task<void> validate_idle_log(DdlProcess* process, std::string* outcome) {
     message.unchanged.push_back({.name = "idle",
                                  .id = node::id_text(state.topic("idle")->id),
                                  .ends = std::vector<std::int64_t>(1, 0),
-                                 .checks_only_open_commits = false,
                                  .version = 0});
     message.topics.push_back({.name = "idle", .id = message.unchanged[0].id, .version = 0});
     auto& record = message.records.emplace_back();
@@ -674,11 +660,8 @@ port::Task<void> drop_lone_table(DdlProcess* process, DdlWrite* write) {
     message.is_commit = true;
     message.changes.emplace_back().id = node::id_text(id);
     if (write->read_end) {
-        message.unchanged.push_back({.name = "lone",
-                                     .id = node::id_text(id),
-                                     .ends = {*write->read_end},
-                                     .checks_only_open_commits = false,
-                                     .version = 0});
+        message.unchanged.push_back(
+            {.name = "lone", .id = node::id_text(id), .ends = {*write->read_end}, .version = 0});
     }
     metadata::Prepare change;
     change.topics.push_back({.id = id, .visibility = metadata::Visibility::kDropped});
@@ -737,25 +720,15 @@ TEST_CASE("the names of deleted topics are remembered, within a limit") {
     for (const std::string& name : names) CHECK(since(name) > deleted);
 }
 
-port::Task<void> upgrade_ddl_level(node::Core* controller) {
-    const metadata::UpgradeFeature request{.level = metadata::kCatalogLevel};
-    CHECK((co_await control::change(*controller, request)).message == "");
-}
-
 TEST_CASE("a node that has missed DDL accepts no old write when it becomes the leader") {
     for (std::uint64_t seed = 1; seed <= 8; ++seed) {
-        // It may also have missed the upgrade to the level that has a catalog.
-        DdlCluster cluster(3, seed, metadata::kCatalogLevel - (seed > 4 ? 1 : 0));
+        DdlCluster cluster(3, seed);
         for (const std::int32_t i : {0, 1, 2}) {
             REQUIRE(cluster.finish(cluster.start(3, {.label = "early", .partitions = {i}})) ==
                     "done");
         }
         cluster.isolate(3, true);
-        cluster.nodes.world.run_for(seconds(3));
-        node::Core& controller = cluster.core(cluster.controller());
-        REQUIRE(sim::run_task(cluster.nodes.world, controller.ports, upgrade_ddl_level(&controller),
-                              seconds(60)));
-        cluster.nodes.world.run_for(seconds(1));
+        cluster.nodes.world.run_for(seconds(4));
         REQUIRE(cluster.finish(cluster.migrate("missed", {})) == "done");
         REQUIRE(cluster.table(3).current.version == 0);
         std::vector<const DdlWrite*> late;

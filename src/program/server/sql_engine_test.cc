@@ -8,7 +8,6 @@
 
 #include "contract/locks.h"
 #include "locking/mode.h"
-#include "metadata/features.h"
 #include "server/testing_engine.h"
 
 namespace dlog::supervisor::testing {
@@ -181,8 +180,7 @@ TEST_CASE("an engine that dies takes back what it has not committed") {
     CHECK(node.ask() == "0");
 }
 
-/// Sends a lock request for the key "k" of "t", and returns "granted", "not enforced", "busy" or
-/// the SQLSTATE.
+/// Sends a lock request for the key "k" of "t", and returns "granted", "busy" or the SQLSTATE.
 Task<std::string> lock_key(Engine* engine, std::int64_t transaction,
                            void (*change)(ipc::AcquireLocks&) = nullptr) {
     ipc::AcquireLocks request;
@@ -197,23 +195,7 @@ Task<std::string> lock_key(Engine* engine, std::int64_t transaction,
     if (const auto* const failed = std::get_if<ipc::Failed>(&response.value().message))
         co_return failed->sqlstate;
     const auto& grants = std::get<ipc::LockGrants>(response->message);
-    if (grants.must_wait) co_return "busy";
-    co_return grants.grants.at(0).latest == contract::RowGrant::kUnknown ? "not enforced"
-                                                                         : "granted";
-}
-
-TEST_CASE("a shared lock is not enforced while the sessions of an older node take no locks") {
-    const Script script = [](Engine* engine) -> Task<void> {
-        co_await begin_with_topic(engine);
-        const auto share = [](ipc::AcquireLocks& one) {
-            one.mode = static_cast<std::int8_t>(locking::Mode::kShared);
-        };
-        co_await engine->answer(co_await lock_key(engine, 1, share), wire::Next::kEnd);
-    };
-    node::NodeConfig config = Node::open_config();
-    CHECK(Node(script, {}, config).ask() == "granted");
-    config.feature_level = metadata::kSqlOwnersLevel - 1;
-    CHECK(Node(script, {}, config).ask() == "not enforced");
+    co_return grants.must_wait ? "busy" : "granted";
 }
 
 TEST_CASE("the node validates lock requests, and releases a dead engine's locks") {

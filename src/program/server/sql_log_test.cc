@@ -357,20 +357,6 @@ TEST_CASE("a scan that must be complete fails if its records are deleted") {
     CHECK(log->read(scan)->next().error().sqlstate == "72000");
 }
 
-TEST_CASE("a reader of one partition conflicts with a SQL commit only while that is open") {
-    RunningNode node;
-    FarLog log(node);
-    const contract::TopicPtr topic = make_topic(*log, "events", "1");
-    const auto open = log->write();
-    for (int i = 0; i < 4; ++i)
-        REQUIRE(open->add({{.topic = topic, .value = std::string(600'000, 'x')}}));
-    const std::vector<contract::TopicEnds> read = {
-        {.topic = topic, .ends = {0}, .checks_only_open_commits = true}};
-    CHECK(log->write()->commit_if_unchanged(read).error().sqlstate == "40001");
-    REQUIRE(open->commit());
-    CHECK(log->write()->commit_if_unchanged(read).has_value());
-}
-
 TEST_CASE("a write to a sequence raises the clocks of all cores") {
     RunningNode node;
     FarLog log(node);

@@ -12,8 +12,6 @@
 #include "control/cluster_side.h"
 #include "keyrings/keyrings.h"
 #include "keyrings/messages/keyring_calls.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "node/core.h"
@@ -401,9 +399,6 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
 Task<ForgetReply> KeyringStore::forget(TopicId topic, std::vector<std::string> keys,
                                        Instant deadline) {
     const EntryPtr entry = entry_of(topic);
-    if (const std::string fault = fault_of_version(); !fault.empty()) {
-        co_return rejection(ErrorCode::kUnsupportedVersion, fault);
-    }
     if (entry == nullptr || !co_await agree(topic, deadline)) {
         co_return rejection(ErrorCode::kNotEnoughReplicas, kTooFewNodes);
     }
@@ -450,13 +445,6 @@ Task<void> KeyringStore::destroy(EntryPtr entry, std::span<const KeyPlace> keys)
     return in_turns(&core_.ports.spawn, keys, [entry](std::span<const KeyPlace> turn) {
         if (entry->keyring.destroy(turn)) ++entry->changes;
     });
-}
-
-std::string KeyringStore::fault_of_version() const {
-    // Older versions treat a keyring with retired keys as corrupt.
-    if (other_nodes().empty()) return {};
-    return metadata::feature_level_error(core_.view->state(), metadata::kRetiredKeysLevel,
-                                         "Nothing is forgotten: that");
 }
 
 Task<KeyringStore::PeerResponses> KeyringStore::compare_each(EntryPtr entry, CompareOptions options,

@@ -132,9 +132,6 @@ class KeyringStore {
     [[nodiscard]] port::Task<bool> save(EntryPtr entry);
     [[nodiscard]] port::Task<bool> write(EntryPtr entry);
     [[nodiscard]] port::Task<void> install(EntryPtr entry);
-    /// Returns an error message if the cluster's feature level is too low to erase keys, else an
-    /// empty string.
-    [[nodiscard]] std::string fault_of_version() const;
     /// Runs `compare` with every other node.
     [[nodiscard]] port::Task<PeerResponses> compare_each(EntryPtr entry, CompareOptions options,
                                                          Instant deadline);

@@ -8,7 +8,6 @@
 #include "base/result.h"
 #include "control/internal_topic.h"
 #include "leaves/batch_leaves.h"
-#include "metadata/features.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -34,8 +33,7 @@ bool say_the_same(const SignedHeadPtr& one, const SignedHeadPtr& other) {
 }  // namespace
 
 void CheckpointLog::note(const Ledger& ledger, SignedHeadPtr head) {
-    const bool is_kept = core_.config.proofs.checkpoints_interval > Duration{0} &&
-                         core_.view->state().feature_level() >= metadata::kCheckpointLogLevel;
+    const bool is_kept = core_.config.proofs.checkpoints_interval > Duration{0};
     if (!is_kept || ledger.hashing() == proof::Hashing::kSha256) return;
     Log& log = logs_[{ledger.log()->key().topic_id, ledger.log()->key().partition}];
     if (say_the_same(log.written, head)) return;

@@ -31,7 +31,6 @@ constexpr std::size_t kOpenFiles = 1024;
 constexpr Duration kSaveInterval = seconds(5);
 constexpr Duration kAskSoon = milliseconds(20);
 constexpr Duration kTryAgain = seconds(1);
-constexpr Duration kTryLater = seconds(60);
 /// Delay the first signature, because thousands of trees open at once and few of them grow.
 constexpr Duration kFirstSignature = seconds(60);
 constexpr Duration kCatchUpMax = seconds(1);
@@ -166,7 +165,7 @@ Task<void> Ledger::grow_or_pause() {
     }
     gap_pause_ = is_in_gap ? std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain) : Duration{};
     if (grown || (is_in_gap && !awaits_leaves())) co_return;
-    const Duration pause = is_in_gap ? gap_pause_ : began_too_late() ? kTryLater : kTryAgain;
+    const Duration pause = is_in_gap ? gap_pause_ : kTryAgain;
     co_await log_->progress().wait_until(core_.ports.clock, core_.ports.clock.now() + pause);
 }
 
@@ -201,26 +200,13 @@ Task<void> Ledger::open() {
     }
 }
 
-/// Returns true if the metadata log's first records were replaced by a snapshot before the cluster
-/// ran a version that hashes them. No node has their hashes in that case.
-bool Ledger::began_too_late() const {
-    return log_->key().topic_id == replicas::kMetadataGroup.topic && tree_.size() == 0 &&
-           log_->log_start_offset() > Offset{0};
-}
-
 /// Records and logs the reason why the tree cannot grow. An empty string clears it.
 void Ledger::note_fault(std::string fault) {
     if (fault == fault_) return;
     fault_ = std::move(fault);
     if (fault_.empty()) return;
-    if (began_too_late()) {
-        core_.ports.log.info(
-            "the cluster predates metadata verification, so its metadata cannot be proven",
-            {{"reason", fault_}});
-    } else {
-        core_.ports.log.error("cannot hash new records, so they have no proofs",
-                              {{"place", place()}, {"reason", fault_}});
-    }
+    core_.ports.log.error("cannot hash new records, so they have no proofs",
+                          {{"place", place()}, {"reason", fault_}});
     grown_.notify_all();
 }
 

@@ -161,7 +161,6 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     void restart_empty();
     void end_rebuild();
     void distrust_files();
-    [[nodiscard]] bool began_too_late() const;
     void note_fault(std::string fault);
     [[nodiscard]] port::Task<Result<void>> save();
     [[nodiscard]] std::string place() const;

@@ -26,9 +26,7 @@ Result<Signer> make_signer(std::string_view name, ByteView seed) {
 /// not reveal them.
 Result<Signer> first_signer(const metadata::State& state, std::string_view name) {
     if (state.secret().empty()) {
-        return unexpected(
-            std::string("the cluster has no signing key yet: run `dlog cluster upgrade` once all "
-                        "nodes run this version"));
+        return unexpected(std::string("the cluster has no signing key until it is formed"));
     }
     return make_signer(name, digest::hmac(digest::Hash::kSha256, as_bytes(state.secret()),
                                           as_bytes(std::string_view("the key of logs, 1"))));

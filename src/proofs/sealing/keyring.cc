@@ -13,10 +13,7 @@ namespace dlog::sealing {
 
 namespace {
 
-constexpr char kKeyringMagic[] = {'D', 'L', 'K', '1'};
-/// The magic number of a keyring with retired keys, so that older versions reject it.
-constexpr char kRetiringMagic[] = {'D', 'L', 'K', '2'};
-static_assert(sizeof(kKeyringMagic) == sizeof(kRetiringMagic));
+constexpr char kKeyringMagic[] = {'D', 'L', 'K', '2'};
 /// The magic number, the CRC-32C of the rest, and the number of trees.
 constexpr std::size_t kKeyringHeadBytes = 12;
 constexpr std::size_t kCrcCoversFrom = 8;
@@ -218,7 +215,6 @@ bool Keyring::has_retired() const {
 std::size_t Keyring::size_bytes() const {
     std::size_t size = kKeyringHeadBytes;
     for (const KeyTree& tree : trees_) size += tree.size_bytes();
-    if (!has_retired()) return size;
     for (const KeyTree& tree : trees_) {
         size += sizeof(std::uint32_t) + tree.retired().size() * sizeof(std::uint64_t);
     }
@@ -228,12 +224,10 @@ std::size_t Keyring::size_bytes() const {
 std::vector<std::uint8_t> Keyring::encode() const {
     std::vector<std::uint8_t> bytes(kKeyringHeadBytes);
     bytes.reserve(size_bytes());
-    std::memcpy(bytes.data(), has_retired() ? kRetiringMagic : kKeyringMagic,
-                sizeof(kKeyringMagic));
+    std::memcpy(bytes.data(), kKeyringMagic, sizeof(kKeyringMagic));
     store_little_endian(bytes.data() + kCrcCoversFrom, static_cast<std::uint32_t>(trees_.size()));
     for (const KeyTree& tree : trees_) tree.encode(bytes);
     for (const KeyTree& tree : trees_) {
-        if (!has_retired()) break;
         put(bytes, static_cast<std::uint32_t>(tree.retired().size()));
         for (const std::uint64_t leaf : tree.retired()) put(bytes, leaf);
     }
@@ -243,10 +237,8 @@ std::vector<std::uint8_t> Keyring::encode() const {
 }
 
 std::expected<Keyring, std::string> Keyring::decode(ByteView bytes) {
-    const bool is_retiring =
-        bytes.size() >= kKeyringHeadBytes && begins_with(bytes, kRetiringMagic);
-    if (bytes.size() < kKeyringHeadBytes || (!is_retiring && !begins_with(bytes, kKeyringMagic))) {
-        return unexpected("it is not a keyring, or is from a later version");
+    if (bytes.size() < kKeyringHeadBytes || !begins_with(bytes, kKeyringMagic)) {
+        return unexpected("it is not a keyring, or has another format");
     }
     const auto crc = load_little_endian<std::uint32_t>(bytes.data() + sizeof(kKeyringMagic));
     if (crc != codec::crc32c(bytes.subspan(kCrcCoversFrom))) return unexpected("its CRC is wrong");
@@ -260,10 +252,7 @@ std::expected<Keyring, std::string> Keyring::decode(ByteView bytes) {
         if (!is_next) return unexpected("its trees are not in order");
         keyring.trees_.push_back(std::move(tree));
     }
-    if (is_retiring) {
-        for (KeyTree& tree : keyring.trees_) DLOG_TRY(read_retired(bytes, tree));
-        if (!keyring.has_retired()) return unexpected("it has no retired keys");
-    }
+    for (KeyTree& tree : keyring.trees_) DLOG_TRY(read_retired(bytes, tree));
     if (!bytes.empty()) return unexpected("it has trailing bytes after its last tree");
     return keyring;
 }

@@ -98,12 +98,10 @@ TEST_CASE("records arrive with all that they have, and what they lack") {
     CHECK(message.records[1].expected == contract::kNoRecord);
 }
 
-TEST_CASE("from feature level 12 on, a definition without an author has an unknown one") {
+TEST_CASE("a definition without an author has an unknown one") {
     TopicList::TopicData message;
     message.view = as_bytes(std::string_view("FROM t"));
     message.schema = as_bytes(std::string_view("n INT DEFAULT 1"));
-    CHECK(topic_in(message)->authors == "");
-    message.requires_authors = true;
     const schema::AuthorList authors(topic_in(message)->authors);
     for (const char* const sql : {"FROM t", "1"})
         CHECK(authors.of(sql) == schema::Authors{"unknown"});

@@ -121,7 +121,6 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
                    .is_copy = message.is_copy};
     topic->authors = text_in(message.authors);
     topic->tenant_prefix = message.tenant_prefix;
-    topic->needs_hashed_claims = message.needs_hashed_claims;
     topic->version = message.version;
     topic->defined_ns = message.defined_ns;
     topic->owner = message.owner;
@@ -144,12 +143,10 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
         // The controller has validated the settings.
         topic->cdc = cdc::TableFormat::of(settings, std::move(parsed->columns)).value_or(nullptr);
     }
-    if (message.requires_authors) {
-        schema::AuthorList authors(topic->authors);
-        authors.complete(topic->view);
-        for (const contract::Field& field : topic->fields) authors.complete(field.default_value);
-        topic->authors = authors.text();
-    }
+    schema::AuthorList authors(topic->authors);
+    authors.complete(topic->view);
+    for (const contract::Field& field : topic->fields) authors.complete(field.default_value);
+    topic->authors = authors.text();
     return topic;
 }
 

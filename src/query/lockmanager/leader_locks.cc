@@ -5,7 +5,6 @@
 #include "lockmanager/lock_budget.h"
 #include "lockmanager/lock_manager.h"
 #include "lockmanager/peer_calls.h"
-#include "metadata/features.h"
 #include "port/spawn.h"
 #include "port/turn.h"
 #include "replicas/call_body.h"
@@ -37,12 +36,8 @@ bool can_serve(const partition::PartitionPtr& partition, const Item& item) {
 }
 
 /// Returns true if every later snapshot has the key in this state.
-bool is_visible(const node::Core& core, const storage::KeyStatus& key,
-                const partition::Partition& partition) {
-    // Below this level, snapshots end at the last stable offset.
-    const bool has_cuts = core.view->state().feature_level() >= metadata::kCommitTimesLevel;
-    return !key.is_undecided &&
-           key.latest < (has_cuts ? partition.high_watermark() : partition.last_stable_offset());
+bool is_visible(const storage::KeyStatus& key, const partition::Partition& partition) {
+    return !key.is_undecided && key.latest < partition.high_watermark();
 }
 
 bool may_queue(const Acquire& request) {
@@ -92,7 +87,7 @@ Outcome LeaderLocks::lock(const Acquire& request, const Item& item,
                           const partition::PartitionPtr& partition) {
     const storage::KeyStatus key =
         item.key ? partition->status_of(*item.key) : storage::KeyStatus();
-    const bool is_key_visible = is_visible(core_, key, *partition);
+    const bool is_key_visible = is_visible(key, *partition);
     if (!is_key_visible && !may_queue(request)) return make_outcome(ItemStatus::kBusy);
     if (table_.held_count() >= kHeldMax && kind_of(item) == ItemKind::kRow)
         return make_outcome(ItemStatus::kFull);
@@ -138,7 +133,7 @@ port::Task<void> LeaderLocks::wake_when_visible(VisibilityWait wait) {
         if (partition.is_closed() || !partition.leadership().is_here) return false;
         if (!wait.key) return partition.last_stable_offset() < wait.barrier;
         return partition.knows_keys() &&
-               !is_visible(core_, partition.status_of(as_bytes(*wait.key)), partition);
+               !is_visible(partition.status_of(as_bytes(*wait.key)), partition);
     };
     while (is_hidden()) {
         if (!co_await partition.progress().wait_until(core_.ports.clock, deadline)) co_return;

@@ -9,7 +9,6 @@
 #include "contract/locks.h"
 #include "lockmanager/peer_calls.h"
 #include "lockmanager/transaction.h"
-#include "metadata/features.h"
 #include "node/cross_core.h"
 #include "port/entropy.h"
 #include "protocol/record_variant.h"
@@ -32,14 +31,6 @@ bool is_valid(const Acquire& request) {
         return item.kind >= 0 && kind_of(item) <= ItemKind::kBarrier && item.partition >= 0 &&
                locking::is_mode(item.mode);
     });
-}
-
-/// The oldest releases reject an unknown call with kRefused. Every release that supports
-/// kSqlOwnersLevel has locks, so from that level on kRefused means that the node is stopping.
-bool means_no_locks(const node::Core& core, peers::CallError error) {
-    return error == peers::CallError::kUnknownKind ||
-           (error == peers::CallError::kRefused && core.view != nullptr &&
-            core.view->state().feature_level() < metadata::kSqlOwnersLevel);
 }
 
 }  // namespace
@@ -79,12 +70,8 @@ port::Task<AcquireResult> LockManager::send_acquire(NodeId node, const Acquire* 
     const auto response = co_await call_node(&core_, node, replicas::encode_body(*request));
     auto result = response ? replicas::decode_body<AcquireResult>(response->view()) : std::nullopt;
     if (result && result->outcomes.size() == request->items.size()) co_return *std::move(result);
-    const bool has_no_locks = !response && means_no_locks(core_, response.error());
     AcquireResult failed;
-    failed.outcomes.assign(request->items.size(),
-                           has_no_locks
-                               ? make_outcome(ItemStatus::kGranted, contract::RowGrant::kUnknown)
-                               : make_outcome(ItemStatus::kUnavailable));
+    failed.outcomes.assign(request->items.size(), make_outcome(ItemStatus::kUnavailable));
     co_return failed;
 }
 

@@ -12,7 +12,7 @@
 namespace dlog::lockmanager {
 
 /// Returns within a second, so that the caller can honour a cancel request before the node would
-/// kill its engine. A node of a release without locks gives kUnknownKind or kRefused.
+/// kill its engine.
 [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> call_node(node::Core* core,
                                                                             NodeId node,
                                                                             Buffer body);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "metadata/features.h"
 #include "node/metric_sums.h"
 #include "node/singleton_leader.h"
 #include "node/tier_settings.h"
@@ -44,7 +43,6 @@ Task<void> Publisher::stop() {
 
 void Publisher::view_changed(const std::vector<coordination::DeletedTopic>& /*deleted_topics*/) {
     if (!is_serving_ || context_.is_stopping) return;
-    if (context_.core.view->state().feature_level() < metadata::kLakehouseLevel) return;
     const node::MetadataPtr previous = std::exchange(seen_, context_.core.view);
     const bool was_idle = tiered_.empty();
     seen_->visit_changes(previous.get(), [this](const auto* before, const auto* after) {

@@ -36,7 +36,7 @@ class Publisher final : public node::Part {
 
     Context context_;
     bool is_serving_ = false;
-    node::MetadataPtr seen_;  ///< Null below feature level 19.
+    node::MetadataPtr seen_;
     std::set<TopicId> tiered_;
     std::map<TopicId, std::unique_ptr<TablePublisher>> tables_;
     std::uint64_t errors_ = 0;

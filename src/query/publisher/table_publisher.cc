@@ -61,7 +61,7 @@ bool TablePublisher::is_led() const {
 bool TablePublisher::is_wanted() const {
     if (!is_led()) return false;
     const node::TopicView& topic = *context_.core.view->find(topic_);
-    return !topic.is_hidden() && supervisor::is_remote_iceberg_table(*context_.core.view, topic);
+    return !topic.is_hidden() && supervisor::is_remote_iceberg_table(topic);
 }
 
 Result<void> TablePublisher::check_wanted() const {

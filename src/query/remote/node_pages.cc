@@ -34,8 +34,7 @@ contract::OffsetRange offsets_of(const shm::Range& range) {
     contract::OffsetRange found{.first = range.first,
                                 .end = range.end,
                                 .epoch = range.epoch,
-                                .compacted_end = range.compacted_end,
-                                .has_commit_times = range.has_commit_times};
+                                .compacted_end = range.compacted_end};
     if (range.record_count >= 0) found.record_count = range.record_count;
     return found;
 }

@@ -250,28 +250,6 @@ contract::Result<std::vector<contract::TopicPtr>> RemoteLog::dropped_topics() {
     return complete_topics(response.message);
 }
 
-contract::Result<bool> RemoteLog::has_catalog() {
-    if (has_catalog_) return true;
-    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
-    if (response.message.has_catalog) has_catalog_ = true;
-    return response.message.has_catalog;
-}
-
-contract::Result<bool> RemoteLog::has_column_ids() {
-    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
-    return response.message.has_column_ids;
-}
-
-contract::Result<bool> RemoteLog::has_live_options() {
-    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
-    return response.message.has_live_options;
-}
-
-contract::Result<bool> RemoteLog::has_namespaces() {
-    DLOG_TRY_ASSIGN(const auto response, ask<ipc::TopicList>(link_, session_, ipc::FindTopic()));
-    return response.message.has_namespaces;
-}
-
 contract::Result<bool> RemoteLog::may_know(std::string_view name) {
     ipc::MayKnow question;
     question.name = name;

@@ -51,10 +51,6 @@ class RemoteLog final : public contract::Log,
     contract::Result<contract::TopicPtr> find_at(std::string_view name,
                                                  std::int64_t time_ns) override;
     contract::Result<std::vector<contract::TopicPtr>> dropped_topics() override;
-    contract::Result<bool> has_column_ids() override;
-    contract::Result<bool> has_catalog() override;
-    contract::Result<bool> has_live_options() override;
-    contract::Result<bool> has_namespaces() override;
     std::string_view database() override { return database_; }
     contract::Result<bool> may_know(std::string_view name) override;
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
@@ -144,7 +140,6 @@ class RemoteLog final : public contract::Log,
     /// Whether the user has a quota. Topic lookups refresh this flag, because a quota change bumps
     /// the metadata version.
     std::atomic<bool> is_metered_ = false;
-    std::atomic<bool> has_catalog_ = false;  ///< A feature level never decreases.
     std::mutex mutex_;
     Acquire acquire_lock_;                                  ///< for the next writer
     std::map<std::string, KnownTopic, std::less<>> known_;  ///< keyed by the requested name

@@ -153,11 +153,10 @@ class RemoteWriter final : public contract::Writer {
         ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
-        for (const auto& [topic, ends, checks_only_open_commits] : read) {
+        for (const auto& [topic, ends] : read) {
             message.unchanged.push_back({.name = topic->address(),
                                          .id = topic->id,
                                          .ends = ends,
-                                         .checks_only_open_commits = checks_only_open_commits,
                                          .version = topic->version});
         }
         for (contract::CatalogChange& change : changes_) ipc::add_change(message, change);

@@ -4,7 +4,6 @@
 
 #include "base/trim.h"
 #include "metadata/column_settings.h"
-#include "metadata/features.h"
 #include "metadata/topic_config.h"
 #include "schema/indexes.h"
 #include "supervisor/topic_settings.h"
@@ -42,11 +41,10 @@ bool is_iceberg_table(const node::TopicView& view) {
            setting_of(view, kViewSetting).empty();
 }
 
-bool is_remote_iceberg_table(const node::MetadataSnapshot& metadata, const node::TopicView& view) {
+bool is_remote_iceberg_table(const node::TopicView& view) {
     const storage::TierConfig& tier = view.log_config.tier;
     // A topic that follows another cluster's objects may have no privilege to write to the store.
-    return tier.is_enabled && !(view.config.is_copy && tier.has_source) && is_iceberg_table(view) &&
-           metadata.state().feature_level() >= metadata::kLakehouseLevel;
+    return tier.is_enabled && !(view.config.is_copy && tier.has_source) && is_iceberg_table(view);
 }
 
 }  // namespace dlog::supervisor

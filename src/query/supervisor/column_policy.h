@@ -16,7 +16,6 @@ namespace dlog::supervisor {
 
 /// Whether the topic is an Iceberg table in the object store, instead of one that the engine
 /// publishes in the data directory.
-[[nodiscard]] bool is_remote_iceberg_table(const node::MetadataSnapshot& metadata,
-                                           const node::TopicView& view);
+[[nodiscard]] bool is_remote_iceberg_table(const node::TopicView& view);
 
 }  // namespace dlog::supervisor

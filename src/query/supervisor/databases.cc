@@ -7,7 +7,6 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "control/catalog_calls.h"
-#include "metadata/features.h"
 #include "names/databases.h"
 #include "names/names.h"
 #include "node/topic_access.h"
@@ -63,8 +62,7 @@ port::Task<contract::Result<std::string>> select_database(node::Core* core, acce
     if (core->view == nullptr)
         co_return contract::fail(sqlstate::kCannotConnectNow, "the node is starting");
     auto known = select_known_database(*core, caller, name, user);
-    if (known == name || core->view->state().feature_level() < metadata::kNamespacesLevel)
-        co_return known;
+    if (known == name) co_return known;
     // Another node may just have created the database, or granted access to it.
     if (!co_await control::catch_up_with_controller(core, core->ports.clock.now() + kWait))
         co_return contract::fail(sqlstate::kCannotConnectNow,

@@ -8,7 +8,6 @@
 
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "metadata/features.h"
 #include "node/cross_core.h"
 #include "node/log_start.h"
 #include "node/partition_watch.h"
@@ -28,11 +27,6 @@ constexpr Duration kLeaderPollInterval = milliseconds(40);
 using Partitions = std::vector<node::WatchedPartition>;
 using WatchedTopic = contract::Pause::Watched;
 
-/// A cut can grow while the last stable offset stays, but only from feature level 14 on.
-bool watches_high_watermark(const node::Core& core) {
-    return core.view->state().feature_level() >= metadata::kCommitTimesLevel;
-}
-
 /// Appends the topic's partitions, without their offsets.
 contract::Result<void> add_watched(const NodeLog& log, const std::string& name,
                                    Partitions& partitions) {
@@ -44,9 +38,8 @@ contract::Result<void> add_watched(const NodeLog& log, const std::string& name,
                               .partition = i,
                               .owner = topic->owner(i),
                               .readable_to = kNoOffset,
-                              .isolation = watches_high_watermark(log.core())
-                                               ? partition::Isolation::kUncommitted
-                                               : partition::Isolation::kCommitted,
+                              // A cut can grow while the last stable offset stays.
+                              .isolation = partition::Isolation::kUncommitted,
                               .log_start_offset = kNoOffset});
     }
     return {};
@@ -119,9 +112,7 @@ port::Task<contract::Result<std::vector<std::int64_t>>> list_watched(NodeLog* lo
     const EndAtInterrupt watch(client);
     const auto listed = co_await client::list_offsets(
         client.cluster(), std::move(topic), std::move(numbers), which,
-        client.cluster().default_deadline(),
-        watches_high_watermark(log->core()) ? client::Isolation::kReadUncommitted
-                                            : client::Isolation::kReadCommitted);
+        client.cluster().default_deadline(), client::Isolation::kReadUncommitted);
     if (!listed) co_return std::unexpected(client.error_of(listed.error()));
     std::vector<std::int64_t> offsets(count);
     for (const client::ListedOffset& one : *listed)

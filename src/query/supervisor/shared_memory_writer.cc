@@ -3,7 +3,6 @@
 #include <cstdint>
 
 #include "definitions/leader_checks.h"
-#include "metadata/features.h"
 #include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
@@ -66,8 +65,6 @@ void SharedMemoryWriter::Follower::write() {
                          .compacted_end = range.compacted_end.value,
                          .epoch = range.epoch.value,
                          .has_open_transaction = range.end < partition->high_watermark(),
-                         .has_commit_times = writer_.core_.view->state().feature_level() >=
-                                             metadata::kCommitTimesLevel,
                          .partition = unknown_.partition,
                          .until = until});
     if (!is_listening()) partition->bounds().add(*this);

@@ -48,15 +48,6 @@ bool may_pass(const wire::Error& error) {
            error.sqlstate == sqlstate::kObjectInUse;
 }
 
-/// A tombstone may carry the progress, without which expired windows could not be rebuilt.
-bool needs_tombstones(const live::Definition& definition) {
-    SqlLexer lexer(definition.query);
-    for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
-        if (token.is("tumble") || token.is("hop")) return true;
-    }
-    return definition.closes_windows();
-}
-
 }  // namespace
 
 std::string reason_for_readers(const wire::Error& error) {
@@ -150,7 +141,6 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = core_.ports.clock;
     Duration pause = kRetryMin;
-    co_await retain_tombstones(kept);
     for (bool is_shown = false; kept->is_wanted && service_.is_compiling();) {
         if (!is_shown) is_shown = co_await show_waiting(kept);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + seconds(1));
@@ -174,22 +164,6 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
     // If the deletion fails, the consumer group expires eventually.
     (void)co_await client::delete_group(cluster(), schema::lag_group_of(kept->name),
                                         cluster().default_deadline());
-}
-
-port::Task<void> ViewRefresher::retain_tombstones(KeptPtr kept) {
-    const auto definition = live::read_definition(setting(*kept, schema::kLiveQuerySetting));
-    if (!definition || !needs_tombstones(*definition) ||
-        !setting(*kept, live::kTombstoneRetentionSetting).empty())
-        co_return;
-    std::vector<client::SettingChange> changes;
-    changes.push_back(
-        {.name = live::kTombstoneRetentionSetting, .value = live::kTombstoneRetentionMs});
-    const auto changed = co_await client::alter_settings(
-        cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = kept->name},
-        std::move(changes), false, cluster().default_deadline());
-    if (!changed && kept->is_wanted)
-        core_.ports.log.warn("cannot set delete.retention.ms of a view; the next start retries",
-                             {{"view", kept->name}});
 }
 
 port::Task<bool> ViewRefresher::show_waiting(KeptPtr kept) {

@@ -72,8 +72,6 @@ class ViewRefresher {
     [[nodiscard]] client::Cluster& cluster();
 
     [[nodiscard]] port::Task<void> keep(KeptPtr kept);
-    /// Sets the tombstone retention, which views created by earlier versions lack.
-    [[nodiscard]] port::Task<void> retain_tombstones(KeptPtr kept);
     /// Records that the view is waiting for the engine, in the offset metadata of the consumer
     /// group that tracks its lag. Returns false on failure.
     [[nodiscard]] port::Task<bool> show_waiting(KeptPtr kept);

@@ -17,7 +17,6 @@
 #include "definitions/peer.h"
 #include "definitions/redefinition.h"
 #include "metadata/catalog/hidden_names.h"
-#include "metadata/features.h"
 #include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
@@ -333,8 +332,7 @@ Task<void> SchemaLog::confirm_propagation(port::Gate::Hold /*hold*/) {
         if (work_.is_closed() || !end_ || propagated_ == progress()) return false;
         const metadata::State& state = core_.view->state();
         const auto is_up = [this](const auto& one) { return definitions::is_up(core_, one.first); };
-        return state.feature_level() >= metadata::kRulesLevel && state.nodes().size() > 1 &&
-               std::ranges::all_of(state.nodes(), is_up);
+        return state.nodes().size() > 1 && std::ranges::all_of(state.nodes(), is_up);
     };
     while (is_due()) {
         if (!co_await client().cluster.wait(kConfirmationDelay, kNever) || !is_due()) break;
@@ -361,9 +359,7 @@ Task<std::string> SchemaLog::reach_live_nodes(Instant deadline) {
 
 Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant deadline) {
     if (work_.is_closed()) co_return fail(Code::kUnknownOutcome, "The node is stopping.");
-    if (!topic_ || propagated_ == progress() ||
-        core_.view->state().feature_level() < metadata::kRulesLevel)
-        co_return {};
+    if (!topic_ || propagated_ == progress()) co_return {};
     const port::Gate::Hold hold = core_.work.enter();
     client::Cluster* const cluster = &client().cluster;
     for (client::Backoff backoff(cluster->config(), cluster->random());;) {
@@ -402,12 +398,6 @@ Task<std::string> SchemaLog::try_propagate(std::string subject, Instant deadline
 }
 
 confluent::Result<void> SchemaLog::check_writable() const {
-    // An older leader would ignore the condition of a write.
-    if (core_.view->state().feature_level() < metadata::kRulesLevel) {
-        return fail(Code::kNotPermitted,
-                    "The schema registry is read-only until the cluster has feature level 17. "
-                    "Upgrade all nodes, and run: dlog cluster upgrade");
-    }
     const node::TopicView* const topic = core_.view->find(kSchemasTopicName);
     if (topic == nullptr) return {};
     if (!metadata::mirror_source_of(topic->topic->configs).empty()) {

@@ -1,5 +1,4 @@
 #include "registry/service.h"
-#include "metadata/features.h"
 
 #include <doctest/doctest.h>
 
@@ -374,19 +373,6 @@ TEST_CASE("a topic that could lose or reorder schemas takes no changes") {
     nodes.run(1, [](Wire& wire) { return create_replicated(wire, "_schemas", 2); });
     CHECK(nodes.core(1).view->find("_schemas")->config.cleanup_compact);
     CHECK(nodes.add(1, "s", "a").contains("needs one partition"));
-}
-
-TEST_CASE("changes need the feature level at which every leader checks their condition") {
-    Registries nodes(0);
-    nodes.hosts.push_back(&nodes.world.add_host("n1", 2));
-    nodes.configure(1, {});
-    nodes.configs.at(1).feature_level = metadata::kRulesLevel - 1;
-    nodes.host(1).boot([&](sim::Host& host) {
-        return std::make_unique<broker::testing::NodeProgram>(host, nodes.configs.at(1));
-    });
-    nodes.wait_for_all();
-    CHECK(nodes.add(1, "s", "a").ends_with("dlog cluster upgrade"));
-    CHECK(nodes.get(1, "subjects") == "[]");
 }
 
 }  // namespace

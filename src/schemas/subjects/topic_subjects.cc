@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/result.h"
-#include "metadata/features.h"
 #include "metadata/internal_topics.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
@@ -56,9 +55,7 @@ std::string_view subject_stem(const node::TopicView& topic) {
 }
 
 bool TopicSubjects::has_registry() const {
-    // An external registry may have written the topic. An older node could not read its records.
-    return core_.view != nullptr && core_.view->state().feature_level() >= metadata::kRulesLevel &&
-           core_.view->find(metadata::kSchemasTopicName) != nullptr;
+    return core_.view != nullptr && core_.view->find(metadata::kSchemasTopicName) != nullptr;
 }
 
 std::uint64_t TopicSubjects::generation() const {

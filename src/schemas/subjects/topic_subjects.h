@@ -33,7 +33,7 @@ class TopicSubjects final : public node::Part {
   public:
     explicit TopicSubjects(node::Core& core) : core_(core) {}
 
-    /// False until the first schema is registered in the cluster, and below feature level 17.
+    /// False until the first schema is registered in the cluster.
     [[nodiscard]] bool has_registry() const;
     /// Increases with each change of this core's metadata or of the node's copy of the registry. It
     /// is 0 until the metadata is loaded. With a tenant, it ignores the metadata of other tenants.

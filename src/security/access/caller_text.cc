@@ -1,6 +1,5 @@
 #include "access/caller_text.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <utility>
 #include <vector>
@@ -13,7 +12,6 @@ namespace {
 
 constexpr std::string_view kHost = "host=";
 constexpr std::string_view kGroup = "group=";
-constexpr std::string_view kAllGroups = "all-groups";
 constexpr std::string_view kClaim = "claim=";
 constexpr std::string_view kOwner = "node-owner";
 
@@ -35,21 +33,14 @@ std::string unescaped(std::string_view text) {
     return name;
 }
 
-/// An anonymous client never has groups.
-bool needs_all_groups(const Caller& caller) {
-    return !caller.principal.is_anonymous() &&
-           std::ranges::count(caller.groups, kUnknownGroups) == 0;
-}
-
 }  // namespace
 
-std::string caller_text(const Caller& caller, const Rules& rules, bool marks_groups) {
+std::string caller_text(const Caller& caller, const Rules& rules) {
     std::string text = escaped(caller.principal.text());
     if (!caller.host.empty()) text.append(" ").append(kHost).append(escaped(caller.host));
     for (const std::string& group : caller.groups) {
         text.append(" ").append(kGroup).append(escaped(group));
     }
-    if (marks_groups && needs_all_groups(caller)) text.append(" ").append(kAllGroups);
     for (const std::string& claim : rules.without_unused_claims(caller).claims) {
         text.append(" ").append(kClaim).append(escaped(claim));
     }
@@ -71,12 +62,10 @@ std::optional<Caller> parse_caller(std::string_view text) {
             caller.claims.push_back(unescaped(words[i].substr(kClaim.size())));
         } else if (words[i] == kOwner) {
             caller.is_owner = true;
-        } else if (words[i] != kAllGroups) {
+        } else {
             return std::nullopt;
         }
     }
-    if (needs_all_groups(caller) && std::ranges::count(words, kAllGroups) == 0)
-        caller.groups.emplace_back(kUnknownGroups);
     return caller;
 }
 

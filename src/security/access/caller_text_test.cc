@@ -13,11 +13,9 @@ TEST_CASE("a caller comes back from its text") {
     CHECK(parse_caller(caller_text({.is_owner = true})) == Caller{.is_owner = true});
 }
 
-TEST_CASE("a user that an older version stored may have further groups") {
+TEST_CASE("a stored user keeps the mark of unknown groups") {
     const Caller ann{.principal = {.name = "ann"}};
     const Caller with_token{.principal = ann.principal, .groups = {std::string(kUnknownGroups)}};
-    CHECK(caller_text(ann, {}, false) == "User:ann");
-    CHECK(parse_caller("User:ann") == with_token);
     CHECK(parse_caller(caller_text(with_token)) == with_token);
     CHECK(parse_caller(caller_text(ann)) == ann);
 }

@@ -10,7 +10,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "control/controller.h"
-#include "metadata/features.h"
 #include "metadata/settings/backup_history.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
@@ -139,7 +138,6 @@ Task<void> run_schedule(node::Core* core, Launcher launcher) {
     const port::Gate::Hold hold = core->work.enter();
     while (co_await core->stopping.pause_for(core->ports.clock, kPollInterval)) {
         if (core->shared.controller->leader() != core->config.node_id) continue;
-        if (core->view->state().feature_level() < metadata::kAutopilotLevel) continue;
         co_await run_if_due(core, &launcher);
     }
 }

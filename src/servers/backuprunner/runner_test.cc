@@ -10,7 +10,6 @@
 
 #include "backupplan/plan.h"
 #include "broker/testing_nodes.h"
-#include "metadata/features.h"
 #include "port/pipe.h"
 
 namespace dlog::backuprunner {
@@ -46,11 +45,9 @@ struct FakeRuns {
 };
 
 struct Site : FakeRuns, broker::testing::Nodes {
-    explicit Site(std::int32_t count, std::int16_t level = metadata::kLatestFeatureLevel)
-        : Nodes(count) {
+    explicit Site(std::int32_t count) : Nodes(count) {
         for (auto& [id, config] : configs) {
             world.crash(host(id));
-            config.feature_level = level;
             config.backups = std::make_shared<const backupplan::Settings>(
                 backupplan::Settings{.url = "saved",
                                      .schedule = *backupplan::Schedule::parse("5s"),
@@ -132,13 +129,6 @@ TEST_CASE("a process without progress is killed, and an incomplete backup is no 
     site.program(1).stop_soon();
     CHECK(site.world.run_until([&] { return site.program(1).has_stopped; }, seconds(15)));
     CHECK(last.is_killed);
-}
-
-TEST_CASE("below the feature level no backup starts, and the node reports that") {
-    Site site(1, metadata::kCoordinationLevel);
-    site.world.run_for(seconds(12));
-    CHECK(site.runs.empty());
-    CHECK(site.host(1).log().has("dlog cluster upgrade"));
 }
 
 }  // namespace

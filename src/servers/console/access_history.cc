@@ -26,17 +26,6 @@ std::optional<access::Entries> entries_in(const sasl::Json& event, const std::st
     return entries;
 }
 
-/// Returns whether an audit event without an `access` member may have changed users, roles or ACLs.
-/// Older nodes logged no resource for role changes.
-bool may_have_changed_access(const sasl::Json& event) {
-    if (event.text("outcome") != "done") return false;
-    const std::string action = event.text("action").value_or("");
-    const std::string resources = event.text("resources").value_or("");
-    if (action.ends_with("AlterConfigs")) return resources.empty();
-    const bool names_more = resources != "cluster:" + std::string(access::kClusterName);
-    return names_more && (action.ends_with("Acls") || action == "AlterUserScramCredentials");
-}
-
 }  // namespace
 
 std::expected<access::Rule, std::string> rule_in(const sasl::Json& json) {
@@ -89,9 +78,7 @@ std::optional<access::Change> change_in(std::string_view event) {
     if (!event.contains(R"("event":"change")")) return access::Change();
     const auto json = sasl::Json::parse(event);
     if (!json) return std::nullopt;
-    if (!event.contains(R"(,"access":)")) {
-        return may_have_changed_access(*json) ? std::nullopt : std::optional(access::Change());
-    }
+    if (!event.contains(R"(,"access":)")) return access::Change();
     auto added = entries_in(*json, "access.added");
     auto removed = entries_in(*json, "access.removed");
     if (!added || !removed) return std::nullopt;

@@ -30,7 +30,7 @@ struct Access {
 [[nodiscard]] std::expected<access::Rule, std::string> rule_in(const sasl::Json& json);
 
 /// Returns the access change in an audit event, which is empty for most events. Returns nothing if
-/// the event lacks the details, because the change was too large or an older node wrote it.
+/// the event lacks the details, because the change was too large.
 [[nodiscard]] std::optional<access::Change> change_in(std::string_view event);
 
 }  // namespace dlog::console

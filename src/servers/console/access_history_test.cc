@@ -40,10 +40,6 @@ TEST_CASE("a change is read as the audit has written it, and taken back") {
 
 TEST_CASE("a change that its event does not spell out is unknown") {
     CHECK_FALSE(change_in(event_of(R"("action":"CreateAcls","outcome":"done","access":null)")));
-    // Events in the format of older nodes.
-    CHECK_FALSE(
-        change_in(event_of(R"("action":"DeleteAcls","resources":"allow all","outcome":"done")")));
-    CHECK_FALSE(change_in(event_of(R"("action":"IncrementalAlterConfigs","outcome":"done")")));
 }
 
 TEST_CASE("other events change nothing, whatever their names say") {

@@ -63,12 +63,6 @@ Task<Result<bool>> create_topic(client::Cluster* cluster, std::string topic,
     const Result<void>& created = outcomes.at(0).result;
     if (created || created.error().code == ErrorCode::kTopicAlreadyExists)
         co_return created.has_value();
-    // A node of this version names the feature level itself.
-    if (created.error().text().contains("Unknown topic configuration: pipeline.")) {
-        co_return rejected(
-            "this cluster's version has no functions and triggers: upgrade all nodes, and then run "
-            "`dlog cluster upgrade`");
-    }
     co_return unexpected(created.error());
 }
 

@@ -51,10 +51,7 @@ class Authenticator::KnownUsers final : public sasl::Users {
     explicit KnownUsers(const node::Core& core)
         : view_(core.view),
           now_(core.ports.clock.wall_now()),
-          // A cluster of older nodes has no cluster secret until it is upgraded, so the cluster id
-          // is used instead.
-          disguise_key_(view_->state().secret().empty() ? core.shared.dir.meta.cluster_id
-                                                        : view_->state().secret()) {}
+          disguise_key_(view_->state().secret()) {}
 
     [[nodiscard]] bool knows(std::string_view name) const {
         return view_->state().scram_users().find(name) != nullptr;

@@ -174,7 +174,6 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     const bool is_known = is_answered && api->serves(call.api_version);
     // Handlers need a metadata snapshot, which a core has only while its node is serving.
     if (!is_known || here.view == nullptr) co_return std::nullopt;
-    // A node of an older version does not send the principal.
     access::Caller caller = control::take_caller(
         call, access::parse_principal(call.principal).value_or(access::Principal()));
     caller.is_owner |= call.is_for_node;

@@ -12,7 +12,6 @@
 #include "decoding/table_keys.h"
 #include "definitions/redefinition.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/topic_access.h"
 #include "serde/frame.h"
@@ -218,8 +217,6 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
 
 port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::string foreign_key,
                                        const access::Caller* producer) {
-    // The nodes of the previous release accept any key.
-    if (core->view->state().feature_level() < metadata::kRulesLevel) co_return Rejection{};
     port::Clock& clock = core->ports.clock;
     for (const Instant deadline = clock.now() + kAdoptionTimeout;;) {
         const auto found = core->view->topics().find(topic);
@@ -253,7 +250,7 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
     const metadata::TopicPtr topic =
         resource->type == metadata::ConfigResource::kTopic ? state.topic(resource->name) : nullptr;
     const std::string setting(cdc::kKeyFormatSetting);
-    if (topic == nullptr || state.feature_level() < metadata::kRulesLevel ||
+    if (topic == nullptr ||
         std::ranges::count(resource->changes, setting, &metadata::ConfigChange::name) > 0)
         co_return {};
     metadata::ConfigMap next = replaces_all ? metadata::ConfigMap() : topic->configs;

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "control/catalog_calls.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "port/task.h"
 
@@ -10,9 +9,7 @@ namespace dlog::kafka {
 
 /// Returns true once this node knows all locks and holds that were acknowledged before the call.
 [[nodiscard]] inline port::Task<bool> learn_latest_holds(node::Core* core) {
-    if (core->shared.cluster == nullptr ||
-        core->view->state().feature_level() < metadata::kComplianceLevel)
-        co_return true;
+    if (core->shared.cluster == nullptr) co_return true;
     co_return co_await control::catch_up_with_controller(core,
                                                          core->ports.clock.now() + seconds(5));
 }

@@ -13,8 +13,6 @@
 #include "kafka/group_routing.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/respond.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -26,15 +24,10 @@ template <class Message, class Names>
                                                              const Names& topics) {
     Message rejection;
     const auto is_allowed = [&](std::string_view name) { return may_use_topic(request, name); };
-    const std::string too_old = metadata::feature_level_error(
-        request.core->view->state(), metadata::kCoordinationLevel, request.api->name);
     if (!may_use_group(request, group_id)) {
         rejection.error_code = protocol::ErrorCode::kGroupAuthorizationFailed;
     } else if (!std::ranges::all_of(topics, is_allowed)) {
         rejection.error_code = protocol::ErrorCode::kTopicAuthorizationFailed;
-    } else if (!too_old.empty()) {
-        rejection.error_code = protocol::ErrorCode::kUnsupportedVersion;
-        rejection.error_message = too_old;
     } else {
         return std::nullopt;
     }

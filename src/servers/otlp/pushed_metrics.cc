@@ -107,7 +107,6 @@ port::Task<void> PushedMetricsWriter::write(AccountPtr account, telemetry::Outco
     const port::Gate::Hold work = core_.work.enter();
     const port::Gate::Hold node_slot = pushes_.enter();
     const port::Gate::Hold own_slot = account->pushes.enter();
-    (void)co_await store_.upgrade_metrics();
     const auto written = co_await store_.write(Store::node_caller(), telemetry::Table::kMetrics,
                                                std::move(outcome.batches));
     if (written) {

@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "guard/core_guard.h"
-#include "metadata/features.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -107,10 +106,6 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
     }
     const Instant deadline = core_.ports.clock.now() + kQueueMax;
     const auto turn = co_await requests_.take(1, guard::share_of(*caller));
-    client::Result<bool> is_detailed = !access::tenant_of(*caller).empty();
-    if (request->signal == Table::kMetrics && !*is_detailed)
-        is_detailed = co_await store_.upgrade_metrics();
-    if (!is_detailed) co_return reject_write(topic, is_detailed.error());
     guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, guard::share_of(*caller));
     // The previous request resumed this one. Yield so that a long queue does not grow the stack.
     co_await port::yield(core_.ports.spawn);
@@ -122,7 +117,7 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
         co_return reject(Rejected::kThrottled,
                          http::retry_later(429, "The producer_byte_rate quota is exceeded.", wait));
     }
-    auto outcome = co_await decode(request, caller, *is_detailed);
+    auto outcome = co_await decode(request, caller);
     decoder = {};
     if (!outcome) {
         auto& [is_too_large, sentence] = outcome.error();
@@ -172,12 +167,11 @@ telemetry::Rules Receiver::rules_for(Table signal, const access::Caller& caller)
     if (signal != Table::kMetrics) return rules;
     rules.series = &known_metrics(caller).series;
     rules.adds_classic_histograms = config_.adds_classic_histograms;
-    rules.identifies_resources = core_.view->state().feature_level() >= metadata::kNamespacesLevel;
     return rules;
 }
 
 port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::decode(
-    const telemetry::Request* request, const access::Caller* caller, bool is_detailed) {
+    const telemetry::Request* request, const access::Caller* caller) {
     guard::MemoryBudget::Hold series_turn;
     if (request->signal == Table::kMetrics) {
         series_turn = co_await series_turn_.take(1, guard::share_of(*caller));
@@ -185,8 +179,7 @@ port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::de
             return !one.first.empty() && !core_.view->state().tenants().contains(one.first);
         });
     }
-    telemetry::Rules rules = rules_for(request->signal, *caller);
-    rules.is_detailed = is_detailed;
+    const telemetry::Rules rules = rules_for(request->signal, *caller);
     std::expected<telemetry::Outcome, telemetry::Rejection> outcome;
     co_await core_.ports.spawn.offload([&] { outcome = telemetry::decode(*request, rules); });
     if (rules.series != nullptr && access::tenant_of(*caller).empty())

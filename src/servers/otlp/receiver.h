@@ -72,7 +72,7 @@ class Receiver {
         const telemetry::Request* request, const access::Caller* caller,
         const port::StopSignal* gone);
     [[nodiscard]] port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> decode(
-        const telemetry::Request* request, const access::Caller* caller, bool is_detailed);
+        const telemetry::Request* request, const access::Caller* caller);
     [[nodiscard]] telemetry::Rules rules_for(telemetry::Table signal, const access::Caller& caller);
     /// Writes the metric metadata that has changed, if the caller is authorized to.
     [[nodiscard]] port::Task<void> write_metadata(access::Caller caller,

@@ -4,20 +4,14 @@
 #include <utility>
 
 #include "access/rule.h"
-#include "base/ascii.h"
-#include "base/log.h"
 #include "base/result.h"
-#include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "control/controller_calls.h"
-#include "metadata/column_settings.h"
 #include "metadata/controller.h"
-#include "metadata/features.h"
 #include "port/clock.h"
 #include "port/stop_signal.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/produce.h"
-#include "schema/columns.h"
 #include "web/user_client.h"
 
 namespace dlog::otlp {
@@ -83,35 +77,6 @@ port::Task<client::Result<Duration>> produce(client::Cluster* cluster, const Del
     }
 }
 
-/// Returns the changes that give an existing `dlog_metrics` the columns of a new one, or none if it
-/// has them. The clustering is set only together with them, so that a user can remove it later.
-std::expected<std::vector<client::SettingChange>, std::string> metrics_changes(
-    const metadata::ConfigMap& present) {
-    const auto setting = present.find(schema::kSetting);
-    if (setting == present.end()) return unexpected("the topic has no schema setting");
-    DLOG_TRY_ASSIGN(schema::Schema next, schema::parse_schema(setting->second));
-    const std::size_t count_before = next.columns.size();
-    std::vector<client::SettingChange> changes;
-    for (auto& [name, value] : settings_of(Table::kMetrics)) {
-        if (name == metadata::kClusteringSetting && !present.contains(name))
-            changes.push_back({name, value});
-        if (name != schema::kSetting) continue;
-        DLOG_TRY_ASSIGN(const auto wanted, schema::parse_columns(value));
-        for (const schema::Column& column : wanted) {
-            const auto found = std::ranges::find_if(next.columns, [&](const schema::Column& one) {
-                return equal_ignoring_case(one.name, column.name);
-            });
-            if (found == next.columns.end())
-                next.columns.push_back(column);
-            else if (found->member() != column.name)
-                return unexpected("the column " + column.name + " is stored under another name");
-        }
-    }
-    changes.push_back({std::string(schema::kSetting), schema::schema_text(next)});
-    if (next.columns.size() == count_before) changes.clear();
-    return changes;
-}
-
 }  // namespace
 
 bool Store::may_write(const access::Caller& caller, Table table) const {
@@ -136,33 +101,6 @@ port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified
         ErrorCode::kLeaderNotAvailable,
         "the topic " + topic_name + " cannot be created; see " +
             (tenant.empty() ? "the node's log" : "the limits in `dlog tenant describe`")));
-}
-
-port::Task<client::Result<bool>> Store::upgrade_metrics() {
-    constexpr Duration kRetryAfter = seconds(60);
-    if (core_.view->state().feature_level() < metadata::kNamespacesLevel) co_return false;
-    const std::string name(topic_of(Table::kMetrics));
-    const node::TopicView* const topic = core_.view->find(name);
-    if (topic == nullptr) co_return true;
-    auto changes = metrics_changes(topic->topic->configs);
-    if (changes && changes->empty()) co_return true;
-    if (core_.ports.clock.now() < next_upgrade_) co_return false;
-    if (changes) {
-        port::StopSignal never_gone;
-        web::UserClient client(core_, node_caller(), never_gone);
-        client::ConfigTarget target{.name = name};
-        const client::Result<void> altered = co_await client::alter_settings(
-            client.cluster(), std::move(target), *std::move(changes), false,
-            core_.ports.clock.now() + kPatience);
-        co_await client.close();
-        if (altered) co_return true;
-        if (is_temporary(altered.error())) co_return unexpected(altered.error());
-        changes = unexpected(altered.error().text());
-    }
-    next_upgrade_ = core_.ports.clock.now() + kRetryAfter;
-    core_.ports.log.warn("cannot add the columns for native histograms and delta metrics",
-                         {{"topic", name}, {"reason", changes.error()}});
-    co_return false;
 }
 
 port::Task<client::Result<void>> Store::write(access::Caller caller, Table table,

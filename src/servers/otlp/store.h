@@ -53,18 +53,12 @@ class Store {
                                                               bool is_verified = false,
                                                               std::string tenant = {});
 
-    /// Adds the columns of feature level 21 to a `dlog_metrics` that an earlier version created.
-    /// Returns false if the level is lower, or if the topic cannot get them. Errors are temporary.
-    [[nodiscard]] port::Task<client::Result<bool>> upgrade_metrics();
-
     /// Returns how long the caller must wait before its next write because of its quota.
     [[nodiscard]] Duration throttle_of(const access::Caller& caller);
 
   private:
     node::Core& core_;
     std::uint32_t write_count_ = 0;
-    /// A rejected upgrade is not repeated before this time.
-    Instant next_upgrade_;
     /// Keyed by user. Each write uses a new connection, so the node cannot throttle per connection.
     std::map<std::string, Instant> throttled_until_;
 };

@@ -9,7 +9,6 @@
 #include "client/admin/admin.h"
 #include "guard/authentication.h"
 #include "metadata/alter_configs.h"
-#include "metadata/features.h"
 #include "metadata/settings/sign_outs.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -88,7 +87,7 @@ Task<Response> end_session(node::Core* core, http::Request request, std::string 
         cookies == nullptr ? std::nullopt : find_cookie(*cookies, cookie_name(view->state()));
     auto caller = read_cookie(view->state(), cookie.value_or(""), core->ports.clock.wall_now());
     Response response{.status = 204};
-    if (caller && view->state().feature_level() >= metadata::kComplianceLevel) {
+    if (caller) {
         caller->host = std::move(host);
         if (!co_await revoke_cookies(core, *std::move(caller))) {
             response =
@@ -123,9 +122,9 @@ Response start_session(const node::Core& core, const metadata::State& state,
     const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
     const auto cookie = make_cookie(state, user.caller, end);
     if (!cookie) {
-        return json_rejection(503, "The node cannot create a session cookie.",
-                              "Either some nodes are not upgraded yet, or you are in too many "
-                              "groups that have roles, or your token's claims are too large.");
+        return json_rejection(
+            503, "The node cannot create a session cookie.",
+            "You are in too many groups that have roles, or your token's claims are too large.");
     }
     Response response =
         json_response(json_object({{"user", json_string(user.caller.principal.name)}}));

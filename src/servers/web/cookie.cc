@@ -110,10 +110,7 @@ std::optional<access::Caller> read_cookie(const metadata::State& state, std::str
         return std::nullopt;
     for (const std::string& group : claims->texts("groups").value_or(std::vector<std::string>()))
         caller.groups.push_back(name_in(group));
-    const auto token_claims = claims->texts("claims");
-    // An older version made the cookie, and did not record whether it omits groups.
-    if (!token_claims) caller.groups.emplace_back(access::kUnknownGroups);
-    for (const std::string& claim : token_claims.value_or(std::vector<std::string>()))
+    for (const std::string& claim : claims->texts("claims").value_or(std::vector<std::string>()))
         caller.claims.push_back(name_in(claim));
     caller.user_id = metadata::user_id_of(state, caller.principal.name);
     return caller;

@@ -122,7 +122,7 @@ Task<Response> load_table(node::Core* core, std::string dir, access::Caller call
         auto topic = find_table(*core, caller, name);
         if (!topic) co_return std::move(topic).error();
         const TopicId id = (*topic)->topic->id;
-        is_remote = supervisor::is_remote_iceberg_table(*core->view, **topic);
+        is_remote = supervisor::is_remote_iceberg_table(**topic);
         if (is_remote ? !core->config.publishes_iceberg : core->config.is_encrypted) {
             co_return reject(404, "NoSuchTableException",
                              "With encryption at rest, only tiered topics are Iceberg tables, and "

@@ -40,10 +40,6 @@ struct LockOptions {
 
 /// The outcome of locking one key.
 struct RowGrant {
-    /// A value of `latest`: the partition's leader runs a release without locks, so the key is not
-    /// locked either.
-    static constexpr std::int64_t kUnknown = -2;
-
     /// False only with `LockWait::kSkip`.
     bool is_granted = false;
     /// The offset of the key's latest record, or `kNoRecord` if the key is absent or deleted. Every

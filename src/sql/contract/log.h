@@ -106,7 +106,7 @@ enum class Privilege : std::int8_t { kDescribe, kRead, kWrite, kAlter, kSession 
 /// The log as seen by one user. Privileges are enforced here (42501), so no statement can bypass
 /// them. Thread-safe; calls block.
 ///
-/// Calls refer to a topic by `Topic::address()`. With `has_catalog`, cuts and commits fail with
+/// Calls refer to a topic by `Topic::address()`. Cuts and commits fail with
 /// `outdated_definition` unless the given `Topic` has the current id and version, or `kAnyVersion`.
 /// A cut starts at the `start_offsets` of the given `Topic`, so an earlier definition reads the
 /// rows that a later TRUNCATE has removed.
@@ -173,8 +173,6 @@ class Log {
     /// Returns an empty lock set for a new transaction, without contacting the node. Null if this
     /// log has no locks, in which case conflicting commits fail.
     [[nodiscard]] virtual std::shared_ptr<Locks> begin_locks() { return nullptr; }
-    /// Whether the feature level allows `Writer::change_catalog` and `create_hidden`.
-    [[nodiscard]] virtual Result<bool> has_catalog() { return false; }
     /// Creates a topic that accepts records, but that no listing shows until a `CatalogChange`
     /// names it. Privileges are checked for `topic.name`, which may be in use. The result has that
     /// name and a `log_name`. `drop` deletes the topic, and so does the log if it is abandoned.
@@ -195,12 +193,6 @@ class Log {
     [[nodiscard]] virtual Result<void> check_change(const CatalogChange& /*change*/) { return {}; }
     /// Invalidates cached topic metadata, so that `find` returns fresh results.
     virtual void forget_topics() {}
-    /// Whether the feature level allows `Field::member_clause` and `Topic::dropped`.
-    [[nodiscard]] virtual Result<bool> has_column_ids() { return true; }
-    /// Whether the feature level allows the options and state tables of live queries.
-    [[nodiscard]] virtual Result<bool> has_live_options() { return true; }
-    /// Whether the feature level allows `Topic::object` and `Topic::allows_row_ids`.
-    [[nodiscard]] virtual Result<bool> has_namespaces() { return true; }
     /// The session's database, which never changes. Empty for the default database. Names in this
     /// interface are always complete topic names, and `topics` lists those of all databases.
     [[nodiscard]] virtual std::string_view database() { return {}; }

@@ -65,7 +65,7 @@ struct OffsetRange {
     /// keyed table from the log is therefore exact only if `stable_end()` is at least this.
     std::int64_t compacted_end = 0;
     /// False if commit timestamps do not describe the partition's history at this cut: its records
-    /// were copied from another log, or were written before the cluster assigned timestamps.
+    /// were copied from another log.
     bool has_commit_times = true;
 
     /// Every later cut has the same records before this offset, except for deleted ones.

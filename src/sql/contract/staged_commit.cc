@@ -10,8 +10,6 @@
 /// Invariants:
 /// - Nothing is visible before step 4, and everything after it.
 /// - After a failure `roll_back` deletes the hidden topics, unless the outcome is unknown (08007).
-///
-/// Below the catalog's feature level, unversioned_commit.cc replaces step 3.
 #include <algorithm>
 #include <utility>
 
@@ -79,16 +77,11 @@ class StagedLog::Commit {
     Commit(StagedLog& staged, const CommitRequest& request) : staged_(staged), request_(request) {}
 
     Result<void> run() {
-        if (!all().empty()) {
-            DLOG_TRY_ASSIGN(is_versioned_, staged_.log_->has_catalog());
-        }
-        if (!is_versioned_) DLOG_TRY(staged_.check_unversioned());
         DLOG_TRY(create_topics());
         DLOG_TRY(add_records());
         if (std::vector<CatalogChange> changes = catalog_changes(); !changes.empty())
             DLOG_TRY(staged_.writer().change_catalog(std::move(changes)));
         DLOG_TRY(commit_writer());
-        if (!is_versioned_) DLOG_TRY(staged_.apply_unversioned());
         staged_.made_.clear();
         return {};
     }
@@ -123,18 +116,11 @@ class StagedLog::Commit {
                 if (!is_keyed) record.expected.reset();
             }
         }
-        DLOG_TRY(check_write(*topic));
         return staged_.send(std::move(records));
-    }
-
-    Result<void> check_write(const Topic& topic) {
-        if (is_versioned_ || topic.version > 0) return {};
-        return staged_.check_unversioned_write(topic, request_.checks_constraints);
     }
 
     Result<void> add_records() {
         for (auto& [id, own] : staged_.own_) {
-            if (own.has_sent) DLOG_TRY(check_write(*own.topic));
             for (BufferedRecords::Batch& batch : own.held.take())
                 if (batch.number >= staged_.first_batch(*own.topic))
                     DLOG_TRY(add(std::move(batch.records)));
@@ -167,7 +153,6 @@ class StagedLog::Commit {
 
     std::vector<CatalogChange> catalog_changes() const {
         std::vector<CatalogChange> changes;
-        if (!is_versioned_) return changes;
         for (const StagedTopic& topic : all())
             if (auto change = change_of(topic)) changes.push_back(*std::move(change));
         return changes;
@@ -217,8 +202,6 @@ class StagedLog::Commit {
 
     StagedLog& staged_;
     const CommitRequest& request_;
-    /// False also if there are no staged topics.
-    bool is_versioned_ = false;
 };
 
 Result<void> StagedLog::commit(const CommitRequest& request) {

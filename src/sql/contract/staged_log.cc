@@ -210,8 +210,6 @@ Result<void> StagedLog::check_new(const StagedTopic& topic) {
     const Result<void> checked = log_->check_create(wanted);
     if (checked || checked.error().sqlstate != sqlstate::kDuplicateTable || !occupies(wanted.name))
         return checked;
-    if (!in_log(topic))
-        DLOG_TRY(expect_catalog("drop and create \"" + wanted.name + "\" in one transaction"));
     // The name is still in use, so the log checked privileges but not settings. Check those under
     // an unused name.
     wanted.name = wanted.name.substr(0, kNameStemMax) + "__unused";
@@ -274,14 +272,12 @@ Result<void> StagedLog::stage_name(StagedTopic topic, const std::string& name) {
 Result<void> StagedLog::rename(const TopicPtr& topic, const std::string& name) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
-    if (in_log(staged)) DLOG_TRY(expect_catalog("rename \"" + topic->name + '"'));
     return stage_name(std::move(staged), name);
 }
 
 Result<void> StagedLog::restore(const TopicPtr& topic, const std::string& name) {
     const std::lock_guard lock(mutex_);
     DLOG_ASSERT(staged_.find(topic->id) == nullptr, topic->name);
-    DLOG_TRY(expect_catalog("restore \"" + topic->name + '"'));
     // The caller probably means the topic that this transaction drops, not an older one.
     for (const StagedTopic& other : staged_.all())
         if (other.is_dropped && !other.is_purged && other.now->name == topic->name)
@@ -293,7 +289,6 @@ Result<void> StagedLog::restore(const TopicPtr& topic, const std::string& name) 
 
 Result<void> StagedLog::set_owner(const TopicPtr& topic, const std::string& owner) {
     const std::lock_guard lock(mutex_);
-    DLOG_TRY(expect_catalog("change the owner of \"" + topic->name + '"'));
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     // A new topic is not in the log yet, so only the role is checked, under an empty name.
     const TopicPtr checked = staged.committed ? staged.committed : std::make_shared<Topic>();
@@ -356,11 +351,6 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
 Result<void> StagedLog::delete_before(const TopicEnds& /*ends*/) {
     return fail(sqlstate::kFeatureNotSupported,
                 "cannot delete records up to an offset in a transaction");
-}
-
-bool StagedLog::changes_existing() {
-    const std::lock_guard lock(mutex_);
-    return std::ranges::any_of(staged_.all(), &StagedTopic::is_existing);
 }
 
 std::vector<TopicPtr> StagedLog::dropped() {
@@ -672,19 +662,8 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
 }
 
 Result<TopicPtr> StagedLog::make(const std::string& id, NewTopic topic) {
-    DLOG_TRY_ASSIGN(const bool can_hide, log_->has_catalog());
-    if (can_hide) {
-        DLOG_TRY_ASSIGN(TopicPtr hidden, log_->create_hidden(std::move(topic)));
-        return made_[id] = std::move(hidden);
-    }
-    const std::string name = topic.name;
-    DLOG_TRY(log_->create(std::move(topic)));
-    // The user may be allowed to create the topic but not to describe it, so record it by name
-    // first.
-    TopicPtr& made = made_[id] = std::make_shared<const Topic>(Topic{.name = name});
-    DLOG_TRY_ASSIGN(const TopicPtr found, log_->find(name));
-    if (found && found->name == name) made = found;
-    return made;
+    DLOG_TRY_ASSIGN(TopicPtr hidden, log_->create_hidden(std::move(topic)));
+    return made_[id] = std::move(hidden);
 }
 
 void StagedLog::show_added() {

@@ -39,8 +39,6 @@ struct CommitRequest {
     std::vector<TopicEnds> unchanged_since = {};
     /// Whether statements have read the topic's rows.
     std::function<bool(const Topic&)> was_read = [](const Topic&) { return false; };
-    /// For a log without versions: fail if the constraints or key of a written topic have changed.
-    bool checks_constraints = false;
 };
 
 /// `create`, `alter`, `drop` and the like validate the change against the log and stage it for
@@ -96,10 +94,6 @@ class StagedLog final : public Log {
     Result<void> check_create(const NewTopic& topic) override;
     Result<void> check_drop(const TopicPtr& topic) override;
     Result<void> check_alter(const TopicPtr& topic, TopicChange change) override;
-    Result<bool> has_catalog() override { return log_->has_catalog(); }
-    Result<bool> has_column_ids() override { return log_->has_column_ids(); }
-    Result<bool> has_live_options() override { return log_->has_live_options(); }
-    Result<bool> has_namespaces() override { return log_->has_namespaces(); }
     std::string_view database() override { return log_->database(); }
     bool was_missing(std::string_view name) override;
     Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
@@ -112,7 +106,6 @@ class StagedLog final : public Log {
 
     /// Like `drop`, but the topic cannot be restored.
     [[nodiscard]] Result<void> purge(const TopicPtr& topic);
-    // These fail with 0A000 without `has_catalog`, except for the rename of a new topic.
     [[nodiscard]] Result<void> rename(const TopicPtr& topic, const std::string& name);
     /// `topic` is one of `dropped_topics`.
     [[nodiscard]] Result<void> restore(const TopicPtr& topic, const std::string& name);
@@ -169,11 +162,6 @@ class StagedLog final : public Log {
 
     /// Whether any records or topic changes are staged for `commit`.
     [[nodiscard]] bool has_changes();
-    /// Whether `commit` will change or drop an existing topic.
-    [[nodiscard]] bool changes_existing();
-    /// Returns the error 0A000 that `commit` would return without `has_catalog`. `written` has the
-    /// topics for which `CommitRequest::more` will return records.
-    [[nodiscard]] Result<void> check_feature_level(std::span<const TopicPtr> written);
     /// Returns the existing topics that `commit` will drop.
     [[nodiscard]] std::vector<TopicPtr> dropped();
     /// See `staged_commit.cc` for the algorithm. After an error, the caller must call `roll_back`.
@@ -232,8 +220,6 @@ class StagedLog final : public Log {
     void put(StagedTopic topic);
     /// Whether a staged topic occupies this name in the log until COMMIT.
     [[nodiscard]] bool occupies(std::string_view name) const;
-    /// `change` completes the sentence "cannot ...".
-    [[nodiscard]] Result<void> expect_catalog(const std::string& change);
     [[nodiscard]] Result<void> stage_name(StagedTopic topic, const std::string& name);
     [[nodiscard]] Result<void> remove(const TopicPtr& topic, bool is_purged);
     /// The topic in the log; null if there is none yet.
@@ -256,11 +242,6 @@ class StagedLog final : public Log {
     /// Passes the records to the writer.
     [[nodiscard]] Result<void> send(std::vector<NewRecord> records);
     void take_back();
-    /// The steps of `commit` that differ below the catalog's feature level (unversioned_commit.cc).
-    [[nodiscard]] Result<void> check_unversioned();
-    [[nodiscard]] Result<void> check_unmixed(const Topic& written) const;
-    [[nodiscard]] Result<void> check_unversioned_write(const Topic& topic, bool checks_constraints);
-    [[nodiscard]] Result<void> apply_unversioned();
 
     const std::shared_ptr<Log> log_;
     const std::size_t held_bytes_max_;

@@ -137,24 +137,5 @@ TEST_CASE("the error of a commit names a new table, and not its hidden topic") {
     CHECK(staged.commit({}).error().message == "c has no leader");
 }
 
-TEST_CASE_FIXTURE(Logs, "below the catalog's level, a commit needs no undo but a deletion") {
-    log->disable_catalog();
-    CHECK(staged.rename(*staged.find("a"), "c").error().sqlstate == "0A000");
-    REQUIRE(staged.drop(*staged.find("a")));
-    CHECK(staged.create({.name = "a", .fields = {}, .settings = {}}).error().sqlstate == "0A000");
-    REQUIRE(staged.create({.name = "c", .fields = {}, .settings = {}}));
-    add(staged, "c", "n");
-    SUBCASE("rows of a new table") {
-        REQUIRE(staged.commit({}));
-        CHECK(values_of(*log, "a") + values_of(*log, "c") == "absentn");
-    }
-    SUBCASE("rows of an existing table") {
-        add(staged, "b", "n");
-        CHECK(staged.commit({}).error().hint.contains("dlog cluster upgrade"));
-        staged.roll_back();
-        CHECK(values_of(*log, "a") + values_of(*log, "b") + values_of(*log, "c") == "ooabsent");
-    }
-}
-
 }  // namespace
 }  // namespace dlog::contract

@@ -32,7 +32,6 @@ struct StagedTopic {
     [[nodiscard]] static StagedTopic of(NewTopic topic);
     /// Whether the topic's id came from `of`, even if a savepoint rollback has undone its creation.
     [[nodiscard]] static bool is_new(const Topic& topic);
-    [[nodiscard]] bool is_existing() const { return committed != nullptr; }
     [[nodiscard]] bool is_altered() const { return change.fields || !change.settings.empty(); }
     void alter(const TopicChange& more);
     void rename(std::string name);

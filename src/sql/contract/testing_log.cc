@@ -88,9 +88,7 @@ class TestingWriter : public Writer {
 
     Result<void> commit_if_unchanged(std::span<const TopicEnds> read) override {
         std::lock_guard lock(log_.mutex_);
-        for (const auto& [topic, ends, checks_only_open_commits] : read) {
-            // The commits of this log are instantaneous.
-            if (checks_only_open_commits) continue;
+        for (const auto& [topic, ends] : read) {
             const auto state = log_.current_locked(*topic);
             if (!state ||
                 !std::ranges::equal((*state)->partitions, ends, {}, &TestingLog::Partition::end))
@@ -304,7 +302,7 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
     // By topic, partition and key.
     std::map<std::pair<std::string, std::int32_t>, std::map<std::string, std::int64_t>> newest;
     for (const NewRecord& record : records) {
-        if (has_catalog_) DLOG_TRY(current_locked(*record.topic));
+        DLOG_TRY(current_locked(*record.topic));
         const auto topic = topics_.find(record.topic->address());
         if (!record.expected || topic == topics_.end()) continue;
         const auto& partitions = topic->second.partitions;
@@ -363,7 +361,7 @@ Result<TestingLog::State*> TestingLog::state_locked(const Topic& topic) {
     if (forbidden_.contains(topic.name))
         return fail("42501", "not allowed for topic \"" + topic.name + '"');
     if (State* const state = find_locked(topic)) return state;
-    return std::unexpected(has_catalog_ ? outdated_definition(topic.name) : no_topic(topic.name));
+    return std::unexpected(outdated_definition(topic.name));
 }
 
 Result<TestingLog::State*> TestingLog::current_locked(const Topic& topic) {
@@ -428,7 +426,6 @@ OffsetRange TestingLog::cut_of(const Partition& partition, std::int64_t time_ns)
         if (first < cut.end && transaction->end_ns > time_ns)
             excluded.push_back({.first = first, .producer = transaction->producer});
     cut.excluded = ExcludedTransactions(std::move(excluded));
-    if (!has_timestamps_) cut = cut.stable();
     const auto after = std::ranges::lower_bound(
         partition.records, cut.end, {}, [](const StoredPtr& one) { return one->view.offset; });
     if (partition.transactions.empty()) cut.record_count = after - partition.records.begin();
@@ -444,8 +441,7 @@ Result<TopicCuts> TestingLog::cuts_locked(std::span<const TopicPtr> topics, std:
         if (!state->is_available) return fail("57P03", '"' + topic->name + "\" has no leader");
         auto& cuts = all.emplace_back();
         for (const Partition& partition : state->partitions)
-            cuts.emplace_back(cut_of(partition, time_ns)).has_commit_times =
-                has_timestamps_ && !state->is_copied;
+            cuts.emplace_back(cut_of(partition, time_ns)).has_commit_times = !state->is_copied;
         for (std::size_t i = 0; i < topic->start_offsets.size(); ++i) {
             OffsetRange& cut = cuts.at(i);
             cut = cut.part(std::clamp(topic->start_offsets[i], cut.first, cut.end), cut.end);
@@ -464,12 +460,11 @@ Result<SnapshotRanges> TestingLog::ranges_at(std::span<const TopicPtr> topics,
     ++calls_of_ranges_at_;
     std::lock_guard lock(mutex_);
     std::int64_t time_ns = tick_locked();
-    if (snapshot && has_timestamps_) time_ns = std::min(time_ns, snapshot->time_ns);
+    if (snapshot) time_ns = std::min(time_ns, snapshot->time_ns);
     if (gap_ns_.first <= time_ns && time_ns < gap_ns_.second)
         return fail(sqlstate::kSnapshotTooOld, "the timestamps around that time are lost");
     DLOG_TRY_ASSIGN(TopicCuts cuts, cuts_locked(topics, time_ns));
-    return SnapshotRanges{.snapshot = {.time_ns = has_timestamps_ ? time_ns : 0},
-                          .ranges = std::move(cuts)};
+    return SnapshotRanges{.snapshot = {.time_ns = time_ns}, .ranges = std::move(cuts)};
 }
 
 Result<std::vector<std::int64_t>> TestingLog::first_at(const TopicPtr& topic,
@@ -530,7 +525,7 @@ TopicPtr TestingLog::create_locked(NewTopic topic, bool is_hidden) {
     state.settings = std::move(topic.settings);
     Topic created{.name = topic.name, .partition_count = count, .id = new_id()};
     created.live.is_own = true;
-    if (has_catalog_) created.defined_ns = tick_locked();
+    created.defined_ns = tick_locked();
     if (is_hidden) created.log_name = hidden_name(created);
     const auto made = std::make_shared<const Topic>(
         changed_topic(std::move(created), {.fields = std::move(topic.fields),
@@ -598,11 +593,9 @@ void TestingLog::apply_changes_locked(std::span<const CatalogChange> changes) {
             changed.log_name = hidden_name(changed);
         if (!change.start_offsets.empty()) changed.start_offsets = change.start_offsets;
         changed.owner = change.owner.value_or(changed.owner);
-        if (has_catalog_) {
-            ++changed.version;
-            changed.defined_ns = clock_ns_;
-            state.history.push_back(state.topic);
-        }
+        ++changed.version;
+        changed.defined_ns = clock_ns_;
+        state.history.push_back(state.topic);
         state.topic = std::make_shared<const Topic>(std::move(changed));
         states.push_back(std::move(state));
     }

@@ -46,11 +46,6 @@ class TestingLog : public Log {
     void lose_timestamps(std::int64_t from_ns, std::int64_t to_ns);
     /// The topic's cuts have no `has_commit_times`, like those of a restored topic.
     void mark_copied(std::string_view topic);
-    /// Behaves like a cluster below feature level 14: snapshots have the time 0, and ranges end at
-    /// the first open transaction.
-    void disable_timestamps() { has_timestamps_ = has_catalog_ = false; }
-    /// Behaves like a cluster below feature level 15: definitions have no versions.
-    void disable_catalog() { has_catalog_ = false; }
     /// Requests for the topic's cuts fail with 57P03, as if a partition had no leader.
     void set_available(std::string_view topic, bool is_available);
     /// Removes one record, as compaction does.
@@ -90,7 +85,6 @@ class TestingLog : public Log {
                            const ReadMark& read) override;
     std::unique_ptr<Writer> write() override;
     std::shared_ptr<Locks> begin_locks() override { return has_locks_ ? locks_->begin() : nullptr; }
-    Result<bool> has_catalog() override { return has_catalog_.load(); }
     Result<TopicPtr> create_hidden(NewTopic topic) override;
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
@@ -168,8 +162,6 @@ class TestingLog : public Log {
     const std::shared_ptr<TestingLockTable> locks_ =
         std::make_shared<TestingLockTable>(std::bind_front(&TestingLog::find_latest, this));
     std::atomic<bool> has_locks_ = true;
-    std::atomic<bool> has_timestamps_ = true;
-    std::atomic<bool> has_catalog_ = true;
     std::mutex mutex_;
     std::int64_t clock_ns_ = 0;
     std::pair<std::int64_t, std::int64_t> gap_ns_ = {0, 0};

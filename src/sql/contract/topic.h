@@ -131,9 +131,6 @@ struct Topic {
     /// Determines which record of a key is the current row.
     CompactionStrategy strategy = {};
     std::string authors = {};  ///< the setting `sql.authors` (schema/authors.h)
-    /// True if some nodes may write hashes of this topic's encrypted values to conflict tables,
-    /// which detect concurrent constraint violations.
-    bool needs_hashed_claims = false;
     /// The topic's cleanup generation. Column files that were built in another one may contain
     /// records that compaction has removed.
     std::int64_t cleanup_generation = 0;

@@ -36,22 +36,16 @@ Result<TopicCuts> exact_cuts_at(Log& log, std::span<const TopicPtr> topics,
 
 Result<TopicCuts> TransactionSnapshot::cut(std::span<const TopicPtr> topics, SnapshotKind kind) {
     const std::lock_guard lock(mutex_);
-    if (kind == SnapshotKind::kLatest) return untimed_.latest(topics);
-    if (has_timestamp()) {
+    if (kind == SnapshotKind::kLatest) return log_.ranges(topics);
+    if (snapshot_) {
         DLOG_TRY_ASSIGN(TopicCuts cuts, exact_cuts_at(log_, topics, *snapshot_));
         for (std::size_t i = 0; i < topics.size(); ++i)
             DLOG_TRY(check_definition(*topics[i], cuts.at(i)));
         return cuts;
     }
     const bool is_first = early_topics_.empty();
-    if (is_first && kind == SnapshotKind::kLasting) {
-        if (!snapshot_) {
-            DLOG_TRY_ASSIGN(TopicCuts cuts, take(topics));
-            if (has_timestamp()) return cuts;
-        }
-        return untimed_.lasting(topics);
-    }
-    DLOG_TRY_ASSIGN(TopicCuts cuts, is_first ? untimed_.latest(topics) : take(topics));
+    if (is_first && kind == SnapshotKind::kLasting) return take(topics);
+    DLOG_TRY_ASSIGN(TopicCuts cuts, is_first ? log_.ranges(topics) : take(topics));
     remember(topics, cuts);
     return cuts;
 }
@@ -74,7 +68,7 @@ Result<void> TransactionSnapshot::check_definition(const Topic& topic,
 
 std::int64_t TransactionSnapshot::limit(std::int64_t time_ns) {
     const std::lock_guard lock(mutex_);
-    return has_timestamp() ? std::min(time_ns, snapshot_->time_ns) : time_ns;
+    return snapshot_ ? std::min(time_ns, snapshot_->time_ns) : time_ns;
 }
 
 void TransactionSnapshot::remember(std::span<const TopicPtr> topics, const TopicCuts& cuts) {
@@ -84,7 +78,7 @@ void TransactionSnapshot::remember(std::span<const TopicPtr> topics, const Topic
 }
 
 Result<TopicCuts> TransactionSnapshot::take(std::span<const TopicPtr> topics) {
-    DLOG_ASSERT(!has_timestamp());
+    DLOG_ASSERT(!snapshot_);
     std::vector<TopicPtr> all(topics.begin(), topics.end());
     all.insert(all.end(), early_topics_.begin(), early_topics_.end());
     DLOG_TRY_ASSIGN(SnapshotRanges found, log_.ranges_at(all, std::nullopt));
@@ -108,20 +102,11 @@ Result<void> TransactionSnapshot::fix() {
     return {};
 }
 
-Result<OffsetRange> TransactionSnapshot::cut_partition(const TopicPtr& topic,
-                                                       std::int32_t partition) {
-    DLOG_TRY_ASSIGN(OffsetRange range, log_.range_of(topic, partition));
-    const std::lock_guard lock(mutex_);
-    untimed_.note_read(topic, {&range, 1});
-    return range;
-}
-
 Result<std::optional<std::vector<OffsetRange>>> TransactionSnapshot::cut_at(const TopicPtr& topic,
                                                                             std::int64_t time_ns) {
     DLOG_TRY(fix());
     const std::lock_guard lock(mutex_);
-    if (!has_timestamp()) return std::nullopt;
-    // The timestamp 0 would request no cut.
+    // A snapshot's timestamp is positive.
     const Snapshot past{.time_ns = std::max<std::int64_t>(time_ns, 1)};
     const Snapshot& at = time_ns < snapshot_->time_ns ? past : *snapshot_;
     DLOG_TRY_ASSIGN(TopicCuts found, exact_cuts_at(log_, {&topic, 1}, at));
@@ -138,7 +123,6 @@ Result<std::optional<std::vector<OffsetRange>>> TransactionSnapshot::cut_at(cons
 
 void TransactionSnapshot::renew() {
     const std::lock_guard lock(mutex_);
-    untimed_.renew();
     snapshot_.reset();
     early_cuts_.clear();
     early_topics_.clear();

@@ -16,7 +16,6 @@
 #include <vector>
 
 #include "contract/log.h"
-#include "contract/untimed_cuts.h"
 
 namespace dlog::contract {
 
@@ -35,13 +34,11 @@ enum class SnapshotKind : std::uint8_t {
 /// Thread-safe. It does not cache cuts: the caller requests each topic once per snapshot.
 class TransactionSnapshot {
   public:
-    explicit TransactionSnapshot(Log& log) : log_(log), untimed_(log) {}
+    explicit TransactionSnapshot(Log& log) : log_(log) {}
 
     /// Fails with 40001 if the snapshot is stale, and with `outdated_definition` if a topic's
     /// definition is newer than the snapshot and does not describe its rows.
     [[nodiscard]] Result<TopicCuts> cut(std::span<const TopicPtr> topics, SnapshotKind kind);
-    /// Returns the latest cut of one partition, which does not join the snapshot.
-    [[nodiscard]] Result<OffsetRange> cut_partition(const TopicPtr& topic, std::int32_t partition);
     /// Time travel: returns the cuts at `time_ns`, or at the snapshot if that is earlier. Returns
     /// nothing if commit timestamps do not describe the topic's history.
     [[nodiscard]] Result<std::optional<std::vector<OffsetRange>>> cut_at(const TopicPtr& topic,
@@ -56,7 +53,6 @@ class TransactionSnapshot {
 
   private:
     // These functions require the mutex.
-    [[nodiscard]] bool has_timestamp() const { return snapshot_ && snapshot_->time_ns != 0; }
     /// Takes a new snapshot, and checks that it agrees with the early cuts.
     [[nodiscard]] Result<TopicCuts> take(std::span<const TopicPtr> topics);
     [[nodiscard]] Result<void> check_definition(const Topic& topic,
@@ -65,7 +61,6 @@ class TransactionSnapshot {
 
     Log& log_;
     std::mutex mutex_;
-    UntimedCuts untimed_;
     std::optional<Snapshot> snapshot_;
     /// The cuts that were returned before the snapshot had a timestamp, and their topics.
     TopicCuts early_cuts_;

@@ -89,8 +89,8 @@ TEST_CASE_FIXTURE(ThreeTables, "time travel never goes beyond the snapshot") {
     CHECK(!*snapshot.cut_at(topic, then));
 }
 
-TEST_CASE("a partition without writes since the upgrade does not disable commit times") {
-    struct UpgradedLog : TestingLog {
+TEST_CASE("a partition with only copied records does not disable commit times") {
+    struct PartlyCopiedLog : TestingLog {
         Result<SnapshotRanges> ranges_at(std::span<const TopicPtr> topics,
                                          const std::optional<Snapshot>& snapshot) override {
             auto found = TestingLog::ranges_at(topics, snapshot);
@@ -105,20 +105,6 @@ TEST_CASE("a partition without writes since the upgrade does not disable commit 
     TransactionSnapshot snapshot(log);
     CHECK(!*snapshot.cut_at(*log.find("t"), before));
     CHECK(*snapshot.cut_at(*log.find("t"), log.now_ns()));
-}
-
-TEST_CASE_FIXTURE(ThreeTables, "without timestamps, a lasting snapshot covers all keyed tables") {
-    log.disable_timestamps();
-    bool is_complete = true;
-    SUBCASE("all tables are available") {}
-    SUBCASE("one is not") {
-        log.set_available("c", is_complete = false);
-    }
-    REQUIRE(snapshot.fix());
-    CHECK(cut("a", SnapshotKind::kLasting) == "0");
-    log.append("b", 0, "later");
-    CHECK(cut("b", SnapshotKind::kLasting) == (is_complete ? "0" : "40001"));
-    CHECK(!*snapshot.cut_at(*log.find("a"), log.now_ns()));
 }
 
 }  // namespace

@@ -53,8 +53,6 @@ struct Appended {
 struct TopicEnds {
     TopicPtr topic;
     std::vector<std::int64_t> ends;
-    /// For `Writer::commit_if_unchanged`: only a SQL commit that is in progress counts as a change.
-    bool checks_only_open_commits = false;
 };
 
 struct NewTopic {
@@ -110,7 +108,7 @@ class Writer {
     /// May block on backpressure, because large writes are sent before the commit.
     [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
     /// Makes the commit apply these changes, at most one per topic, atomically with the records, of
-    /// which there may be none. Call it once, after the last `add`. Requires `Log::has_catalog`.
+    /// which there may be none. Call it once, after the last `add`.
     /// This call or the commit fails with 42P07 if a name is taken, or with `outdated_definition`.
     /// After the commit, `Log::find` returns the new definitions.
     [[nodiscard]] virtual Result<void> change_catalog(std::vector<CatalogChange> changes);

@@ -167,10 +167,11 @@ class Alteration {
                             "Use DROP ... CASCADE to drop the dependent objects too.");
             database_.notice("drop cascades to column " + quoted(user));
             DLOG_TRY(drop_dependents(user, cascades));
-            DLOG_TRY(remove_column(database_, table_, user));
+            remove_column(table_, user);
         }
         DLOG_TRY(drop_dependents(name, cascades));
-        return remove_column(database_, table_, name);
+        remove_column(table_, name);
+        return {};
     }
 
     /// As in PostgreSQL, dropping a column drops the table's constraints and indexes on it.

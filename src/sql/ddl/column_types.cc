@@ -41,8 +41,7 @@ constexpr std::array<KeptType, 28> kKept = {{
     {"char", "CHAR", "VARCHAR", 1, kLengthMax},
     {"character", "CHAR", "VARCHAR", 1, kLengthMax},
     {"bpchar", "CHAR", "VARCHAR", 1, kLengthMax},
-    // In a stored schema, BIT without a length is unbounded, because earlier versions stored `bit`,
-    // `varbit` and `bit varying` that way.
+    // In a topic's `schema` setting, BIT without a length is unbounded.
     {"bit", "BIT", "BIT", 1, kLengthMax},
     {"varbit", "VARBIT", "BIT", 1, kLengthMax},
     {"bit varying", "VARBIT", "BIT", 1, kLengthMax},

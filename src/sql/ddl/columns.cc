@@ -257,23 +257,16 @@ Done add_column(Database& database, Table& table, const ColumnDefinition& column
     return {};
 }
 
-Done remove_column(Database& database, Table& table, const std::string& name) {
+void remove_column(Table& table, const std::string& name) {
     const auto field = std::ranges::find(table.fields, name, &contract::Field::name);
     DLOG_ASSERT(field != table.fields.end(), name);
-    DLOG_TRY_ASSIGN(const bool has_ids, database.has_column_ids());
     const auto index = static_cast<std::size_t>(field - table.fields.begin());
-    if (has_ids) table.dropped.emplace(id_at(table, index), field->member());
+    table.dropped.emplace(id_at(table, index), field->member());
     table.fields.erase(field);
-    return {};
 }
 
 Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
-    DLOG_TRY_ASSIGN(const bool has_ids, database.has_column_ids());
-    if (!has_ids)
-        return reject(
-            "RENAME COLUMN needs feature level 14: run `dlog cluster upgrade` once all "
-            "nodes run this version");
     std::vector<std::string> columns;
     for (const contract::Field& each : table.fields) columns.push_back(each.name);
     contract::Field& field = *table.find_field(from);

@@ -44,7 +44,7 @@ struct ColumnDefinition {
 [[nodiscard]] schema::Constraint* find_identity(Table& table, const std::string& column);
 
 /// Removes the column from the definition. Its id and its member stay reserved.
-[[nodiscard]] Done remove_column(Database& database, Table& table, const std::string& name);
+void remove_column(Table& table, const std::string& name);
 /// Changes the column's name in SQL, but not its member, so no record changes. Saves the table.
 [[nodiscard]] Done rename_column(Database& database, Table& table, const std::string& from,
                                  const std::string& to);

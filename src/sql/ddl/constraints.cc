@@ -104,7 +104,7 @@ Done add_key(Table& table, Constraint key) {
         field.is_key = true;
         field.is_required = false;
     }
-    // Most keys need no `constraints` entry, and older nodes do not know that setting.
+    // Most keys need no `constraints` entry.
     if (key.name != table.key_name() || key.columns != table.key_columns())
         table.constraints.push_back(std::move(key));
     return {};

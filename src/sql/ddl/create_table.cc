@@ -114,8 +114,7 @@ Done create_defined(Database& database, Table& table, Definition& definition) {
     if (table.key_columns().empty()) {
         // Tables retain rows forever, whereas a topic's default retention is one week.
         settings.emplace("retention.ms", "-1");
-        DLOG_TRY_ASSIGN(const bool has_level, database.has_namespaces());
-        if (has_level) allow_row_ids(settings);
+        allow_row_ids(settings);
         if (const auto model = settings.find("model");
             model != settings.end() && model->second == "table")
             settings.merge(keyed_settings());

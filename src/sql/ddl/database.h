@@ -41,18 +41,13 @@ class Database {
     /// The error for a name that `find` has not found: 42P01, or 42501.
     [[nodiscard]] virtual contract::Error missing(const std::string& name) = 0;
     [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
-    /// See `Log::has_column_ids`.
-    [[nodiscard]] virtual Result<bool> has_column_ids() = 0;
     /// See `Log::database`.
     [[nodiscard]] virtual std::string_view database_name() = 0;
-    /// See `Log::has_namespaces`.
-    [[nodiscard]] virtual Result<bool> has_namespaces() = 0;
     [[nodiscard]] virtual Done create(contract::NewTopic topic) = 0;
     [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
                                      contract::TopicChange change) = 0;
     [[nodiscard]] virtual Done drop(const contract::TopicPtr& topic) = 0;
     // See `StagedLog` for these.
-    [[nodiscard]] virtual Result<bool> has_catalog() = 0;
     [[nodiscard]] virtual Done purge(const contract::TopicPtr& topic) = 0;
     [[nodiscard]] virtual Done rename(const contract::TopicPtr& topic, const std::string& name) = 0;
     [[nodiscard]] virtual Done restore(const contract::TopicPtr& topic,

@@ -75,13 +75,6 @@ Result<std::string> read_owner(Database& database, SqlReader& reader) {
 
 Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& reader) {
     DLOG_TRY_ASSIGN(const std::string owner, read_owner(database, reader));
-    DLOG_TRY_ASSIGN(const bool has_owners, database.has_catalog());
-    // Dumps and generated migrations have OWNER TO for every table, often with a role that only
-    // their source has. An error would make them unusable.
-    if (!has_owners) {
-        database.notice("OWNER TO is ignored: tables have owners after dlog cluster upgrade");
-        return {};
-    }
     DLOG_TRY_ASSIGN(auto owned, owned_sequences(database, topic->name));
     DLOG_TRY_ASSIGN(const contract::TopicPtr conflicts,
                     database.find(conflict_table_name(topic->name)));
@@ -91,6 +84,8 @@ Done set_owner(Database& database, const contract::TopicPtr& topic, SqlReader& r
         const Done changed = database.set_owner(one, owner);
         if (changed) continue;
         if (changed.error().sqlstate != sqlstate::kUndefinedObject) return changed;
+        // Dumps and generated migrations have OWNER TO for every table, often with a role that only
+        // their source has. An error would make them unusable.
         database.notice("OWNER TO is ignored: " + changed.error().message);
         break;
     }

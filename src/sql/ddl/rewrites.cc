@@ -69,7 +69,7 @@ bool is_written_alike(const std::string& first, const std::string& second) {
 }
 
 /// Returns a predicate for rows whose records may have trailing spaces that `char(n)` hides. Kafka
-/// producers and older versions write them. A keyed table does not expose its raw records.
+/// producers write them. A keyed table does not expose its raw records.
 std::string may_hide_padding(const Table& table, const contract::Field& field) {
     const std::string has_value = quoted(field.name) + " IS NOT NULL";
     const bool hides_records =
@@ -268,8 +268,7 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     const std::string partitions = std::to_string(table.topic->partition_count);
     Settings settings =
         with_inherited_authors(*table.topic, {{"partitions", partitions}, {"retention.ms", "-1"}});
-    DLOG_TRY_ASSIGN(const bool has_level, database.has_namespaces());
-    if (has_level) allow_row_ids(settings);
+    allow_row_ids(settings);
     DLOG_TRY(database.drop(std::exchange(table.topic, nullptr)));
     std::erase_if(table.constraints,
                   [](const Constraint& line) { return line.kind == ConstraintKind::kPrimaryKey; });

@@ -124,10 +124,6 @@ Done duplicate_schema(Database& database, const std::string& name, bool is_optio
 }
 
 Done add_schema(Database& database, const std::string& prefix) {
-    DLOG_TRY_ASSIGN(const bool is_allowed, database.has_namespaces());
-    if (!is_allowed)
-        return reject("schemas need feature level 21",
-                      "Upgrade all nodes, and then run dlog cluster upgrade.");
     // The prefixed ACLs of the schema would also cover such a database.
     DLOG_TRY_ASSIGN(const TopicPtr twin, database.find(prefix + '.'));
     if (twin != nullptr && is_namespace_topic(*twin))

@@ -208,8 +208,7 @@ Done undrop_table(Database& database, SqlReader& reader) {
     const TopicPtr old = last_dropped(dropped, old_name);
     if (!old)
         return fail(sqlstate::kUndefinedTable, "there is no dropped table " + quoted(old_name),
-                    "dlog_dropped_tables() lists the tables that you can restore. Before dlog "
-                    "cluster upgrade, none are kept.");
+                    "dlog_dropped_tables() lists the tables that you can restore.");
     DLOG_TRY(check_is_table(*old));
     if (name.empty()) name = old->name;
     DLOG_TRY(check_not_reserved(name));

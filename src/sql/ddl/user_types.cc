@@ -87,10 +87,6 @@ Done check_conditions(Database& database, const UserType& type) {
 }
 
 Done create_type(Database& database, const UserType& type) {
-    DLOG_TRY_ASSIGN(const bool is_allowed, database.has_namespaces());
-    if (!is_allowed)
-        return reject("enums and domains need feature level 21",
-                      "Run `dlog cluster upgrade` once all nodes run this version.");
     DLOG_TRY(check_type_name_free(database, type.name));
     const Settings settings = {{std::string(schema::kObjectSetting), schema::object_text(type)},
                                {"partitions", "1"}};

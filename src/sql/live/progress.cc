@@ -91,10 +91,6 @@ bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exc
     }
     if (words[0] == "p") return progress.epochs.emplace(name, numbers).second;
     if (words[0] != "t" || numbers.size() % 4 != 0) return false;
-    if (name == "keys" && !numbers.empty()) {
-        progress.key_check = {.revision = numbers[0], .time = numbers[1]};
-        return true;
-    }
     if (name == "frozen" && !numbers.empty()) {
         progress.frozen = numbers[0];
         return true;
@@ -150,10 +146,6 @@ std::string progress_text(const Progress& progress) {
     append_counts(text, "counts", progress.counts);
     append_counts(text, "joined", progress.joined_counts);
     if (progress.frozen != kNoTime) append(text.append(";t frozen"), {progress.frozen, 0, 0, 0});
-    if (progress.key_check.revision != 0) {
-        text += ";t keys";
-        append(text, {progress.key_check.revision, progress.key_check.time, 0, 0});
-    }
     return text;
 }
 

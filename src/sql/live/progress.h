@@ -16,22 +16,11 @@
 
 namespace dlog::live {
 
-/// Increment this when the results of expressions change, so that a view does not mix the keys and
-/// states of two versions.
-inline constexpr std::int64_t kSemanticsRevision = 3;
-
 /// The last record of a materialized view may be a tombstone, whose progress header is the only
 /// record of which time windows are closed. Views that close windows therefore retain tombstones
 /// for 100 years.
 inline constexpr const char* kTombstoneRetentionSetting = "delete.retention.ms";
 inline constexpr const char* kTombstoneRetentionMs = "3153600000000";
-
-/// The result of a key check: all stored time windows that end after `time` have the keys that this
-/// `revision` (see kSemanticsRevision) would compute.
-struct KeyCheck {
-    std::int64_t revision = 0;
-    std::int64_t time = kNoTime;
-};
 
 /// The `Progress::shape` of a view that has been refreshed, but whose progress is gone.
 inline constexpr std::int64_t kLostShape = -1;
@@ -50,9 +39,6 @@ struct Progress {
     /// excluded transactions are stored.
     std::map<std::string, std::vector<contract::OffsetRange>> inputs = {};
     std::map<std::string, std::vector<TimeIndex>> times = {};
-    /// Used only for time windows with computed keys, because their query hash (`shape`) excludes
-    /// kSemanticsRevision.
-    KeyCheck key_check = {};
     /// For each open transaction of the input that drives the watermark, by partition and first
     /// offset: the watermark before it began. Windows close no further until it has ended.
     std::map<std::pair<std::int64_t, std::int64_t>, std::int64_t> holds = {};
@@ -79,12 +65,10 @@ struct Progress {
 
 /// Serializes as `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest
 /// ...`, optionally followed by `;t counts from to count 0 ...`, `;t joined` in the same format,
-/// `;t frozen time 0 0 0` and `;t keys revision time 0 0`. Earlier versions discard these parts as
-/// the time indexes of unknown inputs.
+/// and `;t frozen time 0 0 0`.
 ///
 /// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
-/// Earlier versions reject these parts, but cuts exclude nothing below feature level 14. Failed
-/// records add `;e count`, and occur only from level 16 on. A changefeed adds `;p IDS epoch ...`.
+/// Failed records add `;e count`. A changefeed adds `;p IDS epoch ...`.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);

@@ -51,7 +51,7 @@ struct Heartbeat {
     Instant sent_at;
     Instant echo;
     NodePhase phase = NodePhase::kStarting;
-    /// The sender's wall clock, which the driver sets. Earlier versions send none.
+    /// The sender's wall clock, which the driver sets.
     Timestamp wall = kNoTimestamp;
     bool operator==(const Heartbeat&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "base/format_version.h"
 #include "base/result.h"
 #include "codec/crc32c.h"
 #include "consensus/messages/raft_messages.h"
@@ -17,7 +18,6 @@ namespace dlog::consensus::raft {
 namespace {
 
 constexpr std::uint32_t kFrameMagic = 0x50474c44;  // "DLGP"
-constexpr std::uint8_t kFrameVersion = 1;
 constexpr std::size_t kCrcAt = 16;
 constexpr std::size_t kCallHeadBytes = 10;
 constexpr std::int32_t kGreetingCoreMax = 1'023;
@@ -32,7 +32,7 @@ Buffer frame(FrameKind kind, ByteView text, std::uint64_t records_bytes) {
     Buffer bytes = Buffer::allocate(kFrameHeadBytes + text.size());
     std::uint8_t* head = bytes.mutable_data();
     store_little_endian(head, kFrameMagic);
-    head[4] = kFrameVersion;
+    head[4] = kFormatVersion;
     head[5] = static_cast<std::uint8_t>(kind);
     store_little_endian(head + 6, std::uint16_t{0});
     store_little_endian(head + 8, static_cast<std::uint32_t>(text.size()));
@@ -98,7 +98,7 @@ Result<FrameHead> decode_frame_head(ByteView head) {
     const std::uint8_t* at = head.data();
     if (load_little_endian<std::uint32_t>(at) != kFrameMagic)
         return std::unexpected(Error::kMalformed);
-    if (at[4] != kFrameVersion) return std::unexpected(Error::kUnsupportedVersion);
+    if (at[4] != kFormatVersion) return std::unexpected(Error::kUnsupportedVersion);
     const FrameHead decoded{.kind = static_cast<FrameKind>(at[5]),
                             .text_bytes = load_little_endian<std::uint32_t>(at + 8),
                             .records_bytes = load_little_endian<std::uint32_t>(at + 12),

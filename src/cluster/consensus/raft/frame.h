@@ -5,7 +5,7 @@
 ///
 ///     at  width
 ///     0   4      "DLGP"
-///     4   1      version of the frame, 1
+///     4   1      kFormatVersion
 ///     5   1      kind
 ///     6   2      0
 ///     8   4      length of the text (the frame body)
@@ -102,7 +102,7 @@ struct FrameHead {
 [[nodiscard]] Buffer encode_call(FrameKind kind, const Call& call);
 
 /// `head` must have kFrameHeadBytes. Returns kMalformed for invalid fields or excessive lengths,
-/// and kUnsupportedVersion for a frame from a newer version.
+/// and kUnsupportedVersion for a frame of another format.
 [[nodiscard]] Result<FrameHead> decode_frame_head(ByteView head);
 /// Verifies the CRC of the frame header and body.
 [[nodiscard]] bool is_intact(ByteView head, ByteView text);

@@ -233,10 +233,9 @@ class Topics {
         TopicId id;
         std::string_view name;
         std::int32_t partition_count = 0;
-        /// The version of its definition; -1 below feature level 15.
+        /// The version of its definition.
         std::int64_t version = -1;
-        /// The version since which it has had its name, as far as its history shows; -1 if that
-        /// was before feature level 15.
+        /// The version since which it has had its name, as far as its history shows.
         std::int64_t named_version = -1;
         /// Null unless the topic has partitioning=range.
         const HashRanges* ranges = nullptr;

@@ -30,7 +30,6 @@ using coordination::Producer;
 struct Topic {
     /// The name under which the topic was added.
     std::string name;
-    /// Zero if a node of an earlier version added the topic.
     TopicId id = {};
 
     auto operator<=>(const Topic&) const = default;
@@ -113,8 +112,6 @@ struct NodeReport {
     Liveness liveness = Liveness::kUnknown;
     /// The latest known process of the node.
     std::uint64_t incarnation = 0;
-    /// False unless that process is known to use the current form of SQL ids (owner.h).
-    bool has_incarnation_in_ids = false;
 };
 /// Sent when `Effects::wake_at` is reached. It reports the nodes that may own SQL transactions.
 struct Tick {

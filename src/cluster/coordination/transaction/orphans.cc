@@ -27,8 +27,6 @@ namespace {
 constexpr Duration kReplacedIdRetention = seconds(60);
 
 bool is_replaced(const Owner& owner, const NodeReport& node) {
-    // A node of an older release aborts its own transactions when it restarts.
-    if (owner.incarnation == 0) return node.has_incarnation_in_ids;
     return owner.incarnation < node.incarnation;
 }
 

@@ -12,7 +12,7 @@ constexpr Owner kOwner{.node = NodeId(2), .incarnation = 7};
 
 /// A coordinator with one open transaction of node 2, which is up.
 struct Owned : World {
-    explicit Owned(std::string name = sql_id(kOwner, 1)) : id(std::move(name)) {
+    Owned() {
         tick.detection_timeout = seconds(2);
         node() = {.liveness = Liveness::kUp, .incarnation = kOwner.incarnation};
         open();
@@ -27,14 +27,14 @@ struct Owned : World {
         return state(id);
     }
 
-    const std::string id;
+    const std::string id = sql_id(kOwner, 1);
     Producer producer;
 };
 
-TEST_CASE("an SQL id names its owner, and an id of an older release only the node") {
+TEST_CASE("an SQL id names its owner") {
     CHECK(sql_id(kOwner, 3) == "dlog-sql-2-7-3");
     CHECK(owner_of("dlog-sql-2-7-3") == kOwner);
-    CHECK(owner_of("dlog-sql-2-3") == Owner{.node = NodeId(2)});
+    CHECK(!owner_of("dlog-sql-2-3"));
     for (const char* other : {"orders-2-3", "dlog-sql-", "dlog-sql-2", "dlog-sql-2-", "dlog-sql--2",
                               "dlog-sql-2--3", "dlog-sql-2-7-3-1", "dlog-sql-x-7-3"}) {
         CHECK_MESSAGE(!owner_of(other), other);
@@ -149,18 +149,6 @@ TEST_CASE("a new coordinator aborts at once, unless it has not yet heard from th
         CHECK(world.state_after(seconds(1)) == "Ongoing");
         CHECK(world.state_after(seconds(1)) == "PrepareAbort");
     }
-}
-
-TEST_CASE("the transaction of an older release is aborted when its node is down or upgraded") {
-    Owned world("dlog-sql-2-1");
-    CHECK(world.state_after(seconds(5)) == "Ongoing");
-    SUBCASE("down") {
-        world.node().liveness = Liveness::kDown;
-    }
-    SUBCASE("upgraded") {
-        world.node().has_incarnation_in_ids = true;
-    }
-    CHECK(world.state_after(kOwnerCheckInterval) == "PrepareAbort");
 }
 
 TEST_CASE("a coordinator checks no owners while no SQL transaction is open") {

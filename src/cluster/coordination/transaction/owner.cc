@@ -16,12 +16,12 @@ std::optional<Owner> owner_of(std::string_view transactional_id) {
     const std::string_view numbers = transactional_id.substr(kSqlIdPrefix.size());
     const std::size_t first = numbers.find('-');
     const std::size_t last = numbers.rfind('-');
-    if (first == std::string_view::npos) return std::nullopt;
+    if (first == last) return std::nullopt;
     Owner owner;
-    const bool is_valid = parse_into(numbers.substr(0, first), owner.node.value) &&
-                          (first == last || parse_into(numbers.substr(first + 1, last - first - 1),
-                                                       owner.incarnation)) &&
-                          parse_as<std::uint32_t>(numbers.substr(last + 1)).has_value();
+    const bool is_valid =
+        parse_into(numbers.substr(0, first), owner.node.value) &&
+        parse_into(numbers.substr(first + 1, last - first - 1), owner.incarnation) &&
+        parse_as<std::uint32_t>(numbers.substr(last + 1)).has_value();
     return is_valid ? std::optional(owner) : std::nullopt;
 }
 

@@ -17,8 +17,7 @@ inline constexpr std::string_view kSqlIdPrefix = "dlog-sql-";
 /// One process of a node.
 struct Owner {
     NodeId node;
-    /// Increases with each start of the node. It is 0 in the ids of releases before feature level
-    /// 13, which name only the node.
+    /// Increases with each start of the node.
     std::uint64_t incarnation = 0;
 
     bool operator==(const Owner&) const = default;
@@ -26,7 +25,7 @@ struct Owner {
 
 /// Returns `dlog-sql-NODE-INCARNATION-NUMBER`.
 [[nodiscard]] std::string sql_id(const Owner& owner, std::uint32_t number);
-/// Also accepts the older form `dlog-sql-NODE-NUMBER`. Returns nullopt for any other id.
+/// Returns nullopt unless the id has the form of `sql_id`.
 [[nodiscard]] std::optional<Owner> owner_of(std::string_view transactional_id);
 
 }  // namespace dlog::coordination::transaction

@@ -32,10 +32,9 @@ struct TestCatalog : TestCluster {
     Author author{.user = "User:ann host=here"};
     std::uint64_t ids = 0;
 
-    explicit TestCatalog(std::vector<Record>* records = nullptr,
-                         std::int16_t level = kLatestFeatureLevel) {
+    explicit TestCatalog(std::vector<Record>* records = nullptr) {
         log = records;
-        add_node(1, "", level);
+        add_node(1);
     }
     HybridTime tick() { return now = now + kCatalogSecond; }
     TopicId next_id() { return {9, ++ids}; }
@@ -301,22 +300,6 @@ TEST_CASE("AlterConfigs of a definition raises the version, at increasing times"
         catalog.kafka_alter("t", "view", std::string(30'000, letter));
     }
     CHECK(catalog.entry(id).history.size() <= kHistoryBytesMax / 30'000);
-}
-
-TEST_CASE("below feature level 15 no catalog record is written") {
-    std::vector<Record> log;
-    TestCatalog catalog(&log, kCommitTimesLevel);
-    CHECK(catalog.kafka_create("t") == ErrorCode::kNone);
-    CHECK(catalog.kafka_alter("t", "schema", "a BIGINT") == ErrorCode::kNone);
-    CHECK(catalog.hide(catalog.next_id(), "u").message.contains("dlog cluster upgrade"));
-    CHECK(catalog.prepare(catalog.next_id(), {}) == ErrorCode::kUnsupportedVersion);
-    CHECK(!catalog.finish(catalog.next_id(), false));
-    for (const auto& records : {log, snapshot_records(catalog.state)}) {
-        for (const Record& record : records) {
-            CHECK(std::visit([](const auto& one) { return one.kId; }, record) <
-                  CatalogEntryRecord::kId);
-        }
-    }
 }
 
 TEST_CASE("the sweep removes dropped topics and definitions after their history period") {

@@ -12,10 +12,8 @@
 #include "base/result.h"
 #include "metadata/catalog/domain_copies.h"
 #include "metadata/catalog/stored_form.h"
-#include "metadata/features.h"
 #include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
-#include "metadata/nodes.h"
 #include "metadata/relation_names.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
@@ -200,9 +198,6 @@ std::expected<void, Rejection> check_namespaces(const State& state, const Pendin
 
 std::expected<PendingChange, Rejection> plan_change(const State& state, const Prepare& request,
                                                     const BrokerRules& rules) {
-    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
-        return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
-    }
     if (request.id.is_zero() || request.topics.size() > kTopicsPerChangeMax) {
         return reject(ErrorCode::kInvalidRequest, "A change needs an id, and can have at most " +
                                                       std::to_string(kTopicsPerChangeMax) +
@@ -258,9 +253,6 @@ Decision<PrepareReply> decide(const State& state, const Prepare& request,
 }
 
 Decision<FinishReply> decide(const State& state, const Finish& request) {
-    if (auto fault = feature_level_error(state, kCatalogLevel, "Atomic DDL"); !fault.empty()) {
-        return {{}, reject(ErrorCode::kUnsupportedVersion, std::move(fault))};
-    }
     if (const FinishedChange* known = find_finished(state, request.id)) return {{}, *known};
     FinishedChange outcome{.id = request.id, .is_committed = request.commits};
     const auto found = state.pending_changes().find(request.id);

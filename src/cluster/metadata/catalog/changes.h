@@ -1,4 +1,4 @@
-/// The controller's part of a DDL commit. It needs feature level 15. Callers check privileges.
+/// The controller's part of a DDL commit. Callers check privileges.
 ///
 /// 1. `CreateHidden` creates the new topics under reserved names, so that they can take rows.
 /// 2. `Prepare` validates all changes against the expected versions, reserves the new names, and

@@ -38,13 +38,13 @@ struct NodeProcess {
 struct Definition {
     /// Raised by each committed or discarded change, so versions in a history may have gaps.
     std::int64_t version = 0;
-    /// The commit timestamp. It is 0 if the definition predates feature level 15, and for the first
-    /// definition of a mirror or restored topic, whose records are older than the topic.
+    /// The commit timestamp. It is 0 for the first definition of a mirror or restored topic, whose
+    /// records are older than the topic.
     HybridTime time = {};
     /// The name that users know: for a hidden topic, its last name or the intended one.
     std::string name = {};
     Visibility visibility = Visibility::kVisible;
-    /// A principal, such as "User:ann". Empty if a node or an earlier version created the topic.
+    /// A principal, such as "User:ann". Empty if a node created the topic.
     std::string owner = {};
     /// By partition: TRUNCATE has removed the records below. Partitions beyond its end have none.
     std::vector<Offset> start_offsets = {};

@@ -8,7 +8,6 @@
 #include <utility>
 #include <variant>
 
-#include "metadata/features.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -84,7 +83,6 @@ void evict_former_names(FormerNames& names) {
 }  // namespace
 
 void record_former_names(const State& state, HybridTime now, std::vector<Record>& records) {
-    if (state.feature_level() < kCatalogLevel) return;
     FormerNames names = find_former_names(state, now, records);
     if (names.empty()) return;
     const ConfigMap& stored = state.broker_configs(kFormerNamesNode);

@@ -6,7 +6,7 @@
 
 namespace dlog::metadata {
 
-/// False for the entry that a TopicRecord alone creates, which all feature levels can read.
+/// False for the entry that a TopicRecord alone creates.
 [[nodiscard]] bool needs_entry_record(const CatalogEntry& entry);
 
 /// The record omits `pending`, which a PrepareRecord sets.

@@ -7,8 +7,6 @@
 
 #include "base/assert.h"
 #include "metadata/assignment.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/reassignment.h"
 
 namespace dlog::metadata {
@@ -101,7 +99,6 @@ std::vector<NodeId> recovery_candidates(const PartitionState& partition) {
 
 Decision<std::vector<Rejection>> decide(const State& state, const RescuePartitions& request) {
     Decision<std::vector<Rejection>> decision;
-    const std::string too_old = feature_level_error(state, kCopiesLevel, "Unclean recovery");
     std::set<std::pair<TopicId, std::int32_t>> named;
     for (const PartitionRecovery& asked : request.partitions) {
         DLOG_ASSERT(asked.rescue.id != consensus::raft::RecoveryId{}, asked.partition);
@@ -110,8 +107,6 @@ Decision<std::vector<Rejection>> decide(const State& state, const RescuePartitio
         Rejection& reply = decision.reply.emplace_back();
         if (partition == nullptr) {
             reply = {ErrorCode::kUnknownTopicOrPartition, "There is no such partition."};
-        } else if (!too_old.empty()) {
-            reply = {ErrorCode::kInvalidUpdateVersion, too_old};
         } else if (partition->revision != asked.revision ||
                    state.epoch_of(asked.rescue.survivor) != asked.survivor_epoch ||
                    !named.emplace(asked.topic, asked.partition).second) {

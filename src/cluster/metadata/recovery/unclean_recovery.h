@@ -28,7 +28,7 @@ struct PartitionRecovery {
     consensus::raft::UncleanRecovery rescue;
 };
 /// Replies for each partition, in order: kNone; kUnknownTopicOrPartition; kInvalidUpdateVersion if
-/// the partition or the survivor has changed meanwhile, or the feature level is too low.
+/// the partition or the survivor has changed meanwhile.
 struct RescuePartitions {
     std::vector<PartitionRecovery> partitions;
 };

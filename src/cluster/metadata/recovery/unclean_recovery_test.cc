@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include "metadata/features.h"
 #include "metadata/reassignment.h"
 #include "metadata/snapshot.h"
 #include "metadata/testing_cluster.h"
@@ -14,8 +13,8 @@ namespace {
 using protocol::ErrorCode;
 
 struct StuckCluster : TestCluster {
-    explicit StuckCluster(std::int16_t level = kLatestFeatureLevel) {
-        for (std::int32_t id = 1; id <= 4; ++id) add_node(id, {}, level);
+    StuckCluster() {
+        add_nodes(1, 4);
         CHECK(create_on("t", nodes_of({1, 2, 3})).code == ErrorCode::kNone);
     }
     [[nodiscard]] PartitionRecovery by_node_2() const {
@@ -73,15 +72,6 @@ TEST_CASE("a rescue is refused if the partition or its survivor has changed sinc
     const PartitionRecovery wanted = cluster.by_node_2();
     CHECK(cluster.rescue(wanted) == ErrorCode::kNone);
     CHECK(cluster.rescue(wanted) == ErrorCode::kInvalidUpdateVersion);
-}
-
-TEST_CASE("while older nodes may run, there is no rescue and no topic that allows one") {
-    StuckCluster old(kCopiesLevel - 1);
-    CHECK(old.rescue(old.by_node_2()) == ErrorCode::kInvalidUpdateVersion);
-    CHECK(old.create_with("unclean.leader.election.enable", "true").code ==
-          ErrorCode::kInvalidConfig);
-    CHECK(StuckCluster().create_with("unclean.leader.election.enable", "true").code ==
-          ErrorCode::kNone);
 }
 
 TEST_CASE("a write quorum below the majority is refused with a hint, unless the topic has it") {

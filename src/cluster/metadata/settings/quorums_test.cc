@@ -2,9 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "metadata/features.h"
 #include "metadata/reassignment.h"
-#include "metadata/settings/gated_settings.h"
 #include "metadata/testing_cluster.h"
 
 namespace dlog::metadata {

@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 constexpr const char* kSplitLayout = "00000000-3fffffff:7,00000000-1fffffff,20000000-3fffffff";
 
 struct RangeCluster : TestCluster {
-    explicit RangeCluster(std::int16_t level = kLatestFeatureLevel) { add_node(1, "", level); }
+    RangeCluster() { add_node(1); }
 
     Rejection create_ranged(std::string name, std::int32_t partitions, const ConfigMap& more = {}) {
         NewTopic topic{.name = std::move(name), .partition_count = partitions};
@@ -72,7 +72,6 @@ TEST_CASE("partitioning=range is rejected where it cannot work") {
     CHECK(cluster.create_ranged("t", 1, {{"schema", "id INT PRIMARY KEY"}})
               .message.contains("PRIMARY KEY"));
     CHECK(cluster.create_ranged("t", 801).message.contains("at most 800"));
-    CHECK(RangeCluster(kCoordinationLevel).create_ranged("t", 1).message.contains("feature level"));
     REQUIRE(cluster.create("t", 1, 1).code == ErrorCode::kNone);
     CHECK(cluster.grow(split_or_merge(cluster.topic(), {0})).message.contains("not created with"));
     CHECK(cluster.alter({{.name = "partitioning", .value = "range"}}).message.contains("creation"));

@@ -4,8 +4,6 @@
 
 #include "base/hex.h"
 #include "digest/hash.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -27,10 +25,8 @@ std::int64_t last_sign_out_ms(const State& state, std::string_view user) {
     return found == stored.end() ? 0 : parse_integer(found->second).value_or(0);
 }
 
-std::expected<void, Rejection> sign_out(const State& state, std::string_view user, Timestamp now,
-                                        std::vector<Record>& records) {
-    std::string fault = feature_level_error(state, kComplianceLevel, "Revoking a session");
-    if (!fault.empty()) return reject(protocol::ErrorCode::kUnsupportedVersion, std::move(fault));
+void sign_out(const State& state, std::string_view user, Timestamp now,
+              std::vector<Record>& records) {
     // Only the first sign-out of a request removes entries, so that it cannot undo another.
     if (records.empty()) {
         for (const auto& [key, time] : state.broker_configs(kSignOutsNode)) {
@@ -44,7 +40,6 @@ std::expected<void, Rejection> sign_out(const State& state, std::string_view use
     records.emplace_back(BrokerConfigRecord{.node_id = kSignOutsNode.value,
                                             .name = sign_out_key(user),
                                             .value = std::to_string(time_ms)});
-    return {};
 }
 
 }  // namespace dlog::metadata

@@ -20,7 +20,7 @@ inline constexpr Duration kCookieLifetimeMax = seconds(12 * 3'600);
 [[nodiscard]] std::int64_t last_sign_out_ms(const State& state, std::string_view user);
 
 /// Appends the record of a sign-out, and those that remove expired ones.
-[[nodiscard]] std::expected<void, Rejection> sign_out(const State& state, std::string_view user,
-                                                      Timestamp now, std::vector<Record>& records);
+void sign_out(const State& state, std::string_view user, Timestamp now,
+              std::vector<Record>& records);
 
 }  // namespace dlog::metadata

@@ -3,8 +3,6 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/trim.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -39,9 +37,7 @@ std::expected<void, std::string> check_tier_limits(const std::string& unit, std:
     return {};
 }
 
-std::expected<void, std::string> check_enabling(const State& state, const ConfigMap& broker) {
-    std::string fault = feature_level_error(state, kTiersLevel, "Tiered storage");
-    if (!fault.empty()) return std::unexpected(std::move(fault));
+std::expected<void, std::string> check_enabling(const ConfigMap& broker) {
     if (broker.contains(kRemoteSystemSetting)) return {};
     return std::unexpected(
         "Configuration remote.storage.enable=true needs an object store. Start every node with "
@@ -91,9 +87,8 @@ std::expected<void, std::string> check_tiering(const ConfigMap& topic, const Con
     return {};
 }
 
-std::expected<void, std::string> change_tiering(const State& state, const Author& author,
-                                                const ConfigMap* present, ConfigMap& next,
-                                                const ConfigMap& broker) {
+std::expected<void, std::string> change_tiering(const Author& author, const ConfigMap* present,
+                                                ConfigMap& next, const ConfigMap& broker) {
     const TopicTiering before = present == nullptr ? TopicTiering() : tiering_of(*present, broker);
     const TopicTiering after = tiering_of(next, broker);
     if (!after.is_enabled) {
@@ -103,7 +98,7 @@ std::expected<void, std::string> change_tiering(const State& state, const Author
             "store. To delete them, also set remote.log.delete.on.disable=true. To keep them and "
             "stop uploading, set remote.log.copy.disable=true instead.");
     }
-    if (!before.is_enabled) DLOG_TRY(check_enabling(state, broker));
+    if (!before.is_enabled) DLOG_TRY(check_enabling(broker));
     if (after.source != before.source) {
         if (present != nullptr)
             return std::unexpected(

@@ -38,8 +38,7 @@ struct TopicTiering {
 
 /// Validates a change of a topic's settings; `present` is null for a new topic. Gives a tiered
 /// topic its own cleanup.policy, so that a later broker default cannot compact it.
-[[nodiscard]] std::expected<void, std::string> change_tiering(const State& state,
-                                                              const Author& author,
+[[nodiscard]] std::expected<void, std::string> change_tiering(const Author& author,
                                                               const ConfigMap* present,
                                                               ConfigMap& next,
                                                               const ConfigMap& broker);

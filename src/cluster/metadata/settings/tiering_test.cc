@@ -12,7 +12,7 @@ const ConfigMap kNodeWithStore{{std::string(kRemoteSystemSetting), "true"}};
 
 /// The functions return the error message, which is empty after a success.
 struct TieredCluster : TestCluster {
-    explicit TieredCluster(std::int16_t level = kTiersLevel) { add_node(1, "", level); }
+    TieredCluster() { add_node(1); }
 
     std::string create_tiered(std::string name, ConfigMap settings = {}, bool is_super = false,
                               const ConfigMap& broker = kNodeWithStore) {
@@ -33,8 +33,7 @@ struct TieredCluster : TestCluster {
     }
 };
 
-TEST_CASE("tiering needs its feature level, an object store, and a topic that is not internal") {
-    CHECK(TieredCluster(kRulesLevel).create_tiered("t").contains("needs feature level 18"));
+TEST_CASE("tiering needs an object store, and a topic that is not internal") {
     TieredCluster cluster;
     CHECK(cluster.create_tiered("t", {}, false, {}).contains("--tier URL"));
     CHECK(cluster.create_tiered("_schemas").contains("internal topic"));

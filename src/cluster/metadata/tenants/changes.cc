@@ -9,9 +9,7 @@
 #include "metadata/acls.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/stored_form.h"
-#include "metadata/features.h"
 #include "metadata/mirror_source.h"
-#include "metadata/nodes.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "metadata/tenants/settings.h"
@@ -97,8 +95,6 @@ std::expected<std::vector<Record>, Rejection> tenant_removal(const State& state,
 
 std::expected<void, Rejection> check_new_tenant(const State& state, const std::string& tenant,
                                                 std::string_view action) {
-    if (auto fault = feature_level_error(state, kComplianceLevel, "A tenant"); !fault.empty())
-        return reject(ErrorCode::kUnsupportedVersion, std::move(fault));
     if (!access::is_tenant_name(tenant)) {
         return reject(ErrorCode::kInvalidRequest,
                       "A tenant's name has up to 40 lowercase letters and digits, which single '-' "

@@ -66,8 +66,7 @@ class CommitIndex {
     /// removed records that records before this offset supersede. It can exceed `end()`.
     [[nodiscard]] Offset compacted_end() const { return compacted_end_; }
     void set_compacted_end(Offset end) { compacted_end_ = end; }
-    /// False while a checkpoint needs no section for the index, so that versions without timestamps
-    /// can still read it.
+    /// False while a checkpoint needs no section for the index.
     [[nodiscard]] bool is_used() const {
         return latest() > HybridTime{} || compacted_end_ > Offset{};
     }

@@ -123,7 +123,7 @@ port::Task<int> print_autopilot(Session& session, std::int64_t decision_count, b
 }
 
 port::Task<int> set_autopilot_mode(Session& session, std::string mode) {
-    // Kafka and earlier versions would accept the unknown setting, and do nothing.
+    // Kafka would accept the unknown setting, and do nothing.
     if (const auto status = co_await read_autopilot(session, 0); !status)
         co_return tell(status.error());
     const client::ConfigTarget every_node{client::ConfigTarget::Kind::kBroker, ""};

@@ -83,7 +83,7 @@ Task<client::Result<MetadataResponse>> read_all_replicas(Session& session) {
     DLOG_CO_TRY_ASSIGN(MetadataResponse metadata, co_await ask_metadata(session));
     const auto dropped = co_await client::list_dropped_topics(session.cluster, session.deadline());
     if (!dropped && dropped.error().is_retriable()) co_return std::unexpected(dropped.error());
-    // A node of an earlier version rejects the request, and has no dropped tables.
+    // Apache Kafka rejects the request, and has no dropped tables.
     if (!dropped || dropped->empty()) co_return metadata;
     protocol::MetadataRequest request;
     request.allow_auto_topic_creation = false;

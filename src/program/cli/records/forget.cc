@@ -19,7 +19,6 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
-#include "cli/records/value_hashes.h"
 #include "cli/session.h"
 #include "cli/text_files.h"
 #include "client/admin/forget_keys.h"
@@ -91,21 +90,6 @@ port::Task<int> forget_all(Session& session, ForgetPlan plan) {
         if (failure->kind != client::ErrorKind::kRefused) break;
     }
     if (failure) co_return report_forget_failure(*failure, done, plan.keys.size());
-    const auto table = co_await find_value_hashes(session, plan.topic);
-    if (!table) {
-        // Forgetting does not require the read privilege, so a denial here is only a warning.
-        const bool is_denied = table.error().code == protocol::ErrorCode::kTopicAuthorizationFailed;
-        (void)tell(kFailed,
-                   "could not check whether constraint topics still contain hashes of the values");
-        if (!is_denied) co_return tell(table.error());
-    } else if (!table->empty()) {
-        co_return tell(kFailed, "the values are unreadable, but " + printable(*table) +
-                                    "__constraints has hashes of them from an earlier version; run "
-                                    "`dlog cluster upgrade`, "
-                                    "drop all UNIQUE and FOREIGN KEY constraints of " +
-                                    printable(*table) +
-                                    ", and add them again in another transaction");
-    }
     co_return print_forgotten(plan, {pending.begin(), pending.end()});
 }
 

@@ -126,7 +126,7 @@ port::Task<client::Result<void>> RecordPrinter::load_schemas(std::string topic) 
     protocol::DescribeSchemasRequest request;
     request.topic = topic;
     const auto response = co_await session_.cluster.call_any(request, session_.deadline());
-    // Apache Kafka and earlier releases have no registry.
+    // Apache Kafka has no registry.
     is_raw_ = !response && response.error().kind == client::ErrorKind::kUnsupported;
     if (is_raw_) co_return {};
     if (!response) co_return unexpected(response.error());

@@ -167,10 +167,10 @@ Task<Result<client::Cuts>> settled_cuts(client::Cluster* cluster, client::TopicS
 /// the time of the current snapshot.
 Task<Result<client::TopicRanges>> past_cuts(client::Cluster* cluster, client::TopicSizes sizes,
                                             RewindPoint point, HybridTime now) {
-    if (!point.time || point.uses_record_time || now == HybridTime{}) {
+    if (!point.time || point.uses_record_time) {
         co_return client::TopicRanges();
     }
-    // The time 0 would request a snapshot without a timestamp.
+    // A snapshot's time is positive.
     const HybridTime time = last_hybrid_time_in(std::max(*point.time, Timestamp{0}));
     const client::Snapshot snapshot{.time = std::min(time, now)};
     auto cuts = co_await client::list_cuts(*cluster, std::move(sizes), snapshot,

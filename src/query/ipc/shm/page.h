@@ -22,7 +22,6 @@ struct Range {
     std::int32_t epoch = 0;  ///< leader epoch of the last record
     /// The last stable offset, `end`, is below the high watermark. The range is then no cut.
     bool has_open_transaction = false;
-    bool has_commit_times = false;
     std::int16_t partition = 0;
     /// Leader lease expiry (CLOCK_MONOTONIC). After it, another node may lead the partition.
     Instant until;

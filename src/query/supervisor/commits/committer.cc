@@ -14,9 +14,7 @@
 #include "coordination/transaction/transaction.h"
 #include "schema/sequence.h"
 #include "snapshots/clock_poll.h"
-#include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
-#include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/transaction.h"
 #include "supervisor/commits/unchanged_topics.h"
 #include "supervisor/topic_settings.h"
@@ -90,8 +88,7 @@ port::Task<Committer::Committed> Committer::commit(CommitUser user,
     }
     // A client may write a sequence's value through any node. No snapshot may have that row
     // without the reservation, or a restored sequence would repeat the value.
-    if (committed && writes_sequence(core, *message) &&
-        co_await snapshots::are_snapshots_enabled(&core)) {
+    if (committed && writes_sequence(core, *message)) {
         co_await snapshots::raise_clocks(&core, observed_.latest());
     }
     co_return committed;
@@ -123,10 +120,6 @@ port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,
     ++batch_commits_;
     if (!batch.span.time) co_await observe_snapshot(context, &observed_);
     const WrittenSpans written = {{batch.destination, batch.span}};
-    if (batch.span.is_keyed && !batch.span.is_stable &&
-        !co_await snapshots::are_snapshots_enabled(&context->core())) {
-        co_await await_stable(context, &written);
-    }
     co_return locate_records(commits, 0, written, false);
 }
 

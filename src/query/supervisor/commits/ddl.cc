@@ -217,8 +217,8 @@ class DdlCommit {
         if (!finished->is_committed) co_return std::unexpected(discarded_ddl());
         observed_.observe(core_.id(), finished->time);
         co_await definitions::await_finished(&core_, change_.id);
-        // Snapshots exist at this feature level, so the rows are visible even without markers.
-        if (has_rows() && decided) (void)co_await transaction_.complete(&context_);
+        // The rows are visible even without markers.
+        if (has_rows() && decided) co_await transaction_.complete(&context_);
         co_return {};
     }
 

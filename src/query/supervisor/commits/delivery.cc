@@ -13,7 +13,6 @@
 #include "client/producer/producer.h"
 #include "contract/log.h"
 #include "control/batch_calls.h"
-#include "metadata/features.h"
 #include "protocol/messages/produce.h"
 #include "snapshots/cuts.h"
 #include "supervisor/commits/compression.h"
@@ -59,10 +58,8 @@ class DeliveryRound {
                 remote[*leader.node].push_back(batch);
             }
         }
-        const bool has_rpc = core.view->state().feature_level() >= metadata::kCommitTimesLevel;
         for (auto& [node, some] : remote) {
-            core.ports.spawn.spawn(has_rpc ? append_there(node, std::move(some))
-                                           : produce(node, std::move(some)));
+            core.ports.spawn.spawn(append_there(node, std::move(some)));
         }
         while (tasks_.held() > 0) co_await tasks_.left().wait();
         for (auto& [node, some] : declined_) core.ports.spawn.spawn(produce(node, std::move(some)));
@@ -75,7 +72,7 @@ class DeliveryRound {
         const bool is_transactional = !transactional_id_.empty();
         const bool is_unknown = batch.may_be_written && !is_transactional;
         if (context_.core().view->find(batch.destination.topic) == nullptr) {
-            return CommitFailure{was_replaced(context_.core(), batch.span.topic_name)};
+            return CommitFailure{contract::outdated_definition(batch.span.topic_name)};
         }
         if (error.code == node::kOutdatedDefinition && !is_unknown) {
             return CommitFailure{contract::outdated_definition(batch.span.topic_name)};
@@ -151,7 +148,6 @@ class DeliveryRound {
         succeed(batch, appended.first, appended.log_append_time);
         batch.span.epoch = appended.epoch;
         batch.span.time = appended.time;
-        batch.span.is_stable = appended.is_visible;
         observed_.observe(context_.core().id(), appended.time);
     }
 
@@ -240,7 +236,7 @@ port::Task<contract::Result<void>> await_leaders(CommitContext* context,
         const auto& [destination, share] = *next++;
         if ((co_await context->leader_of(destination)).node) continue;
         if (context->core().view->find(destination.topic) == nullptr) {
-            co_return std::unexpected(was_replaced(context->core(), share.topic_name));
+            co_return std::unexpected(contract::outdated_definition(share.topic_name));
         }
         if (!co_await context->pause(&backoff, false)) {
             co_return std::unexpected(
@@ -280,7 +276,7 @@ port::Task<CommitAttempt> deliver_batches(CommitContext* context, ObservedTimes*
 
 port::Task<void> observe_snapshot(CommitContext* context, ObservedTimes* observed) {
     node::Core& core = context->core();
-    // Without partitions, this cannot fail. Below feature level 14 it does nothing.
+    // Without partitions, this cannot fail.
     const auto found = co_await snapshots::find_cuts(&core, {.partitions = {}, .deadline = kNever});
     if (found) observed->observe(core.id(), found->snapshot.time);
 }

@@ -42,7 +42,6 @@ port::Task<void> watch_marker(node::Core* owner, WrittenSpans::value_type* writt
             const Offset marker = last_marker(*log, producer.id, span);
             span.has_marker = marker < log->high_watermark();
             if (span.has_marker) {
-                span.is_stable = log->last_stable_offset() >= span.end;
                 if (marker >= span.end && log->epoch_of(marker) == span.epoch) span.marker = marker;
                 co_return;
             }
@@ -61,9 +60,8 @@ void take_marker(const client::RangeResponse& range, coordination::Producer prod
         return progress.producer_id == producer.id.value &&
                progress.epoch == producer.epoch.value + 1;
     };
-    span.is_stable = range.end >= span.end.value;
     // While the marker is not yet committed, the last stable offset stays at the first record.
-    span.has_marker = span.is_stable ||
+    span.has_marker = range.end >= span.end.value ||
                       (range.end != span.first.value && std::ranges::none_of(range.unseen, is_own));
     const bool is_next = range.end > span.end.value && std::ranges::any_of(range.seen, is_own);
     if (is_next && range.epoch == span.epoch.value) span.marker = span.end;

@@ -13,7 +13,7 @@ namespace dlog::supervisor {
 /// waits for another transaction. A local partition wakes the caller; leaders on other nodes are
 /// polled.
 ///
-/// Sets `has_marker`, `marker` and `is_stable` in `written`. Returns false if a partition lacks the
+/// Sets `has_marker` and `marker` in `written`. Returns false if a partition lacks the
 /// marker, or is unreachable, at the deadline.
 [[nodiscard]] port::Task<bool> await_markers(CommitContext* context, WrittenSpans* written,
                                              coordination::Producer producer, Instant deadline);

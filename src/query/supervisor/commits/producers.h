@@ -50,7 +50,7 @@ class LastingProducer {
     [[nodiscard]] port::Task<CommitAttempt> add(CommitContext* context,
                                                 coordination::transaction::Partitions partitions,
                                                 bool is_first, Instant give_up);
-    /// Fixes and returns the commit timestamp (`End::only_stages`). Requires feature level 15.
+    /// Fixes and returns the commit timestamp (`End::only_stages`).
     [[nodiscard]] port::Task<std::expected<HybridTime, CommitFailure>> stage(
         CommitContext* context, std::optional<HybridTime> batches_until);
     /// Returns when the decision is durable. The markers follow. An unknown outcome is 08007.

@@ -77,7 +77,6 @@ class PartitionPacker {
     void add(const RoutedRecords& commit, const RoutedRecords::Share& share,
              std::vector<CommitBatch>& batches) {
         span_.topic_name = share.topic_name;
-        span_.is_keyed = span_.is_keyed || share.is_keyed;
         version_ = oldest_version(version_, share.version);
         if (share.load.bytes > kReservedBatchBytesMin) {
             builder_.reserve(std::min(share.load.bytes, kCommitBatchBytesMax));
@@ -182,7 +181,6 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
         share.records.push_back(i);
         share.positions.push_back(counts[topic.topic->id]++);
         share.load.bytes += bytes_in_batch(record);
-        share.is_keyed = share.is_keyed || record.expected != ipc::kNoExpectation;
     }
     return routed;
 }

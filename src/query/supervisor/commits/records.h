@@ -32,8 +32,6 @@ struct RoutedRecords {
         /// The index of each record among those of its topic.
         std::vector<std::int32_t> positions = {};
         Footprint::Load load = {};
-        /// The records change the rows of a table.
-        bool is_keyed = false;
         /// The definition for which the records were built; negative if it is not checked.
         std::int64_t version = -1;
     };
@@ -55,7 +53,6 @@ struct RoutedRecords {
 /// The records that one producer epoch has in a partition.
 struct WrittenSpan {
     std::string topic_name;
-    bool is_keyed = false;
     std::int64_t record_count = 0;
     /// Records of other producers may lie between these offsets.
     Offset first = kNoOffset;
@@ -69,8 +66,6 @@ struct WrittenSpan {
     /// The offset of the transaction's marker, if it is known and has the same leader epoch.
     Offset marker = kNoOffset;
     bool has_marker = false;
-    /// The records are known to be below the last stable offset.
-    bool is_stable = false;
 };
 using WrittenSpans = std::map<Destination, WrittenSpan>;
 

@@ -9,10 +9,8 @@
 #include "base/sqlstate.h"
 #include "metadata/catalog/hidden_names.h"
 #include "port/teardown.h"
-#include "snapshots/cuts.h"
 #include "supervisor/commits/delivery.h"
 #include "supervisor/commits/markers.h"
-#include "supervisor/commits/stable_wait.h"
 #include "supervisor/commits/unchanged_topics.h"
 #include "supervisor/requests/topic_identity.h"
 
@@ -33,7 +31,6 @@ CommitFailure lost_records(const WrittenSpan& span) {
 }
 
 void extend_span(WrittenSpan& whole, const WrittenSpan& next) {
-    whole.is_keyed = whole.is_keyed || next.is_keyed;
     whole.record_count += next.record_count;
     whole.end = next.end;
     whole.time = next.time;
@@ -50,12 +47,6 @@ std::optional<HybridTime> batches_until(const WrittenSpans& written) {
         latest = std::max(latest, *span.time);
     }
     return latest;
-}
-
-contract::Error not_visible() {
-    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
-            .message = "the transaction is committed, but not yet visible to readers",
-            .hint = "Its commit marker has not reached all partitions: see dlog txn list."};
 }
 
 CommitFailure is_open_too_long(Duration limit) {
@@ -139,7 +130,8 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
     DLOG_CO_TRY(co_await validate(context, message));
     if (producer_ == nullptr) co_return {};
     DLOG_CO_TRY(co_await decide(context));
-    co_return co_await complete(context);
+    co_await complete(context);
+    co_return {};
 }
 
 port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
@@ -147,7 +139,7 @@ port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
     DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
     if (message->unchanged.empty()) co_return {};
     contract::Result<void> checked;
-    if (producer_ != nullptr && has_catalog(context->core())) {
+    if (producer_ != nullptr) {
         DLOG_CO_TRY_ASSIGN(const HybridTime commit_time,
                            co_await producer_->stage(context, batches_until(written_)));
         checked = co_await check_unchanged_until(context, message, &written_, commit_time);
@@ -164,12 +156,10 @@ port::Task<CommitAttempt> KafkaTransaction::decide(CommitContext* context) {
     return producer_->commit(context, &observed_, batches_until(written_));
 }
 
-port::Task<CommitAttempt> KafkaTransaction::complete(CommitContext* context) {
+port::Task<void> KafkaTransaction::complete(CommitContext* context) {
     // The coordinator responds before the partitions have the commit markers (KIP-98).
-    const bool is_visible = co_await snapshots::are_snapshots_enabled(&context->core());
-    const bool has_markers = co_await await_markers(
-        context, &written_, identity_,
-        context->now() + (is_visible ? kCommitMarkersWait : kCommitStepTimeout));
+    const bool has_markers =
+        co_await await_markers(context, &written_, identity_, context->now() + kCommitMarkersWait);
     // A coordinator takes seconds to give up on the marker of a deleted topic.
     const auto is_deleted = [context](const auto& one) {
         return context->core().view->find(one.first.topic) == nullptr;
@@ -179,13 +169,6 @@ port::Task<CommitAttempt> KafkaTransaction::complete(CommitContext* context) {
     } else {
         reset_ = producers_.reset(std::move(producer_));
     }
-    if (is_visible) co_return {};
-    if (has_markers) co_await await_stable(context, &written_);
-    const auto hides_rows = [](const auto& one) {
-        return one.second.is_keyed && !one.second.has_marker;
-    };
-    if (has_markers || std::ranges::none_of(written_, hides_rows)) co_return {};
-    co_return std::unexpected(CommitFailure{not_visible()});
 }
 
 metadata::Committer KafkaTransaction::join(metadata::ChangeId change) {

@@ -43,7 +43,7 @@ class KafkaTransaction {
     [[nodiscard]] port::Task<CommitAttempt> validate(CommitContext* context,
                                                      const ipc::WriteRecords* message);
     [[nodiscard]] port::Task<CommitAttempt> decide(CommitContext* context);
-    [[nodiscard]] port::Task<CommitAttempt> complete(CommitContext* context);
+    [[nodiscard]] port::Task<void> complete(CommitContext* context);
     /// Makes the remaining batches the rows of a pending change. Call it after the last `prepare`.
     [[nodiscard]] metadata::Committer join(metadata::ChangeId change);
     /// Leaves the transaction to whoever finishes that change.

@@ -69,27 +69,6 @@ bool may_gain_partitions(const node::Core& core, const ipc::WriteRecords& messag
     });
 }
 
-/// Whether an undecided SQL commit includes the topic, which has one partition.
-port::Task<client::Result<bool>> has_open_commit(CommitContext* context, std::string topic,
-                                                 Offset high_watermark, Instant deadline) {
-    client::Cluster& cluster = context->client().cluster();
-    DLOG_CO_TRY_ASSIGN(
-        const auto stable,
-        co_await client::list_offsets(cluster, topic, std::vector(1, 0), client::kLatestOffset,
-                                      deadline, client::Isolation::kReadCommitted));
-    if (!stable.empty() && stable.front().offset >= high_watermark) co_return false;
-    client::TransactionFilter filter{.states = {"Ongoing"}};
-    DLOG_CO_TRY_ASSIGN(const auto open,
-                       co_await client::list_transactions(cluster, std::move(filter), deadline));
-    for (const client::TransactionSummary& one : open) {
-        if (!one.id.starts_with(coordination::transaction::kSqlIdPrefix)) continue;
-        DLOG_CO_TRY_ASSIGN(const auto found,
-                           co_await client::describe_transaction(cluster, one.id, deadline));
-        if (found.state == "Ongoing" && found.partitions.contains(topic)) co_return true;
-    }
-    co_return false;
-}
-
 }  // namespace
 
 port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
@@ -103,7 +82,7 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
         std::vector<std::int32_t> partitions(static_cast<std::size_t>(topic->partition_count()));
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto watermarks = co_await client::list_offsets(
-            context->client().cluster(), topic_address(core, read.name, id), std::move(partitions),
+            context->client().cluster(), topic_address(id), std::move(partitions),
             client::kLatestOffset, deadline, client::Isolation::kReadUncommitted);
         if (!watermarks) co_return std::unexpected(context->error_of(watermarks.error(), false));
         for (const client::ListedOffset& now : *watermarks) {
@@ -111,12 +90,6 @@ port::Task<contract::Result<void>> check_unchanged(CommitContext* context,
             const auto index = static_cast<std::size_t>(now.partition);
             const std::int64_t end = index < read.ends.size() ? read.ends[index] : 0;
             if (now.offset.value - count_in(*own, {id, now.partition}) == end) continue;
-            if (read.checks_only_open_commits && watermarks->size() == 1) {
-                const auto is_open =
-                    co_await has_open_commit(context, read.name, now.offset, deadline);
-                if (!is_open) co_return std::unexpected(context->error_of(is_open.error(), false));
-                if (!*is_open) continue;
-            }
             co_return std::unexpected(has_changed(read.name));
         }
     }
@@ -133,8 +106,7 @@ port::Task<contract::Result<void>> check_unchanged_until(CommitContext* context,
     core.shard.hybrid_clock().observe(commit_time);
     if (may_gain_partitions(core, *message)) {
         // A partition is either cut below, or added by a later metadata record, which raises its
-        // leader's clock. The poll, which may miss nodes, is for a controller of an older release.
-        co_await snapshots::raise_clocks(&core, commit_time);
+        // leader's clock.
         if (!co_await control::catch_up_until(&core, commit_time, deadline)) {
             co_return contract::fail(sqlstate::kSerializationFailure,
                                      "could not serialize access: the controller is unavailable",

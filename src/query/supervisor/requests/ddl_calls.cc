@@ -88,9 +88,9 @@ port::Task<contract::Result<void>> check_log_ends(NodeLog* log,
     InternalClient& client = log->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
-    const auto ends = co_await client::list_offsets(
-        client.cluster(), topic_address(log->core(), topic->name, topic->id), std::move(raised),
-        client::kLatestOffset, client.cluster().default_deadline());
+    const auto ends =
+        co_await client::list_offsets(client.cluster(), topic_address(topic->id), std::move(raised),
+                                      client::kLatestOffset, client.cluster().default_deadline());
     if (log->core().view->find(topic->id) == nullptr) {
         co_return std::unexpected(contract::outdated_definition(topic->catalog.current.name));
     }

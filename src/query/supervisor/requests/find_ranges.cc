@@ -12,7 +12,6 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "metadata/features.h"
 #include "node/expected_definition.h"
 #include "snapshots/cuts.h"
 #include "supervisor/errors.h"
@@ -45,7 +44,7 @@ contract::Result<std::vector<const node::TopicView*>> requested_topics(
         }
         DLOG_TRY(log.check_read(name));
         const std::size_t index = topics.size();
-        const bool is_rebound = has_catalog(log.core()) && !request.versions.empty();
+        const bool is_rebound = !request.versions.empty();
         if (!is_rebound && log.core().view->find(std::string_view(name)) == nullptr) {
             return std::unexpected(no_such_topic(name));
         }
@@ -100,7 +99,7 @@ contract::Error cuts_error(const NodeLog& log, snapshots::Error error) {
         return {.sqlstate = sqlstate::kCannotConnectNow,
                 .message = std::move(error.message),
                 .hint =
-                    "Run dlog mirror of this version until it has caught up, as a user with "
+                    "Run dlog mirror until it has caught up, as a user with "
                     "privileges on the topics __mirror.*, or fail over."};
     }
     if (error.code == kMirrorsDiffer) {
@@ -168,10 +167,6 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
             co_return std::unexpected(contract::outdated_definition(request->topics.at(0)));
         co_return std::unexpected(cuts_error(*log, std::move(found).error()));
     }
-    if (found->snapshot.time == HybridTime{}) {
-        co_return co_await find_untimed_ranges(log, topics, request->partition,
-                                               UntimedUse::kSnapshot);
-    }
     DLOG_ASSERT(found->cuts.size() == count, found->cuts.size(), count);
     contract::SnapshotRanges cuts;
     cuts.snapshot = {.time_ns = found->snapshot.time.value,
@@ -190,12 +185,9 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_ranges(NodeLog* log,
 port::Task<contract::Result<contract::SnapshotRanges>> find_background_ranges(
     NodeLog* log, const ipc::FindRanges* request) {
     const node::MetadataPtr view = log->core().view;
-    if (request->needs_snapshot || view->state().feature_level() < metadata::kCommitTimesLevel) {
-        co_return co_await find_ranges(log, request);
-    }
+    if (request->needs_snapshot) co_return co_await find_ranges(log, request);
     DLOG_CO_TRY_ASSIGN(const auto topics, requested_topics(*log, *request));
-    co_return co_await find_untimed_ranges(log, topics, request->partition,
-                                           UntimedUse::kBackground);
+    co_return co_await find_untimed_ranges(log, topics, request->partition);
 }
 
 }  // namespace dlog::supervisor

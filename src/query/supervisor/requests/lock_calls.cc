@@ -11,8 +11,6 @@
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "locking/mode.h"
-#include "metadata/features.h"
-#include "metadata/nodes.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -129,14 +127,8 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     DLOG_CO_TRY(find_expected(log_.core(), request->topic, request->topic_id, request->version));
     ipc::LockGrants response;
     response.must_wait = progress->must_wait;
-    // The sessions of an older node take no locks. Only a rewrite of the row at COMMIT excludes
-    // them, which a shared lock gets only if it is reported as not enforced.
-    const bool is_enforced =
-        call.options.mode != locking::Mode::kShared ||
-        metadata::common_feature_level(log_.core().view->state()) >= metadata::kSqlOwnersLevel;
     for (const auto& [is_granted, latest] : progress->grants)
-        response.grants.push_back(
-            {is_granted, is_enforced ? latest : contract::RowGrant::kUnknown});
+        response.grants.push_back({is_granted, latest});
     co_return response;
 }
 

@@ -353,7 +353,7 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
                                   "Write objects with COPY ... TO 'URL'.");
         }
     }
-    if (!question.changes.empty() && !(question.is_commit && has_catalog(core_))) {
+    if (!question.changes.empty() && !question.is_commit) {
         return std::unexpected(nonsense());
     }
     for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/result.h"
-#include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "mirror/journal.h"
 #include "mirror/journal_entries.h"
@@ -97,9 +96,8 @@ struct UnservedRecord {
 };
 
 /// True if no round is going to serve the record, so that the table would stay at its last round
-/// forever. A mirror of an earlier version appends such records, and so does one without snapshots
-/// that may not write the served cuts. A round is served before its journal is trimmed, so the
-/// journals are read first.
+/// forever. A mirror without snapshots appends such records if it may not write the served cuts.
+/// A round is served before its journal is trimmed, so the journals are read first.
 port::Task<bool> is_outside_rounds(node::Core* core, snapshots::CutsRequest served_cuts,
                                    UnservedRecord record) {
     const TopicId id = record.partition.topic;
@@ -147,7 +145,7 @@ void replace_with_served(snapshots::Cut& cut, const mirror::PartitionCut& served
 
 std::optional<TopicId> find_served_cuts(const node::MetadataSnapshot& view, TopicId id) {
     const auto origin = followed_origin(view.find(id));
-    if (!origin || view.state().feature_level() < metadata::kCatalogLevel) return std::nullopt;
+    if (!origin) return std::nullopt;
     const std::string name = mirror::served_cuts_topic(origin->cluster);
     const node::TopicView* const served = view.find(std::string_view(name));
     if (served == nullptr || !served->config.is_copy) return std::nullopt;

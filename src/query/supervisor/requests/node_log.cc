@@ -33,8 +33,6 @@
 #include "metadata/client_quotas.h"
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
-#include "metadata/settings/gated_settings.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
 #include "node/topic_access.h"
@@ -249,9 +247,8 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.strategy = static_cast<std::int8_t>(view.config.compaction_strategy.kind);
     topic.strategy_source = as_bytes(view.config.compaction_strategy.source);
     // With kAlways, the engine would convert every record again, and publish a second table.
-    topic.columns = static_cast<std::int8_t>(is_remote_iceberg_table(*core_.view, view)
-                                                 ? contract::ColumnPolicy::kAuto
-                                                 : column_policy_of(view));
+    topic.columns = static_cast<std::int8_t>(
+        is_remote_iceberg_table(view) ? contract::ColumnPolicy::kAuto : column_policy_of(view));
     // A tenant must not be able to give work to other engines, or to the column builder.
     if (!view.tenant.empty() && view.tenant != privileges_.tenant())
         topic.columns = static_cast<std::int8_t>(contract::ColumnPolicy::kNever);
@@ -264,9 +261,6 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     }
     topic.allows_row_ids =
         metadata::parse_boolean(setting_of(view, schema::kRowIdsSetting)).value_or(false);
-    topic.requires_authors = core_.view->state().feature_level() >= metadata::kRequiredAuthorsLevel;
-    topic.needs_hashed_claims =
-        core_.view->state().feature_level() < metadata::kOpaqueConstraintsLevel;
     topic.is_copy = view.config.is_copy;
     topic.tenant_prefix = access::in_tenant(view.tenant);
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
@@ -298,10 +292,6 @@ ipc::TopicList NodeLog::empty_list() const {
     list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
-    list.has_column_ids = core_.view->state().feature_level() >= metadata::kCommitTimesLevel;
-    list.has_catalog = has_catalog(core_);
-    list.has_namespaces = core_.view->state().feature_level() >= metadata::kNamespacesLevel;
-    list.has_live_options = core_.view->state().feature_level() >= metadata::kLiveOptionsLevel;
     return list;
 }
 
@@ -326,7 +316,8 @@ ipc::TopicList NodeLog::list_one(TopicId id) const {
 
 contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, HybridTime time,
                                                         node::TopicView& earlier) const {
-    if (const auto id = metadata::hidden_topic_id(name); id && has_catalog(core_)) {
+    if (core_.view == nullptr) return empty_list();
+    if (const auto id = metadata::hidden_topic_id(name)) {
         // The reserved name of a visible topic selects its last visible definition up to the time.
         const node::TopicView* const topic = core_.view->find(*id);
         if (topic != nullptr && !topic->is_hidden()) {
@@ -342,7 +333,6 @@ contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, H
         }
     }
     ipc::TopicList list = find_topic(name);
-    if (!has_catalog(core_)) return list;
     std::vector<std::string> spellings = {std::string(name), lower_ascii(name)};
     const bool exists = !list.topics.empty();
     if (exists) spellings.push_back(list.topics.front().name);
@@ -530,7 +520,7 @@ port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto listed = co_await client::list_offsets(
-        client.cluster(), topic_address(core_, topic, known->topic->id), all_partitions(*known),
+        client.cluster(), topic_address(known->topic->id), all_partitions(*known),
         Timestamp{std::max<std::int64_t>(timestamp_ms, 0)}, client.cluster().default_deadline(),
         client::Isolation::kReadCut);
     if (!listed) co_return std::unexpected(client.error_of(listed.error()));
@@ -553,9 +543,9 @@ port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::in
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
-    const auto found = co_await client::list_epoch_ends(
-        client.cluster(), topic_address(core_, topic, known->topic->id), std::move(epochs),
-        client.cluster().default_deadline());
+    const auto found =
+        co_await client::list_epoch_ends(client.cluster(), topic_address(known->topic->id),
+                                         std::move(epochs), client.cluster().default_deadline());
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     co_return read.end <= found->back().epoch_end;
 }
@@ -577,13 +567,6 @@ port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
     const bool is_check = wanted.is_check;
     auto topic = new_topic_in<client::NewTopic>(std::move(wanted));
     const std::string name = topic.name;
-    for (const auto& [setting, value] : topic.configs) {
-        // An older controller would store the options of a live query, since it does not parse it.
-        if (setting != schema::kLiveQuerySetting) continue;
-        const std::string fault =
-            metadata::fault_of_new_settings(core_.view->state(), {}, {{setting, value}});
-        if (!fault.empty()) co_return contract::fail(sqlstate::kInvalidParameterValue, fault);
-    }
     InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     if (is_check) {

@@ -87,7 +87,7 @@ contract::Error deleted_records_error(const RecordRange& range) {
 RangeReader::RangeReader(InternalClient& client, RecordRange range)
     : client_(client),
       range_(std::move(range)),
-      address_(topic_address(client.core(), range_.topic, range_.topic_id)),
+      address_(topic_address(range_.topic_id)),
       fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
                                   .partition_bytes_max = fetch_bytes_for(range_),
                                   .isolation = client::Isolation::kReadCut}),

@@ -5,7 +5,6 @@
 #include "contract/log.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
-#include "metadata/features.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -23,7 +22,7 @@ contract::Result<const node::TopicView*> find_expected(const node::Core& core,
     const node::TopicView* const found =
         core.view == nullptr ? nullptr : core.view->find(std::string_view(name));
     if (found == nullptr || id_text(found->topic->id) != id) {
-        return std::unexpected(was_replaced(core, name));
+        return std::unexpected(contract::outdated_definition(name));
     }
     const metadata::Definition& current = found->topic->catalog.current;
     if (version < 0 || current.version <= version) return found;
@@ -39,16 +38,8 @@ contract::Result<std::string> present_name(const node::Core& core, const std::st
     return topic->topic->name;
 }
 
-std::string topic_address(const node::Core& core, const std::string& name, TopicId id) {
-    return has_catalog(core) ? metadata::hidden_name(id) : name;
-}
-
-contract::Error was_replaced(const node::Core& core, const std::string& name) {
-    return has_catalog(core) ? contract::outdated_definition(name) : was_dropped(name);
-}
-
-bool has_catalog(const node::Core& core) {
-    return core.view != nullptr && core.view->state().feature_level() >= metadata::kCatalogLevel;
+std::string topic_address(TopicId id) {
+    return metadata::hidden_name(id);
 }
 
 }  // namespace dlog::supervisor

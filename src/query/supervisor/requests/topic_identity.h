@@ -25,12 +25,8 @@ using node::id_text;
 [[nodiscard]] contract::Result<std::string> present_name(const node::Core& core,
                                                          const std::string& name,
                                                          const std::string& id);
-/// Returns the name by which a Kafka request refers to a topic. From feature level 15 on that is
-/// its reserved name, because the leader may already know of a rename that this node does not.
-[[nodiscard]] std::string topic_address(const node::Core& core, const std::string& name,
-                                        TopicId id);
-/// Returns the error 40001 for a name that no longer refers to the same topic.
-[[nodiscard]] contract::Error was_replaced(const node::Core& core, const std::string& name);
-[[nodiscard]] bool has_catalog(const node::Core& core);
+/// Returns the name by which a Kafka request refers to a topic. That is its reserved name, because
+/// the leader may already know of a rename that this node does not.
+[[nodiscard]] std::string topic_address(TopicId id);
 
 }  // namespace dlog::supervisor

@@ -4,14 +4,13 @@
 #include <string>
 #include <utility>
 
-#include "client/untimed_ranges.h"
+#include "client/ranges.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
 
 port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
-    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition,
-    UntimedUse use) {
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition) {
     client::TopicSizes sizes;
     for (const node::TopicView* const topic : topics) {
         sizes[topic->topic->name] = topic->partition_count();
@@ -23,9 +22,7 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
     const Instant deadline = cluster.default_deadline();
     client::RangesQuery query{.topics = sizes};
     if (partition >= 0) query.only_partition = static_cast<std::size_t>(partition);
-    const auto found = co_await (use == UntimedUse::kSnapshot && partition < 0
-                                     ? client::list_ranges(cluster, sizes, deadline)
-                                     : client::query_ranges(cluster, query, deadline));
+    const auto found = co_await client::query_ranges(cluster, query, deadline);
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     contract::SnapshotRanges cuts;
     for (const node::TopicView* const topic : topics) {
@@ -35,7 +32,7 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
         if (!led) co_return std::unexpected(client.error_of(led.error()));
         auto& ranges = cuts.ranges.emplace_back();
         for (const client::RangeResponse& range : found->at(name)) {
-            // A leader that runs an earlier version returns no topic id.
+            // A partition that was not requested has no topic id.
             if (!range.topic_id.is_zero() && range.topic_id != topic->topic->id) {
                 co_return std::unexpected(was_dropped(name));
             }
@@ -47,8 +44,7 @@ port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
                               .end = range.end,
                               .epoch = range.epoch,
                               .is_remote = !is_led_here,
-                              .compacted_end = range.compacted_end,
-                              .has_commit_times = use == UntimedUse::kBackground});
+                              .compacted_end = range.compacted_end});
             if (range.record_count >= 0) ranges.back().record_count = range.record_count;
         }
     }

@@ -12,14 +12,8 @@
 
 namespace dlog::supervisor {
 
-enum class UntimedUse : std::uint8_t {
-    kSnapshot,    ///< Serves feature levels below 14. The ranges divide no transaction.
-    kBackground,  ///< From level 14 on. Each partition is independent of the others.
-};
-
-/// A negative `partition` means all partitions.
+/// Each partition is independent of the others. A negative `partition` means all partitions.
 [[nodiscard]] port::Task<contract::Result<contract::SnapshotRanges>> find_untimed_ranges(
-    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition,
-    UntimedUse use);
+    NodeLog* log, std::span<const node::TopicView* const> topics, std::int32_t partition);
 
 }  // namespace dlog::supervisor

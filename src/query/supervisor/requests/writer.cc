@@ -24,7 +24,7 @@ namespace {
 void observe_arrival(Committer& committer) {
     node::Core& core = committer.clients().core();
     partition::HybridClock& clock = core.shard.hybrid_clock();
-    if (!clock.is_enabled() || clock.physical() == HybridTime{}) return;
+    if (clock.physical() == HybridTime{}) return;
     const Duration elapsed = core.ports.clock.exact_now() - core.ports.clock.now();
     committer.observed().observe(core.id(), clock.physical() + elapsed.ns);
 }

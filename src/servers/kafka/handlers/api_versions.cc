@@ -23,7 +23,7 @@ bool is_software_name(std::string_view text) {
                                [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-/// Kafka's features for share groups and streams groups, which follow the cluster's feature level.
+/// Kafka's features for share groups and streams groups.
 constexpr const char* kGroupFeatures[] = {"share.version", "streams.version"};
 
 /// Adds the features that this node supports and those that the cluster has finalized (KIP-584).
@@ -31,7 +31,7 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     const std::string name(metadata::kFeatureName);
     body.supported_features.push_back({.name = name,
                                        .min_version = metadata::kFirstFeatureLevel,
-                                       .max_version = metadata::kLatestFeatureLevel});
+                                       .max_version = core.config.feature_level});
     const std::string transactions(metadata::kTransactionFeatureName);
     body.supported_features.push_back(
         {.name = transactions, .min_version = 0, .max_version = metadata::kTransactionVersion});
@@ -44,16 +44,13 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     body.finalized_features_epoch = level;
     body.finalized_features.push_back(
         {.name = name, .max_version_level = level, .min_version_level = level});
-    // KIP-584: a feature at level 0 is not in use and is not reported.
     for (const char* const group_feature : kGroupFeatures) {
-        if (level < metadata::kCoordinationLevel) break;
         body.finalized_features.push_back(
             {.name = group_feature, .max_version_level = 1, .min_version_level = 1});
     }
-    const std::int16_t version = metadata::transaction_version(level);
-    if (version == 0) return;
+    constexpr std::int16_t kVersion = metadata::kTransactionVersion;
     body.finalized_features.push_back(
-        {.name = transactions, .max_version_level = version, .min_version_level = version});
+        {.name = transactions, .max_version_level = kVersion, .min_version_level = kVersion});
 }
 
 /// The first key of DLog's extension APIs. They are advertised only to DLog clients, because other

@@ -14,7 +14,6 @@
 #include "kafka/handlers/transaction_errors.h"
 #include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "tenants/accounts.h"
 
@@ -50,8 +49,7 @@ port::Task<transaction::Outcome> start_plain(const Request* request) {
 /// that was just elected may not know of that change yet.
 port::Task<bool> await_pending_changes(const Request* request, std::string_view id) {
     node::Core* const core = request->core;
-    if (!id.starts_with(transaction::kSqlIdPrefix) || request->listener == &inner_listener() ||
-        core->view->state().feature_level() < metadata::kCatalogLevel) {
+    if (!id.starts_with(transaction::kSqlIdPrefix) || request->listener == &inner_listener()) {
         co_return true;
     }
     co_return co_await control::catch_up_with_controller(

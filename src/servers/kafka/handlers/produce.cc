@@ -716,12 +716,10 @@ port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* 
     const partition::Admitted& admitted = part->admitted;
     DLOG_ASSERT(written != nullptr && admitted.base_offset != kNoOffset);
     // An earlier leader may have written the original of a duplicate.
-    co_return node::InternalAppended{
-        .first = admitted.base_offset,
-        .epoch = written->epoch_of(admitted.base_offset),
-        .time = admitted.time,
-        .log_append_time = admitted.log_append_time,
-        .is_visible = written->last_stable_offset() >= admitted.next_offset};
+    co_return node::InternalAppended{.first = admitted.base_offset,
+                                     .epoch = written->epoch_of(admitted.base_offset),
+                                     .time = admitted.time,
+                                     .log_append_time = admitted.log_append_time};
 }
 
 }  // namespace

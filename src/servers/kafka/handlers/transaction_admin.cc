@@ -143,8 +143,7 @@ MarkerWork plan_markers(const node::MetadataSnapshot& view, const WriteTxnMarker
                                 .producer_epoch = ProducerEpoch(asked.producer_epoch),
                                 .coordinator_epoch = asked.coordinator_epoch,
                                 .is_commit = asked.transaction_result},
-                     .version = asked.transaction_version,
-                     .is_from_coordinator = false});
+                     .version = asked.transaction_version});
             }
         }
     }

@@ -19,7 +19,6 @@
 #include "kafka/share/share_handlers.h"
 #include "kafka/share/share_service.h"
 #include "kafka/topic_traffic.h"
-#include "metadata/features.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/entropy.h"
@@ -176,9 +175,6 @@ class ShareRequest {
         if (is_invalid(key_.group_id) || is_invalid(key_.member_id) ||
             request_.share_sessions == nullptr) {
             co_return ErrorCode::kInvalidRequest;
-        }
-        if (core_.view->state().feature_level() < metadata::kCoordinationLevel) {
-            co_return ErrorCode::kUnsupportedVersion;
         }
         // Sessions and locks belong to a user, so that a member id gives no access to another's.
         key_.member_id += '\n' + guard::share_of(*request_.caller);

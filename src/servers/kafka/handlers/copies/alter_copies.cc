@@ -17,7 +17,6 @@
 #include "kafka/live_topics.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
-#include "metadata/features.h"
 #include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -228,9 +227,7 @@ port::Task<Response> handle_alter_copies(Request request) {
         std::min(milliseconds(std::max(0, body->timeout_ms)), kAlterCopiesWaitMax);
     protocol::AlterCopiesResponse response;
     Rejection outcome;
-    if (core.view->state().feature_level() < metadata::kCatalogLevel) {
-        outcome = {ErrorCode::kUnsupportedVersion, "Run `dlog cluster upgrade` first."};
-    } else if (!body->new_topics.empty() && !body->changes.empty()) {
+    if (!body->new_topics.empty() && !body->changes.empty()) {
         outcome = {ErrorCode::kInvalidRequest, "A request either creates or changes topics."};
     } else if (!body->new_topics.empty()) {
         outcome = co_await create_hidden_copies(&request, &*body, &response.topic_ids, deadline);

@@ -13,7 +13,6 @@
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
 #include "metadata/catalog/history.h"
-#include "metadata/features.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
 
@@ -163,8 +162,7 @@ port::Task<Response> handle_describe_catalog(Request request) {
     auto body = decode_request<DescribeCatalogRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     DescribeCatalogResponse response;
-    response.has_catalog = core.view->state().feature_level() >= metadata::kCatalogLevel;
-    if (!response.has_catalog || body->snapshot_time < 0) co_return respond(request, response);
+    if (body->snapshot_time < 0) co_return respond(request, response);
     const Instant deadline = core.ports.clock.now() +
                              std::min(milliseconds(std::max(0, body->timeout_ms)), kCatalogWaitMax);
     if (!is_hybrid_time(body->snapshot_time) || body->default_names.size() > kDefaultNamesMax ||

@@ -1,4 +1,4 @@
-"""Materialized views that an earlier version declared with other column types or settings."""
+"""Materialized views whose topics are declared by their settings."""
 
 from following import dlog, error_of
 from waiting import eventually
@@ -24,7 +24,4 @@ def test_compaction_keeps_the_progress_tombstone_of_a_windowed_view(node, sql):
     sql.execute("CREATE TABLE ticks (t TIMESTAMP)")
     query = "SELECT count(*) AS n FROM ticks GROUP BY TUMBLE(t, INTERVAL '1' MINUTE) EMIT FINAL"
     sql.execute(f"CREATE MATERIALIZED VIEW new_ticks AS {query}")
-    declare_view(sql, "old_ticks", "n BIGINT", "ticks", query)
-    declare_view(sql, "open_ticks", "n BIGINT", "ticks", query.removesuffix(" EMIT FINAL"))
-    for view in ("new_ticks", "old_ticks", "open_ticks"):
-        eventually(lambda view=view: "3153600000000" in dlog(node, "topic", "describe", view, "--json").stdout, view)
+    assert "3153600000000" in dlog(node, "topic", "describe", "new_ticks", "--json").stdout

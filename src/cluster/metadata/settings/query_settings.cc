@@ -1,0 +1,67 @@
+#include "metadata/settings/query_settings.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "access/caller_text.h"
+#include "metadata/mirror_source.h"
+#include "metadata/value_rules.h"
+#include "rules/topic_rules.h"
+#include "schema/columns.h"
+#include "schema/live.h"
+
+namespace dlog::metadata {
+
+namespace {
+
+std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
+    const auto found = topic.find(name);
+    return found == topic.end() ? std::string_view() : found->second;
+}
+
+/// The author may have further claims, which only conditions that are newer than the view read.
+bool is_stored_owner(const Author& author, std::string_view stored) {
+    if (author.user == stored) return true;
+    auto now = access::parse_caller(author.user);
+    auto then = access::parse_caller(stored);
+    if (!now || !then) return false;
+    std::erase_if(now->claims,
+                  [&](const auto& claim) { return std::ranges::count(then->claims, claim) == 0; });
+    return now == then;
+}
+
+}  // namespace
+
+std::string fault_of_replaced_query(const Author& author, const ConfigMap& present,
+                                    const ConfigMap& next) {
+    const auto stays = [&](std::string_view name) {
+        return live_setting(present, name) == live_setting(next, name);
+    };
+    if (stays(schema::kLiveQuerySetting) && stays(schema::kLiveInputsSetting)) return {};
+    if (live_setting(present, schema::kLiveQuerySetting).empty() ||
+        live_setting(next, schema::kLiveQuerySetting).empty())
+        return "Configurations live.query and live.inputs can only be set at topic creation.";
+    // The query runs with the stored address and groups, which its owner may no longer have.
+    const std::string_view owner = live_setting(present, schema::kLiveOwnerSetting);
+    if (!author.is_super && (owner.empty() || !is_stored_owner(author, owner)))
+        return "Only its owner can replace a live query, from the address and with the groups "
+               "and claims that it was created with. Otherwise drop it, and create it again.";
+    return {};
+}
+
+std::string fault_of_rule_columns(const ConfigMap& present, const ConfigMap& next) {
+    const std::string_view rule = live_setting(next, kRuleSetting);
+    // A mirror may skip the definitions in which its source had no rule.
+    if (rule.empty() || rule != live_setting(present, kRuleSetting) ||
+        !live_setting(next, kMirrorSourceSetting).empty() ||
+        live_setting(present, schema::kSetting) == live_setting(next, schema::kSetting))
+        return {};
+    const auto name =
+        rules::find_lost_column(rule, rule_columns_of(present), rule_columns_of(next));
+    if (!name) return {};
+    return "The topic's rule reads the column " + *name +
+           ": remove the rule with `dlog topic alter TOPIC --rule ''`, change the column, and set "
+           "a new rule.";
+}
+
+}  // namespace dlog::metadata
