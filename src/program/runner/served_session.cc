@@ -78,7 +78,8 @@ void ServedSession::read_client() {
     const std::lock_guard lock(mutex_);
     if (client_ == nullptr || is_answering_) return;
     Buffer input = client_->read();
-    if (input.empty() || wire::whole_messages(input.view()).size() < input.size()) {
+    if (input.empty() || client_->is_recalled() ||
+        wire::whole_messages(input.view()).size() < input.size()) {
         return give_back(std::move(input));
     }
     start(home_.pages.topics_version(home_.core), std::move(input));

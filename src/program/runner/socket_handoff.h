@@ -31,6 +31,8 @@ class HandedOffSocket {
     [[nodiscard]] Buffer read() const;
     /// Returns the number of bytes written. `is_last` means that `bytes` complete a response.
     [[nodiscard]] std::size_t write(ByteView bytes, bool is_last);
+    /// If true, the node has ended the session, whose further statements must not run.
+    [[nodiscard]] bool is_recalled() const { return note_.is_recalled(); }
 
   private:
     const int socket_;

@@ -307,6 +307,7 @@ void EngineSession::lose_engine() {
 void EngineSession::end(wire::Error reason) {
     if (loss_) return;
     loss_ = std::move(reason);
+    if (loan_) lane_->loans().note(*loan_).recall();
     interrupt(wire::Interrupt::kUnwanted);
     if (!is_advancing_) release_if_locking();
     if (watcher_ != nullptr) watcher_->notify_all();

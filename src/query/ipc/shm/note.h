@@ -1,4 +1,5 @@
-/// Tracks the engine's write progress on a handed-off client socket.
+/// What the node and the engine tell each other about a handed-off client socket, without a
+/// message.
 #pragma once
 
 #include <atomic>
@@ -6,11 +7,14 @@
 
 namespace dlog::shm {
 
-/// Written by one engine thread at a time. The node reads it after the engine exits, to decide
-/// whether it can still send the client an error. Every bit pattern is valid.
+/// One engine thread at a time records its writes. The node reads them after the engine exits, to
+/// decide whether it can still send the client an error. Every bit pattern is valid.
 class Note {
   public:
-    void clear() { value_ = 0; }
+    void clear() {
+        value_ = 0;
+        recalled_ = 0;
+    }
     /// Called before writing to the client.
     void begin_write() { value_ = value_ | 1U; }
     /// Called after a complete write. `is_last` means that the write finished a response.
@@ -21,8 +25,14 @@ class Note {
     /// Incremented for each complete response.
     [[nodiscard]] std::uint32_t answer_count() const { return value_ >> 1U; }
 
+    /// Called by the node. The client's next statement could overtake a message.
+    void recall() { recalled_ = 1; }
+    /// If true, the engine must start no further statement, and return the socket.
+    [[nodiscard]] bool is_recalled() const { return recalled_ != 0; }
+
   private:
     std::atomic<std::uint32_t> value_ = 0;
+    std::atomic<std::uint32_t> recalled_ = 0;
 };
 
 }  // namespace dlog::shm
