@@ -28,7 +28,7 @@ func (c *Client) givenAddresses(kind listener) []address {
 func (c *Client) discover(ctx context.Context) (map[string]string, error) {
 	found, err := c.Admin().Settings(ctx, "dlog:listeners")
 	if errors.Is(err, ErrRejected) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) {
-		return nil, newError(ErrUsage, "%s is Apache Kafka or an older DLog, and does not report its listeners; "+
+		return nil, newError(ErrUsage, "%s is not a DLog node, and does not report its listeners; "+
 			"set Config.Postgres and Config.HTTP", c.config.Address)
 	}
 	if err == nil {

@@ -93,7 +93,7 @@ func (r *hashRanges) held(positions map[int32]int64) []bool {
 // ranges returns nil for a topic without ranges. It needs only the privilege to describe the topic.
 func (a Admin) ranges(ctx context.Context, topic string) (*hashRanges, error) {
 	found, err := a.Settings(ctx, "dlog:ranges:"+topic)
-	// Apache Kafka and older nodes reject the name.
+	// Apache Kafka rejects the name.
 	if errors.Is(err, ErrRejected) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrPermissionDenied) {
 		return nil, nil
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"iter"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -105,11 +104,8 @@ func (s *subscription) follow(ctx context.Context, yield func(Change) bool) erro
 	if silent, ok := context.Cause(ctx).(*Error); ok && err != nil {
 		return silent
 	}
-	switch code := errorCode(err); {
-	case code == "72000":
+	if errorCode(err) == "72000" {
 		return reclassify(err, ErrCannotResume, "the subscription would have a gap")
-	case code == "42601" && strings.Contains(err.Error(), " of SUBSCRIBE "): // Only older releases use these words.
-		return reclassify(err, ErrRejected, "the node is too old for subscriptions that resume; upgrade it")
 	}
 	return err
 }

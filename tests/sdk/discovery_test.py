@@ -93,9 +93,9 @@ def test_addresses_are_refreshed_when_none_responds(node):
 
 
 def test_a_server_without_discovery_is_a_usage_error(node, monkeypatch):
-    """Apache Kafka and older nodes reject the resource like any other invalid topic name."""
+    """Apache Kafka rejects the resource like any other invalid topic name."""
     monkeypatch.setattr(dlog._discovery, "_RESOURCE", "dlog:unknown")
-    with node.connect(timeout=PATIENCE_S) as client, pytest.raises(dlog.UsageError, match=r"older DLog.*postgres="):
+    with node.connect(timeout=PATIENCE_S) as client, pytest.raises(dlog.UsageError, match=r"not a DLog.*postgres="):
         client.execute("SELECT 1")
 
 

@@ -165,7 +165,7 @@ class Admin(Resource):
         # A producer may still flush while its client is being closed.
         handle = self._connect() if self._closed else self.kafka
         resource = ConfigResource(ResourceType.TOPIC, f"dlog:ranges:{topic}")
-        # Apache Kafka and older nodes reject the name.
+        # Apache Kafka rejects the name.
         with contextlib.suppress(RequestError, NotFoundError, PermissionDeniedError):
             (entries,) = self._request(
                 f"look up the partitions of {topic!r}", handle.describe_configs, [resource], timeout=timeout

@@ -43,7 +43,7 @@ def _describe(config: Config, timeout: float) -> dict[str, str]:
                 raise
         except (errors.RequestError, errors.PermissionDeniedError) as error:
             raise errors.UsageError(
-                f"{config.bootstrap} is Apache Kafka or an older DLog, and does not report its listeners; "
+                f"{config.bootstrap} is not a DLog node, and does not report its listeners; "
                 'pass postgres="HOST:PORT" and http="HOST:PORT" to dlog.connect()'
             ) from error
 

@@ -19,7 +19,7 @@ from ._config import Config
 from ._resource import WAKE_INTERVAL_S, Resource, Stream
 from ._result import Row
 from ._sql import Parameters, Session, literal
-from .errors import CannotResumeError, ConflictError, Error, RequestError, UnavailableError, UsageError
+from .errors import CannotResumeError, ConflictError, Error, UnavailableError, UsageError
 
 # The node sends a progress row at least this often, unless a refresh is running.
 _PROGRESS_INTERVAL_S = 5
@@ -128,9 +128,6 @@ class Subscription(Stream[Change]):
             error = psycopg.errors.error_from_result(result)
             if error.sqlstate == "72000":
                 raise CannotResumeError(str(error).strip(), error.sqlstate) from error
-            # Only releases without resume tokens word the error like this.
-            if error.sqlstate == "42601" and " of SUBSCRIBE " in str(error):
-                raise RequestError("the node is too old for subscriptions that resume; upgrade it", "42601") from error
             raise error if error.sqlstate else psycopg.OperationalError(str(error))
         if result is None or result.status != ExecStatus.SINGLE_TUPLE:
             raise UnavailableError("the node ended the subscription")

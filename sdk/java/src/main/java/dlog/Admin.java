@@ -99,7 +99,7 @@ public final class Admin {
                     .get("partition.ranges").value();
             return text.isEmpty() ? null : new Ranges(text);
         } catch (DLogException.Rejected | DLogException.NotFound | DLogException.PermissionDenied error) {
-            return null; // Apache Kafka and older nodes reject the name.
+            return null; // Apache Kafka rejects the name.
         }
     }
 

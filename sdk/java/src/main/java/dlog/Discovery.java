@@ -24,7 +24,7 @@ final class Discovery {
         try {
             return known = client.admin().settings("dlog:listeners", timeout);
         } catch (Rejected | NotFound | PermissionDenied error) {
-            throw new Usage(Config.join(client.config.kafka) + " is Apache Kafka or an older DLog, and does not"
+            throw new Usage(Config.join(client.config.kafka) + " is not a DLog node, and does not"
                     + " report its listeners; call postgres() and http() on the builder");
         }
     }

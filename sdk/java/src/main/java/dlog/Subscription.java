@@ -106,10 +106,7 @@ final class Subscription {
 
     private static DLogException explained(DLogException error) {
         if (error.code().equals("72000")) return new CannotResume(error.getMessage()).with("72000", error.getCause());
-        // Only releases without resume tokens word the error like this.
-        if (!error.code().equals("42601") || !error.getMessage().contains(" of SUBSCRIBE ")) return error;
-        return new Rejected("the node is too old for subscriptions that resume; upgrade it")
-                .with("42601", error.getCause());
+        return error;
     }
 
     private void close() {
