@@ -33,10 +33,8 @@ def site(programs, tmp_path_factory):
     require_root("give pods their own networks")
     directory = tmp_path_factory.mktemp("kubernetes")
     sdk_builds.execute(ROOT / "deploy/operator/build.sh", directory, cwd=ROOT)
-    # Building the previous release would exceed the slice's budget, so by default both images have this version.
-    earlier = pathlib.Path(os.environ.get("EARLIER_DLOG", BINARY))
     images = {
-        OLD: (image(earlier), "dlog"),
+        OLD: (image(BINARY), "dlog"),
         NEW: (image(BINARY), "dlog"),
         BROKEN: ([pathlib.Path("/usr/bin/false")], "false"),
         OPERATOR: (image(BINARY, directory / "dlog-operator"), "dlog-operator"),

@@ -24,7 +24,7 @@ def test_the_commands_of_the_guide_do_what_it_says(site):
     for command, expected in console.steps(page):
         printed = site.shell(command)
         assert console.matches(expected, printed), f"$ {command}\nprinted:\n{printed}\nexpected:\n{expected}"
-        if command.startswith("dlog cluster upgrade"):  # The earlier version may lack discovery.
+        if command.startswith("dlog cluster upgrade"):
             listeners = discover_from_outside(site)
     for name, port in (("postgres", 5432), ("https", 9644)):
         assert listeners[name] == {f"log-{node}.db.example.org:{port}" for node in (1, 2, 3)}

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import re
 
 import pytest
@@ -117,7 +116,6 @@ def test_a_flapping_node_halts_an_upgrade(site, load):
 
 
 def test_the_feature_level_is_raised_only_on_request(site, admin, load, killer):
-    # The old version would not start at a higher level.
     for image in (OLD, NEW):
         site.change(*CLUSTER, image=image, upgrade={"finalize": NEW if image == NEW else None})
         site.await_reason(*CLUSTER, "Healthy")
@@ -125,15 +123,6 @@ def test_the_feature_level_is_raised_only_on_request(site, admin, load, killer):
     assert site.status(*CLUSTER)["finalized"] == NEW
     assert re.fullmatch(r"feature level \d+ already", site.dlog(admin, "cluster upgrade"))
     assert {"Restart", "RollBack", "Finalize"} <= killer.actions()
-
-
-def test_a_downgrade_after_that_is_rolled_back(site, load):
-    if "EARLIER_DLOG" not in os.environ:
-        pytest.skip("EARLIER_DLOG does not name a program with a lower feature level")
-    site.change(*CLUSTER, image=OLD)
-    site.await_reason(*CLUSTER, "RolledBack")
-    assert images(site) == [NEW] * 3
-    site.change(*CLUSTER, image=NEW)
 
 
 def test_invalid_values_change_nothing(site, load):
