@@ -32,6 +32,7 @@ nav:
   - Tutorial:
       - Overview: index.md
       - tutorial.md
+      - tour.md
   - Guides:
       - Run a cluster:
           - install.md
@@ -112,6 +113,7 @@ nav:
       - operations.md
       - kafka-compatibility.md
       - functions.md
+      - performance.md
       - benchmarks.md
       - limitations.md
       - status.md

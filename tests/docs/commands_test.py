@@ -36,9 +36,10 @@ TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")
 
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
-    """README.md and the pages of docs/, in the order in which README.md links them."""
-    linked = re.findall(r"\]\((docs/[^)#]+\.md)", texts["README.md"])
-    return [page for page in dict.fromkeys(["README.md", *linked]) if console.steps(texts[page])]
+    """README.md, the tour, and then the pages in the order in which the tour and the manual's index link them."""
+    linked = re.findall(r"\]\(([\w/-]+\.md)", texts["docs/tour.md"] + texts["docs/index.md"])
+    pages = dict.fromkeys(["README.md", "docs/tour.md", *(f"docs/{name}" for name in linked)])
+    return [page for page in pages if console.steps(texts[page])]
 
 
 FILES = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]
@@ -156,7 +157,11 @@ def test_the_commands_for_federated_topics_do_what_the_page_says(tmp_path):
     assert local.returncode == 0
 
 
-def test_readme_leads_to_every_page_with_commands():
+def test_the_readme_is_short():
+    assert len(TEXTS["README.md"].split()) <= 700
+
+
+def test_the_index_leads_to_every_page_with_commands():
     assert set(PAGES) == {page for page, text in TEXTS.items() if console.steps(text)}
 
 

@@ -9,7 +9,7 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TERMS = ["time travel", "disaster recovery", "RBAC", "mTLS", "high availability", "rolling upgrade"]
 # These pages name every feature, so a match in them does not show that the feature's guide is found.
-OVERVIEWS = {"", "faq", "glossary", "limitations", "plan", "status", "tutorial", "decisions", "formats"}
+OVERVIEWS = {"", "faq", "glossary", "limitations", "plan", "status", "tour", "tutorial", "decisions", "formats"}
 EXTERNAL_RESOURCE = re.compile(r"""<(?:script|link|img)\b[^>]*\b(?:src|href)=["']?(?:https?:)?//""")
 
 
