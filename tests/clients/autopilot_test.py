@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import struct
 import subprocess
 import threading
@@ -24,6 +25,21 @@ def status(node) -> dict:
 
 def decisions(node, action: str, state: str = "started") -> list[dict]:
     return [one for one in status(node)["decisions"] if (one["action"], one["state"]) == (action, state)]
+
+
+def success_count(node, action: str) -> int:
+    """An action that fails has two records: it is recorded before it starts."""
+    states = [one["state"] for one in status(node)["decisions"] if one["action"] == action]
+    return states.count("started") - states.count("failed")
+
+
+def repairs_of_node_4(entries: list[dict]) -> set[str]:
+    """Returns the partitions of `orders` for which a repair is proposed because node 4 is down."""
+    return {
+        one["subject"] for one in entries
+        if (one["action"], one["state"]) == ("replace-replica", "proposed") and one["subject"].startswith("orders ")
+        and re.fullmatch(r"node 4 has been down for \d+ s", one["reason"])
+    }
 
 
 def partitions(node, topic: str) -> list:
@@ -62,8 +78,9 @@ def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
         admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": node.bootstrap})
         single = confluent_kafka.admin.NewTopic("single", 2, replica_assignment=[[1], [4]])
         admin.create_topics([single])["single"].result(PATIENCE_S)
+        affected = {f"orders partition {one.id}" for one in partitions(node, "orders") if 4 in one.replicas}
         cluster.nodes[4].kill()
-        eventually(lambda: "node 4 has been down for" in str(decisions(node, "replace-replica", "proposed")))
+        eventually(lambda: repairs_of_node_4(status(node)["decisions"]), "the proposals", equals=affected)
         eventually(lambda: dlog(node, "topic", "describe", "single").count(" none "), equals=1, ignoring=AssertionError)
         assert "node 4 has been down for" in str(node.console_json("/v1/autopilot")["decisions"])
         assert "`dlog autopilot mode act`" in dlog(node, "autopilot")
@@ -114,12 +131,14 @@ def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tm
 
             with repeating(produce):
                 eventually(lambda: open_count(node, "many"), "two splits", equals=3)
-                hot = eventually(lambda: decisions(node, "none", "blocked"), "the hot key")[0]
+                eventually(lambda: decisions(node, "none", "blocked"), "the hot key")
         assert [each.returncode for each in producers.values()] == [0, 0]
-        assert hot["subject"] == "one partition 0" and "is one key" in hot["reason"]
+        # A lasting problem is recorded again every 360 rounds.
+        problems = {(one["subject"], "is one key" in one["reason"]) for one in decisions(node, "none", "blocked")}
+        assert problems == {("one partition 0", True)}
         dlog(node, "topic", "alter", "many", "-c", "partitions.merge.bytes.per.second=1000")
         eventually(lambda: open_count(node, "many"), "two merges", equals=1)
-        assert decisions(node, "split") and decisions(node, "merge")
+        assert (success_count(node, "split"), success_count(node, "merge")) == (2, 2)
         received = dlog(node, "consume", "many", "--format", "%k:%v\\n").split()
 
         def by_key(lines):
