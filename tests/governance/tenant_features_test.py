@@ -1,12 +1,13 @@
 """Features that derive names or copy state, as the users of a tenant see them (docs/tenants.md)."""
 
 import json
+import subprocess
 
 import dlog
 import psycopg
 import pytest
 from dlog_command import dlog_at
-from node import Node
+from node import BINARY, Node
 from protected_nodes import PASSWORD, AuthenticatingNode, as_owner
 from tenant_clients import FAST_ASSIGNMENT, User, dead_letter, new_tenant, usage_of, value
 from waiting import PATIENCE_S, eventually
@@ -72,9 +73,12 @@ def change_acl(acme: User, verb: str, table: str, **options) -> str:
     return acme.run("acl", verb, "--allow=acme..ann", "--operation=read", f"--topic=acme..{table}", **options)
 
 
+def sites(source: Node, target: Node) -> list[str]:
+    return ["--from", f"unix:{source.data}/dlog.sock", "--to", f"unix:{target.data}/dlog.sock"]
+
+
 def mirror(source: Node, target: Node, *words: str) -> None:
-    sites = ["--from", f"unix:{source.data}/dlog.sock", "--to", f"unix:{target.data}/dlog.sock"]
-    dlog_at(None, "mirror", *(words or ["--once"]), "--users", *sites)
+    dlog_at(None, "mirror", *(words or ["--once"]), "--users", *sites(source, target))
 
 
 @pytest.fixture
@@ -128,6 +132,23 @@ def test_a_mirror_replaces_an_acl_of_a_tenant_at_its_limit(node, acme, target):
     change_acl(acme, "add", "new")
     mirror(node, target)
     assert as_owner(target, "acl", "list") == as_owner(node, "acl", "list")
+
+
+@pytest.mark.full  # The second update comes after a minute.
+def test_a_running_mirror_keeps_updating_users_and_acls(node, acme, target):
+    def state(site: Node) -> tuple[str, bool]:
+        return as_owner(site, "acl", "list"), "acme..bob" in as_owner(site, "user", "list")
+
+    with subprocess.Popen([BINARY, "mirror", "--users", *sites(node, target)]) as running:
+        try:
+            eventually(lambda: "acme" in as_owner(target, "tenant", "list"))
+            eventually(lambda: "acme..old" in as_owner(target, "acl", "list"))
+            change_acl(acme, "delete", "old")
+            change_acl(acme, "add", "new")
+            acme.run("user", "add", "acme..bob", "--password-file", node.password_file)
+            eventually(lambda: state(target), equals=state(node), wait_s=60 + PATIENCE_S, interval_s=1)
+        finally:
+            running.kill()
 
 
 def test_a_restarted_mirror_removes_the_users_of_a_deleted_tenant(node, acme, target):
