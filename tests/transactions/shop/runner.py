@@ -111,11 +111,14 @@ class Shop:
                 begin = time.monotonic()
                 with self.recording_stall(f"during {name}"):
                     self.await_transfer(since=begin)
+            healed = time.monotonic()
             with self.recording_stall(f"after {name}"):
-                self.await_steps(self.foreground, 1, since=time.monotonic(), wait_s=RECOVERY_S)
+                self.await_steps(self.foreground, 1, since=healed, wait_s=RECOVERY_S)
             if self.history.stalls:
                 return
             self.run_calm_period(plan.calm_steps)
+            with self.recording_stall(f"after {name}"):
+                self.await_steps([one for one in self.clients if one.role.follows_faults], 1, since=healed)
 
     def run_calm_period(self, steps: int) -> bool:
         """Returns false if the period does not count, because the machine was so busy that a node seemed dead."""

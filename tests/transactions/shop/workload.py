@@ -52,6 +52,8 @@ class Role:
     pause_s: float = 0.05  # between steps; it divides the CPU among the clients, and no check depends on it
     # The faults wait for foreground clients. A background client only has to complete its steps in the whole run.
     is_background: bool = False
+    # A background client with this flag must also complete a step between each fault and the next.
+    follows_faults: bool = False
 
 
 class Workload:

@@ -12,7 +12,7 @@ from shop.history import History, Source
 from shop.workload import Client, CommandError, Role, Workload
 
 # The Kafka transaction stays open until the statements return. A slow step is repeated after this timeout, while a
-# blocked one never completes, which fails the run.
+# blocked one never completes, which fails the run: one must complete after each fault.
 BLOCKED_AFTER_S = 5
 # A stall of the machine delays all sessions, so a statement was blocked if this many transfers have overtaken it.
 OVERTAKING_TRANSFERS = 20
@@ -27,7 +27,7 @@ class KafkaTransaction(Workload):
         sql.execute("INSERT INTO stock SELECT range, 0 FROM range(16)")
 
     def roles(self):
-        return [Role(self.read_beside_open_transaction, pause_s=3, is_background=True)]
+        return [Role(self.read_beside_open_transaction, pause_s=3, is_background=True, follows_faults=True)]
 
     def read_beside_open_transaction(self, client: Client) -> None:
         producer = confluent_kafka.Producer({
