@@ -1,6 +1,5 @@
 """Every command that README.md and docs/ show is run, and prints what they say."""
 
-import functools
 import os
 import pathlib
 import re
@@ -11,7 +10,7 @@ import pytest
 from certificates import NEW_OPENSSL, Authority
 from node import BINARY, ROOT, Node, NodeCluster, free_port
 from tiering import tier_settings
-from waiting import PATIENCE_S, eventually
+from waiting import eventually
 
 CLUSTER_PAGE = "docs/cluster.md"
 MIRROR_PAGE = "docs/mirror.md"
@@ -24,15 +23,47 @@ EXTERNAL_PAGES = ("docs/external-tables.md", "docs/copy.md")
 PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE, FEDERATION_PAGE, KUBERNETES_PAGE,
                         *EXTERNAL_PAGES)
 
-# These commands can be repeated, and show state that follows an earlier command by a moment: transaction markers, a
-# view's status, new leaders, or files that are written in the background. A reader types too slowly to notice that.
-DELAYED = re.compile(
-    r"dlog (txn (list|describe)|view describe|trigger (list|logs)|topic describe|consume (transfers|citizen_changes))"
-    r"|dlog cluster (status|balance|recover --dry-run)|kcat -C .* -e |curl \S+ \S+/(iceberg|__checkpoints)/"
-    r"|dlog tier (status|recover \S+ --dry-run)|dlog federation (status|prove)"
-)
-# The seconds after which a page ends a subscription. A busy machine may need more for the first rows.
-TIME_LIMIT = re.compile(r"(?:(?<=^timeout )|(?<=--max-time ))\d+")
+# Some commands show the result of background work: transaction markers, elections, refreshes or uploads. A reader
+# types too slowly to overtake it. This maps a page and the start of such a command to a probe that succeeds once the
+# work is done. The command itself runs once, like all others.
+PRECONDITIONS = {
+    "docs/operations.md": {"dlog consume transfers": "dlog txn describe import | grep state=Complete"},
+    "docs/live.md": {
+        "dlog view describe spent": "dlog view describe spent | grep -E 'refresh +merge'",
+        "kcat -C -b 127.0.0.1:9092 -t subscribers_by_mail": "kcat -C -b 127.0.0.1:9092 -t subscribers_by_mail -c 1",
+        "kcat -C -b 127.0.0.1:9092 -t alerts": "kcat -C -b 127.0.0.1:9092 -t alerts -c 2",
+    },
+    "docs/proofs.md": {
+        "curl -s http://127.0.0.1:9644/v1/proofs/__checkpoints/":
+            "curl -sf http://127.0.0.1:9644/v1/proofs/__checkpoints/0/checkpoint",
+    },
+    "docs/dynamic-partitions.md": {"dlog topic describe": "dlog topic describe journeys | grep -E '1,2 +open'"},
+    "docs/cdc.md": {
+        "dlog consume citizen_changes": "dlog consume citizen_changes --isolation read_committed | grep Bergen",
+    },
+    "docs/triggers.md": {
+        "dlog trigger list": "dlog trigger list | grep running",
+        "dlog trigger logs": "dlog trigger logs large | tail -1 | grep running",
+    },
+    "docs/columns.md": {"dlog topic describe": "dlog topic describe clicks | grep 'for 13000'"},
+    "docs/iceberg.md": {
+        "curl -s http://127.0.0.1:9644/iceberg/":
+            "curl -sf http://127.0.0.1:9644/iceberg/v1/namespaces/public/tables/pageviews",
+    },
+    CLUSTER_PAGE: dict.fromkeys(
+        ("dlog topic describe", "dlog cluster balance", "dlog cluster recover"), "dlog cluster status --wait"),
+    TIERS_PAGE: {
+        "dlog tier status": "dlog tier status readings | grep -E '1000 +1000 +0 B .* none'",
+        "dlog tier verify": "dlog tier recover tier --dry-run | grep ' 1000 .* recoverable'",
+    },
+    FEDERATION_PAGE: {
+        "dlog federation status": "dlog federation status trades -b 127.0.0.1:9702"
+                                  " | grep -zE 'voting.*end offset +1.* a +1 +yes'",
+        "dlog federation prove": "dlog federation status trades -b 127.0.0.1:9704 | grep -E 'end offset +[1-9]'",
+    },
+}
+# A page ends a subscription after some seconds. The test ends it when the rows have arrived.
+TIME_LIMIT = re.compile(r"^timeout \d+ |--max-time \d+ ")
 
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
@@ -59,22 +90,24 @@ class Reader:
 
     def follow(self, page: str, part: slice = slice(None)) -> None:
         for command, expected in console.steps(TEXTS[page])[part]:
-            for default, own in self.addresses.items():
-                command, expected = command.replace(default, own), expected.replace(default, own)
-            printed = self.output_of(command, expected)
+            for start, probe in PRECONDITIONS.get(page, {}).items():
+                if command.startswith(start):
+                    self.await_success(self.with_real_addresses(probe))
+            command, expected = self.with_real_addresses(command), self.with_real_addresses(expected)
+            if TIME_LIMIT.search(command):
+                printed = console.run_until(expected, TIME_LIMIT.sub("", command), self.folder, self.environment)
+            else:
+                printed = console.run(command, self.folder, self.environment)
             assert console.matches(expected, printed), f"$ {command}\nsaid:\n{printed}\nand not:\n{expected}"
 
-    def output_of(self, command: str, expected: str) -> str:
-        run = functools.partial(console.run, folder=self.folder, environment=self.environment)
-        is_expected = functools.partial(console.matches, expected)
-        if DELAYED.match(command):
-            what = f"`{command}` prints {expected!r}"
-            return eventually(lambda: run(command), what, until=is_expected, ignoring=AssertionError, interval_s=0.2)
-        printed = run(command)
-        while not is_expected(printed) and (limit := TIME_LIMIT.search(command)) and int(limit[0]) < PATIENCE_S / 4:
-            command = TIME_LIMIT.sub(str(2 * int(limit[0])), command)
-            printed = run(command)
-        return printed
+    def with_real_addresses(self, text: str) -> str:
+        for default, own in self.addresses.items():
+            text = text.replace(default, own)
+        return text
+
+    def await_success(self, probe: str) -> None:
+        eventually(lambda: console.run(probe, self.folder, self.environment), f"`{probe}` succeeds",
+                   until=lambda _: True, ignoring=AssertionError, interval_s=0.2)
 
 
 @pytest.fixture(scope="module")
@@ -157,6 +190,12 @@ def test_the_commands_for_federated_topics_do_what_the_page_says(tmp_path):
     assert local.returncode == 0
 
 
+def test_each_precondition_belongs_to_a_command():
+    for page, probes in PRECONDITIONS.items():
+        for start in probes:
+            assert any(command.startswith(start) for command, _ in console.steps(TEXTS[page])), (page, start)
+
+
 def test_the_readme_is_short():
     assert len(TEXTS["README.md"].split()) <= 700
 
@@ -201,6 +240,10 @@ def test_a_command_that_prints_something_else_is_noticed():
     assert console.matches("one\ntw...", "one\ntwo\n")
     assert not console.matches("one\ntw...", "one\nthree\n")
     assert not console.matches("one", "one\ntwo\n")
+
+
+def test_an_endless_command_is_ended_when_it_has_printed_enough(tmp_path):
+    assert console.run_until("1\n2", "seq 2; sleep infinity | cat", tmp_path, dict(os.environ)) == "1\n2\n"
 
 
 def test_a_command_that_fails_is_noticed(tmp_path):

@@ -8,8 +8,10 @@ A block that follows a line `<!-- not run: REASON -->` is left alone. A block of
 `<!-- file: NAME -->` is written to that file.
 """
 
+import os
 import pathlib
 import re
+import signal
 import subprocess
 
 from waiting import PATIENCE_S
@@ -53,3 +55,18 @@ def run(command: str, folder: pathlib.Path, environment: dict[str, str]) -> str:
     if ran.returncode:
         raise AssertionError(f"`{command}` ended with {ran.returncode}:\n{ran.stdout}")
     return ran.stdout
+
+
+def run_until(expected: str, command: str, folder: pathlib.Path, environment: dict[str, str]) -> str:
+    """Runs an endless command until its output matches, or for PATIENCE_S, and returns the output."""
+    printed = ""
+    with subprocess.Popen(
+        ["timeout", str(PATIENCE_S), "bash", "-c", command], cwd=folder, env=environment, stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True,
+    ) as process:
+        try:
+            while not matches(expected, printed) and (line := process.stdout.readline()):
+                printed += line
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+    return printed
