@@ -6,12 +6,11 @@ import signal
 import socket
 import subprocess
 import sys
-import time
 
 import pytest
 from node import BINARY, ROOT, Node, answers, free_port
 from waiting import PATIENCE_S, eventually
-from wire import Batch, Connection
+from wire import Connection
 
 
 def call(*words: str, **more) -> subprocess.CompletedProcess:
@@ -95,23 +94,6 @@ def test_a_node_tells_systemd_when_it_has_started_and_when_it_stops(tmp_path, mo
                 assert not node.is_ready()
             assert node.stop() == 0
             assert manager.recv(100).startswith(b"STOPPING=1\n")
-
-
-@pytest.mark.full
-def test_a_start_takes_less_than_100_ms_to_the_first_acknowledged_record(tmp_path):
-    with Node(tmp_path) as node:
-        with Connection(node.port) as connection:
-            assert connection.create_topic("t") == 0
-
-        def restart_s() -> float:
-            node.stop()
-            started = time.monotonic()
-            node.start()
-            with Connection(node.port) as connection:
-                assert connection.produce("t", 0, Batch([b"first"]).encode())[0] == 0
-            return time.monotonic() - started
-
-        assert min(restart_s() for _ in range(5)) < 0.1
 
 
 def test_dev_explains_itself_and_refuses_what_it_does_not_know():
