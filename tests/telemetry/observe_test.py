@@ -2,7 +2,6 @@
 
 import base64
 import re
-import time
 import urllib.error
 import urllib.request
 
@@ -149,24 +148,8 @@ def test_a_node_writes_its_metrics_lines_and_spans_and_then_rests(tmp_path):
         assert telemetry() == before
 
         assert dlog(node, "prove", "dlog_traces:0@0")
-
-        def restart(settings: dict[str, str]) -> float:
-            """Returns the seconds that the stop took."""
-            began = time.monotonic()
-            assert node.stop() == 0
-            stop_s, node.settings = time.monotonic() - began, settings
-            node.start()
-            return stop_s
-
-        def last_words() -> tuple[list[tuple], int]:
-            last_start = "SELECT max(timestamp) FROM dlog_logs WHERE message = 'ready'"
-            return rows(node, records), count(f"dlog_logs WHERE message = 'stopping' AND timestamp > ({last_start})")
-
-        # A stopping node gives up on its last telemetry after a second, so only a slower stop may lose it.
-        observing, expected = node.settings, ([(None, True)], 1)
-        for repeats_left in (2, 1, 0):
-            if restart({}) < 1 or last_words() == expected or not repeats_left:
-                break
-            restart(observing)
-            eventually(lambda: rows(node, records), "a new sample", equals=[(0, None)])
-        assert last_words() == expected, "a node that stops ends its series"
+        assert node.stop() == 0
+        node.settings = {}
+        node.start()
+        assert rows(node, records) == [(None, True)], "a node that stops ends its series"
+        assert count("dlog_logs WHERE message = 'stopping'") == 1
