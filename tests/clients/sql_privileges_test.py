@@ -186,9 +186,8 @@ def test_a_rule_that_denies_ends_only_the_sessions_that_it_takes_something_from(
         guarded.dlog("acl", "add", "--deny", "di", "--operation", "delete", "--topic", "news")
         assert session.execute("SELECT 1").fetchone() == (1,)
         guarded.dlog("acl", "add", "--deny", "di", "--operation", "read", "--topic", "news.private")
-        # The node recalls a handed-off socket asynchronously.
         with pytest.raises(psycopg.OperationalError, match="has lost a privilege"):
-            eventually(lambda: session.execute("SELECT 1") is None, "the session ends")
+            session.execute("SELECT 1")
 
 
 def test_other_users_of_the_machine_cannot_read_the_files_of_tables(guarded):
