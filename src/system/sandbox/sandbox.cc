@@ -44,10 +44,9 @@ constexpr int kCalls[] = {
     SYS_epoll_ctl, SYS_epoll_wait, SYS_eventfd2};
 
 /// System calls that take paths, which Landlock restricts.
-constexpr int kFileCalls[] = {SYS_openat,   SYS_newfstatat, SYS_statx,      SYS_getcwd,
-                              SYS_readlink, SYS_access,     SYS_faccessat2, SYS_unlink,
-                              SYS_unlinkat, SYS_rename,     SYS_mkdir,      SYS_mkdirat,
-                              SYS_rmdir,    SYS_stat,       SYS_lstat,      SYS_statfs};
+constexpr int kFileCalls[] = {SYS_newfstatat, SYS_statx,  SYS_getcwd,   SYS_readlink, SYS_access,
+                              SYS_faccessat2, SYS_unlink, SYS_unlinkat, SYS_rename,   SYS_mkdir,
+                              SYS_mkdirat,    SYS_rmdir,  SYS_stat,     SYS_lstat,    SYS_statfs};
 
 using Rules = std::vector<sock_filter>;
 
@@ -89,6 +88,15 @@ void decide_if(Rules& rules, int call, const Condition& condition, std::uint32_t
 
 void allow_if(Rules& rules, int call, const Condition& condition) {
     decide_if(rules, call, condition, SECCOMP_RET_ALLOW);
+}
+
+/// Before Linux 6.2, Landlock checks only the access mode. So it would let O_TRUNC pass with
+/// O_RDONLY on a readable file, and with mode 3, which neither reads nor writes, on any file.
+void allow_open(Rules& rules) {
+    for (const std::uint64_t mode : {O_WRONLY, O_RDWR}) {
+        allow_if(rules, SYS_openat, {.argument = 2, .bits = O_ACCMODE, .value = mode});
+    }
+    allow_if(rules, SYS_openat, {.argument = 2, .bits = O_ACCMODE | O_TRUNC, .value = O_RDONLY});
 }
 
 /// Makes stderr append-only, because it is the node's log or terminal.
@@ -215,7 +223,10 @@ bool limit_calls(Files files) {
     };
     guard_standard_error(rules);
     allow(rules, kCalls);
-    if (files == Files::kAllowed) allow(rules, kFileCalls);
+    if (files == Files::kAllowed) {
+        allow(rules, kFileCalls);
+        allow_open(rules);
+    }
     allow_in_part(rules);
     rules.push_back(BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM));
     const sock_fprog program{.len = static_cast<unsigned short>(rules.size()),

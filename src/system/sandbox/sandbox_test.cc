@@ -117,6 +117,24 @@ TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
     ::close(sockets[1]);
 }
 
+TEST_CASE("only an access mode that writes can truncate, whatever Landlock supports") {
+    const Directory dir;
+    const std::string path = dir.path + "/file";
+    for (const int mode : {O_RDONLY, O_WRONLY, O_RDWR, O_ACCMODE}) {
+        for (const int truncation : {0, O_TRUNC}) {
+            CAPTURE((mode | truncation));
+            std::ofstream(path) << "x";
+            const int error = run_apart(0, [&] {
+                if (!limit_calls(Files::kAllowed)) return 102;
+                return ::open(path.c_str(), mode | truncation) < 0 ? errno : 0;
+            });
+            const bool writes = mode == O_WRONLY || mode == O_RDWR;
+            CHECK(error == (writes || (mode | truncation) == O_RDONLY ? 0 : EPERM));
+            CHECK((std::ifstream(path).get() == 'x') == (!writes || truncation == 0));
+        }
+    }
+}
+
 TEST_CASE("the sandbox leaves its folder, threads' memory, and no more than its share") {
     const Directory dir;
     const int result = run_apart(kNobody, [&] {
