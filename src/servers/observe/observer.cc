@@ -22,6 +22,9 @@ using telemetry::Rows;
 using telemetry::Table;
 
 constexpr Duration kEventsInterval = seconds(1);
+/// How long a stopping node waits for its last telemetry to be written. Without peers, only a slow
+/// disk can delay that. In a cluster, the leaders may have stopped already.
+constexpr Duration kFinishAloneMax = seconds(30);
 constexpr Duration kFinishMax = seconds(1);
 
 /// Prometheus adds the `up` series to every scrape target.
@@ -81,7 +84,8 @@ Task<void> Observer::run(Observer* self, Loop loop) {
 Task<void> Observer::finish() {
     finishing_.raise();
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kFinishMax;
+    const Instant deadline =
+        clock.now() + (core_.shared.cluster == nullptr ? kFinishAloneMax : kFinishMax);
     while (loops_.held() > 0 && clock.now() < deadline) {
         (void)co_await loops_.left().wait_until(clock, deadline);
     }
