@@ -21,6 +21,16 @@ bool contains(const std::vector<std::string>& names, std::string_view name) {
     return std::ranges::find(names, name) != names.end();
 }
 
+/// A page cannot change this header without a preflight request, which has an origin.
+bool is_browser(const http::RequestHead& head) {
+    const std::string* const agent = head.header("user-agent");
+    return agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/");
+}
+
+std::string_view origin_of(std::string_view url) {
+    const std::size_t mark = url.find(kMarkOfScheme);
+    return mark == url.npos ? url : url.substr(0, url.find('/', mark + kMarkOfScheme.size()));
+}
 }  // namespace
 
 std::optional<std::string> host_of(std::string_view authority) {
@@ -75,6 +85,14 @@ std::optional<std::string> Site::reject(const http::RequestHead& head) const {
     }
     const std::string* const origin = head.header("origin");
     const std::string* const relation = head.header("sec-fetch-site");
+    // A browser sends neither header with a GET to a URL that it does not trust, such as
+    // http://0.0.0.0. Another site's page can hide its referrer too, but cannot forge one.
+    if (origin == nullptr && relation == nullptr && is_browser(head)) {
+        const std::string* const referrer = head.header("referer");
+        if (referrer != nullptr && has_page(origin_of(*referrer), host)) return std::nullopt;
+        return "Cross-origin requests are not allowed, and the browser does not say which page "
+               "sent this one. Use HTTPS, localhost, the console, or a client such as curl.";
+    }
     const bool is_own_page = (origin == nullptr || has_page(*origin, host)) &&
                              (relation == nullptr || *relation == "same-origin" ||
                               *relation == "none");  // typed by the user

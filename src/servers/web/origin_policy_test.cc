@@ -64,5 +64,27 @@ TEST_CASE("pages of other sites do not, also those of other ports of the same ma
     }
 }
 
+TEST_CASE("a browser must show that a request comes from the node's own page") {
+    for (const std::string host : {"0.0.0.0:9644", "[::ffff:7f00:1]:9644", "10.0.0.7", "box"}) {
+        CAPTURE(host);
+        const auto passes = [&](const std::string& name, const std::string& value) {
+            return is_let_in({{"host", host}, {"user-agent", "Mozilla/5.0 (X11)"}, {name, value}});
+        };
+        CHECK(passes("origin", "http://" + host));
+        CHECK(passes("sec-fetch-site", "same-origin"));
+        CHECK(passes("referer", "http://" + host + "/index.html?a=b"));
+        CHECK(passes("referer", "https://db.example.org/"));
+        CHECK_FALSE(passes("accept", "*/*"));
+        for (const std::string& referrer :
+             {std::string(), host, "http://evil.example/http://" + host,
+              "http://" + host + ".evil.example/", "http://" + host + "@evil.example/"}) {
+            CHECK_FALSE_MESSAGE(passes("referer", referrer), referrer);
+        }
+        for (const char* const agent : {"curl/8.5.0", "Mozilla/5.0 (Linux) PowerShell/7.4.1"}) {
+            CHECK(is_let_in({{"host", host}, {"user-agent", agent}}));
+        }
+    }
+}
+
 }  // namespace
 }  // namespace dlog::web
