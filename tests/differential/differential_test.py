@@ -12,7 +12,6 @@ import psycopg
 import pytest
 from case import PARTS, Case, Difference
 from draw import Draw, shrink
-from node import Node
 from postgresql import PostgreSql
 from systems import Postgres, System, Tables, Topics
 from tables import TYPES
@@ -23,16 +22,6 @@ QUERIES = 8  # for each seed
 SHRINK_S = 20
 
 prefixes = (f"d{number}" for number in itertools.count())
-
-
-@pytest.fixture(scope="module")
-def topics(tmp_path_factory):
-    """A connection to a node."""
-    with Node(tmp_path_factory.mktemp("node")) as node:
-        address = f"host=127.0.0.1 port={node.postgres_port} user=ann dbname=dlog"
-        with psycopg.connect(address, autocommit=True) as connection:
-            connection.execute("SET TimeZone = 'UTC'")
-            yield connection
 
 
 @pytest.fixture(scope="module")

@@ -373,7 +373,9 @@ class DuckEngine : public contract::Engine {
         set("late_materialization_max_rows", duckdb::Value::UBIGINT(0));
         // common_subplan merges subplans that differ, up to DuckDB 1.5.5 (duckdb #25819).
         // sum_rewriter assumes that every sum of integers is a HUGEINT.
-        set("disabled_optimizers", "common_subplan,sum_rewriter");
+        // deliminator changes the result of a subquery with two correlated inequalities (duckdb
+        // #22267).
+        set("disabled_optimizers", "common_subplan,deliminator,sum_rewriter");
         // Otherwise error messages could suggest catalog entries that the session may not see.
         set("catalog_error_max_schemas", duckdb::Value::UBIGINT(0));
         set("autoinstall_known_extensions", duckdb::Value::BOOLEAN(false));

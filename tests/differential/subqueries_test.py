@@ -1,0 +1,42 @@
+"""Every form of subquery, correlated by every pair of comparisons, gives the rows that SQLite gives."""
+
+import itertools
+import random
+import sqlite3
+
+import pytest
+
+OPERATORS = ("=", "<>", "<", "<=", ">", ">=", "IS DISTINCT FROM", "IS NOT DISTINCT FROM")
+FORMS = (
+    "EXISTS (SELECT 1 {})",
+    "NOT EXISTS (SELECT 1 {})",
+    "o.c = 0 OR EXISTS (SELECT 1 {})",
+    "o.c IN (SELECT i.c {})",
+    "o.c NOT IN (SELECT i.c {})",
+    "o.c < (SELECT count(*) {})",
+    "o.c < (SELECT max(i.c) {})",
+)
+
+
+@pytest.fixture(scope="module")
+def sqlite(topics):
+    """Both systems get the same rows, with duplicates and NULLs."""
+    draw = random.Random(1)
+    rows = [f"({key}, {', '.join(draw.choices(('NULL', *'01234'), k=3))})" for key in range(16)]
+    connection = sqlite3.connect(":memory:")
+    for system in (connection, topics):
+        system.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT, b INT, c INT)")
+        system.execute(f"INSERT INTO t VALUES {', '.join(rows)}")
+    yield connection
+    connection.close()
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_correlated_subqueries_select_the_same_rows(topics, sqlite, form):
+    wrong = []
+    for first, second in itertools.product(OPERATORS, repeat=2):
+        condition = form.format(f"FROM t i WHERE (i.a {first} o.a) AND (i.b {second} o.b)")
+        query = f"SELECT id FROM t o WHERE {condition} ORDER BY id"
+        if topics.execute(query).fetchall() != sqlite.execute(query).fetchall():
+            wrong.append(query)
+    assert wrong == []
