@@ -76,7 +76,8 @@ install_packages() { # NAME...; the package lists may be stale or missing, so th
 # Prints the -dev packages that the set-up of ./test would upgrade. If that happened after the first build, ./test would
 # compile the whole program again.
 header_upgrades_for_tests() {
-    apt_get --simulate install $(missing_packages test) | awk '$1 == "Inst" && $2 ~ /-dev$/ && $3 ~ /^\[/ { print $2 }'
+    apt_get --simulate install $(missing_packages test sanitize) |
+        awk '$1 == "Inst" && $2 ~ /-dev$/ && $3 ~ /^\[/ { print $2 }'
 }
 
 # A service that a package starts must not inherit the set-up's lock.

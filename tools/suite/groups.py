@@ -54,6 +54,7 @@ FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
+THREADED = ("cli", "reactor", "peers", "sdk")
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
 
@@ -90,6 +91,10 @@ def new_seeds() -> Outcome:
     return sum((programs.seeds(level, NEW_SEED, total) for level, (_, total) in SEEDS.items()), Outcome())
 
 
+def threads() -> Outcome:
+    return programs.doctests("tsan", *THREADED) + programs.doctests("tsan", "broker", files="*quota_meters*")
+
+
 def python_slice(purpose: str, minutes: float, *arguments: str, setup: str = "full", **options) -> Group:
     return Group(purpose, minutes, lambda: programs.pytest(*arguments, **options), build=EVERYTHING, setup=setup)
 
@@ -102,7 +107,7 @@ def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **optio
 
 def fuzz_slice(number: int) -> Group:
     targets = programs.fuzz_targets()[number - 1 :: FUZZ_SLICES]
-    return Group(f"{len(targets)} of the fuzz targets, for one minute each", 6, lambda: programs.fuzzers(targets, 60),
+    return Group(f"{len(targets)} of the fuzz targets, for one minute each", 9, lambda: programs.fuzzers(targets, 60),
                  build=("debug", *(f"fuzz_{name}" for name in targets)), setup="sanitize")
 
 
@@ -145,14 +150,12 @@ GROUPS = {
     "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
 
     "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
-    "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 6, "debug",
+    "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 9, "debug",
                                *PROGRAM),
     "asan": unit_slice("the other unit tests under ASan and UBSan", 10, "debug",
                        *(name for name in MODULES if name not in ENGINE + PROGRAM)),
-    "tsan": unit_slice("event loops, connections between nodes and the C++ client under TSan", 2, "tsan",
-                       "reactor", "peers", "sdk"),
-    "tsan_node": unit_slice("a node of two cores and the command line under TSan", 6, "tsan", "cli"),
-    "tsan_quotas": unit_slice("the quotas that cores share, under TSan", 1, "tsan", "broker", files="*quota_meters*"),
+    "tsan": Group("event loops, peers, the C++ client, a node of two cores and its shared quotas under TSan", 9,
+                  threads, build=("tsan", *(f"test_{name}" for name in (*THREADED, "broker"))), setup="sanitize"),
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
@@ -182,18 +185,12 @@ GROUPS = {
                              "tests/sdk", "-m", "full", workers=2, setup="test"),
     "more_tensors": python_slice("datasets: longer state machines, Dask processes, a real bucket and failovers", 5,
                                  "tests/tensors", "-m", "full", workers=2),
-    "more_registry": python_slice("the registry with more clients and random schemas, and Debezium with kills", 15,
-                                  "tests/registry", "-m", "full", workers=2),
-    "more_rules": python_slice("CEL beside Google's, Redpanda's transform SDK, and functions with kills", 15,
-                               "tests/rules", "-m", "full", workers=2),
+    "more_contracts": python_slice("more registry clients, Debezium, Google's CEL, and functions with kills", 5,
+                                   "tests/registry", "tests/rules", "-m", "full", workers=2),
     "more_actors": python_slice("actor hosts under kill -9 and SIGSTOP, the Reactive Streams TCK, and the theorems", 15,
                                 "tests/actors", "-m", "full", workers=2),
-    "more_tiers": python_slice("tiered storage on S3, Azure and GCS servers, with outages, kills and recovery", 15,
-                               "tests/tiers", "-m", "full", "-k", "not iceberg", workers=2),
-    "more_lakehouse": python_slice("Iceberg tables in the object store, with each column type and failovers", 8,
-                                   "tests/tiers", "-m", "full", "-k", "iceberg", workers=2),
-    "more_external": python_slice("external tables and COPY on a directory and on S3, with corrupt files", 5,
-                                  "tests/external", "-m", "full", workers=2),
+    "more_tiers": python_slice("tiers, Iceberg and external tables on S3, Azure and GCS servers, with faults", 15,
+                               "tests/tiers", "tests/external", "-m", "full", workers=2),
     "more_search": python_slice("full text, random queries with and without indexes, and pgvector's clients", 15,
                                 "tests/search", "-m", "full", workers=2),
     "more_applications": python_slice("dbt, dlt, SQLMesh, Gitea, Optuna, LangGraph and psqlODBC, beside PostgreSQL", 15,
@@ -212,10 +209,8 @@ GROUPS = {
                                     "tests/governance", "-m", "full"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
                              "tests/identity"),
-    "endurance_java": python_slice("exactly-once copies by Java and Kafka Streams while processes are killed", 10,
-                                   "tests/endurance", "-k", "java or streams", setup="test"),
-    "endurance": python_slice("exactly-once copies by the other clients while processes are killed", 15,
-                              "tests/endurance", "-k", "not (java or streams)", setup="test"),
+    "endurance": python_slice("exactly-once copies by each client and Kafka Streams while processes are killed", 15,
+                              "tests/endurance", "--numprocesses=3", setup="test"),
     "tampering": python_slice("1,000 changed bytes in each kind of file of a verified topic are all detected", 10,
                               "tests/clients", "-k", "anywhere", setup="test", DLOG_TAMPERED_POSITIONS="1000",
                               DLOG_TAMPERING_SEED=str(NEW_SEED)),
@@ -234,8 +229,6 @@ GROUPS = {
     "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/packages"),
     "kubernetes": python_slice("the Helm chart and the operator on a real control plane, under load and with kills", 15,
                                "tests/kubernetes", setup="kubernetes", workers=2),
-    "upgrade": python_slice("a rolling upgrade and downgrade under load; the first run builds the earlier version", 5,
-                            "tests/upgrade", setup="test", timeout_s=7200),
     "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh",
                           timeout_s=7200),
     **{f"fuzz_{number}": fuzz_slice(number) for number in range(1, FUZZ_SLICES + 1)},

@@ -6,7 +6,8 @@ import pathlib
 HEAD = """# Results of `./test --full`
 
 `./test` rewrites a slice's row whenever it runs that slice; commit the change. Minutes do not include builds. A commit
-with `+` had uncommitted changes. clang-tidy checks the files that have changed since its slice last passed.
+with `+` had uncommitted changes. A result ends with the reasons for which tests were skipped. clang-tidy checks the
+files that have changed since its slice last passed.
 
 | slice | last run (UTC) | commit | result | minutes | last passed at |
 | --- | --- | --- | --- | --- | --- |

@@ -211,26 +211,6 @@ def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, python: s
     return outcome
 
 
-# A timeout may be the machine's fault. Any other failure may be a wrong result or a crash, and in the other directories
-# even a timeout may be lost data: a second attempt must never hide those.
-REPEATABLE = re.compile(r"((?:scripts|clients|console|telemetry|docs)/\S+::.*?) - "
-                        r'(?:failed on setup with ")?[\w.]*Timeout\w*:')
-
-
-def repeat_timeouts(first: Outcome) -> Outcome:
-    """Repeats each end-to-end test that REPEATABLE allows once, alone. It is reported as flaky if it passes then."""
-    if len(first.failures) > 3:  # So many do not fail by chance.
-        return first
-    outcome = Outcome(first.passed, skips=first.skips)
-    for failure in first.failures:
-        match = REPEATABLE.match(failure)
-        if match and pytest(f"tests/{match[1]}") == Outcome(1):
-            outcome += Outcome(1, flaky=[failure])
-        else:
-            outcome.failures.append(failure)
-    return outcome
-
-
 SEEDS = re.compile(r"^level (\w+): (\d+) seeds, (\d+) failed", re.MULTILINE)
 
 

@@ -26,7 +26,7 @@ EXAMPLES = """examples:
 
 The public conformance suites run from the directory DLOG_SUITES, and are skipped without it (CONTRIBUTING.md)."""
 
-TEST_DATA_MB = 1024  # what the nodes of one group write
+TEST_DATA_MB = 2560  # what the nodes of one group write
 
 
 def names_of(*tiers: Tier) -> list[str]:
@@ -49,7 +49,9 @@ def record(name: str, commit: str, outcome: Outcome, minutes: float) -> None:
     has_passed = not (outcome.failures or outcome.skips or commit.endswith("+"))
     passed_commit = commit if has_passed else runs[name].passed_commit
     now = f"{datetime.datetime.now(datetime.UTC):%Y-%m-%d %H:%M}"
-    history.write(HISTORY, runs | {name: history.Run(now, commit, str(outcome), f"{minutes:.1f}", passed_commit)})
+    reasons = sorted({skip.rpartition(" - ")[2].partition("\n")[0].replace("|", "/") for skip in outcome.skips})
+    result = "; ".join([str(outcome), *reasons])
+    history.write(HISTORY, runs | {name: history.Run(now, commit, result, f"{minutes:.1f}", passed_commit)})
 
 
 def stalest(runs: dict[str, history.Run], minutes_left: Callable[[], float]) -> Iterator[str]:
@@ -70,7 +72,7 @@ def disk_shortage() -> str:
     return f"the tests need {needed_mb} MB in {directory}, and {free_mb} MB are free: free space, or set TMPDIR"
 
 
-def run_group(name: str, is_ci: bool) -> Outcome:
+def run_group(name: str) -> Outcome:
     group, commit = GROUPS[name], current_commit()
     print(f"== {name}: {group.purpose}")
     programs.begin_log(name)
@@ -89,8 +91,6 @@ def run_group(name: str, is_ci: bool) -> Outcome:
     if outcome == Outcome():
         outcome.failures.append(f"{name}: no test ran")
     minutes = (time.monotonic() - started) / 60
-    if is_ci and name == "e2e":
-        outcome = programs.repeat_timeouts(outcome)
     if group.tier == Tier.FULL:
         record(name, commit, outcome, minutes)
     excess = ": OVER ITS BUDGET" if minutes > group.minutes else ""
@@ -143,9 +143,9 @@ def main(arguments: list[str]) -> int:
         names = stalest(last_runs(), lambda: (options.minutes or float("inf")) - minutes())
     else:
         names = names_of(Tier.DEFAULT, Tier.CI) if options.ci else names_of(Tier.DEFAULT)
-    total = sum((run_group(name, options.ci) for name in names), Outcome())
+    total = sum((run_group(name) for name in names), Outcome())
 
-    for label, lines in (("SKIPPED", total.skips), ("FLAKY", total.flaky), ("FAILED", total.failures)):
+    for label, lines in (("SKIPPED", total.skips), ("FAILED", total.failures)):
         for line in lines:
             print(label, line)
     if any(line.startswith("test_") for line in total.skips) and not os.environ.get("DLOG_SUITES"):

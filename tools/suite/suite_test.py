@@ -37,7 +37,7 @@ def test_doctest_cases_are_counted_by_what_ran_now(tmp_path):
     assert str(programs.doctest(program, "--source-file=*absent*")) == "0 passed, 1 failed, 0 skipped"
 
 
-def test_only_a_timeout_is_repeated_and_then_named_as_flaky(tmp_path, monkeypatch):
+def test_pytest_cases_are_counted_and_the_reason_for_a_skip_is_recorded(tmp_path, monkeypatch):
     monkeypatch.setattr(programs, "ROOT", tmp_path)
     (tmp_path / "tests/clients").mkdir(parents=True)
     (tmp_path / "tests/pytest.ini").touch()
@@ -45,15 +45,13 @@ def test_only_a_timeout_is_repeated_and_then_named_as_flaky(tmp_path, monkeypatc
         "import os, pytest\n"
         "def test_passes(): pass\n"
         "def test_skips(): pytest.skip('needs root')\n"
-        "def test_wrong_once(): assert 'FIRST' not in os.environ\n"
-        "def test_late_once():\n    if 'FIRST' in os.environ: raise TimeoutError('late')\n"
+        "def test_is_late(): raise TimeoutError('late')\n"
     )
-    first = programs.pytest("tests/clients", FIRST="1")
-    assert str(first) == "1 passed, 2 failed, 1 skipped"
-    second = programs.repeat_timeouts(first)
-    assert str(second) == "2 passed, 1 failed, 1 skipped"
-    assert second.flaky == ["clients/some_test.py::test_late_once - TimeoutError: late"]
-    assert not programs.REPEATABLE.match("faults/kill_test.py::test_nothing_is_lost - TimeoutError: late")
+    outcome = programs.pytest("tests/clients")
+    assert outcome.failures == ["clients/some_test.py::test_is_late - TimeoutError: late"]
+    suite.GROUPS["some"] = Group("", 1, Outcome)
+    suite.record("some", "a", outcome, 1)
+    assert history.read(suite.HISTORY)["some"].result == "1 passed, 1 failed, 1 skipped; needs root"
 
 
 def test_pytest_fails_if_it_selects_no_test(tmp_path):
