@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/parse_number.h"
 #include "base/result.h"
@@ -13,7 +14,6 @@ namespace {
 
 constexpr std::string_view kPartitionManifestMagic = "DLTL";
 constexpr std::string_view kTopicManifestMagic = "DLTT";
-constexpr std::int64_t kManifestFormat = 1;
 constexpr std::size_t kManifestSettingsMax = 10'000;
 
 proof::Hash manifest_checksum(std::string_view name, ByteView contents) {
@@ -25,7 +25,7 @@ proof::Hash manifest_checksum(std::string_view name, ByteView contents) {
 
 std::string begin_manifest(std::string_view magic, Timestamp written) {
     std::string out(magic);
-    FieldWriter(out).number(kManifestFormat);
+    FieldWriter(out).number(kFormatVersion);
     FieldWriter(out).timestamp(written);
     return out;
 }
@@ -45,7 +45,7 @@ storage::Result<Timestamp> open_manifest(std::string_view name, std::string_view
     fields.require(FieldReader(checksum).hash() == manifest_checksum(name, in),
                    storage::Error::kBadChecksum);
     fields.require(as_text(fields.bytes(magic.size())) == magic, storage::Error::kBadMagic);
-    fields.require(fields.number() == kManifestFormat, storage::Error::kBadVersion);
+    fields.require(fields.number() == kFormatVersion, storage::Error::kBadVersion);
     const Timestamp written = fields.timestamp();
     DLOG_TRY(fields.result());
     return written;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "base/format_version.h"
 #include "tier/list_machine.h"
 #include "tier/manifest.h"
 
@@ -13,9 +14,10 @@ using namespace dlog::tier;
 
 namespace {
 
-/// `header` is the magic number, the version and the time of writing. The object's name is empty.
-std::string with_checksum(std::string header, ByteView body) {
-    const std::string object = header + std::string(8, '\0') + std::string(as_text(body));
+/// Adds the version, the time of writing and the checksum. The object's name is empty.
+std::string with_checksum(const std::string& magic, ByteView body) {
+    const std::string object =
+        magic + char{kFormatVersion} + std::string(8, '\0') + std::string(as_text(body));
     return object + std::string(as_text(proof::blake3(as_bytes(object))));
 }
 
@@ -24,10 +26,10 @@ std::string with_checksum(std::string header, ByteView body) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     ByteView in(data, size);
     (void)parse_manifest_name("", as_text(in));
-    if (const auto topic = decode_topic_manifest("", as_bytes(with_checksum("DLTT\1", in)))) {
+    if (const auto topic = decode_topic_manifest("", as_bytes(with_checksum("DLTT", in)))) {
         DLOG_ASSERT(decode_topic_manifest("", as_bytes(encode_manifest("", *topic))) == topic);
     }
-    if (const auto one = decode_partition_manifest("", as_bytes(with_checksum("DLTL\1", in)))) {
+    if (const auto one = decode_partition_manifest("", as_bytes(with_checksum("DLTL", in)))) {
         DLOG_ASSERT(decode_partition_manifest("", as_bytes(encode_manifest("", *one))) == one);
     }
     const std::string contents = "DLTP\1" + std::string(as_text(in));

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/format_version.h"
 #include "base/hex.h"
 #include "base/result.h"
 #include "storage/record_count.h"
@@ -14,7 +13,7 @@
 namespace dlog::tier {
 namespace {
 
-constexpr std::int64_t kListVersion = kFormatVersion;
+constexpr std::int64_t kListVersion = 1;
 constexpr std::string_view kPageMagic = "DLTP";
 /// These keep sums over a whole list, and increments, far from overflow.
 constexpr std::int64_t kPageLogBytesMax = std::int64_t{1} << 50;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/format_version.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 
@@ -21,7 +22,7 @@ objects::Error invalid_object(const objects::Store& store, const std::string& na
             .text = "cannot read " + name + " in " + store.location() + ": " +
                     std::string(storage::error_text(error)),
             .hint = error == storage::Error::kBadVersion
-                        ? "use the version of dlog that wrote it"
+                        ? std::string(kOtherFormatHint)
                         : "restore the object from an earlier version or a copy of the store"};
 }
 

@@ -1,7 +1,10 @@
-/// Tests nodes that join a running cluster: new nodes, and members that lost their disk.
+/// Tests nodes that join a running cluster: new nodes, upgraded ones, and members that lost their
+/// disk.
 #include "control/membership.h"
 
 #include "broker/testing_nodes.h"
+#include "metadata/features.h"
+#include "protocol/messages/update_features.h"
 
 namespace dlog::broker::testing {
 
@@ -18,7 +21,51 @@ bool await_refill(Nodes& nodes, std::int32_t node) {
         seconds(60));
 }
 
+ErrorCode set_feature_level(Nodes& nodes, std::int16_t level) {
+    protocol::UpdateFeaturesRequest request;
+    request.timeout_ms = 5000;
+    request.feature_updates.push_back(
+        {.feature = std::string(metadata::kFeatureName), .max_version_level = level});
+    ErrorCode code{};
+    nodes.run(1, [&](Wire& wire) -> Task<void> {
+        const auto reply = co_await call(wire, 1, request);
+        code = reply.message.error_code;
+    });
+    return code;
+}
+
 }  // namespace
+
+TEST_CASE("a rolling upgrade reaches the next feature level, and then keeps older programs out") {
+    constexpr std::int16_t kNext = metadata::kLatestFeatureLevel + 1;
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    std::vector<std::string> written;
+    const auto restart_at = [&](std::int32_t node, std::int16_t level) {
+        CHECK(set_feature_level(nodes, kNext) == ErrorCode::kInvalidUpdateVersion);
+        nodes.configs.at(node).feature_level = level;
+        nodes.kill_and_restart(node);
+        nodes.world.run_for(seconds(20));  // The preferred leader takes over again.
+        written.push_back(std::to_string(written.size()));
+        nodes.run(leader_of(nodes, node, "t"),
+                  [&](Wire& wire) { return append_values(wire, "t", {written.back()}); });
+    };
+    restart_at(1, kNext);
+    restart_at(1, metadata::kLatestFeatureLevel);
+    for (const std::int32_t node : {3, 2, 1}) restart_at(node, kNext);
+    CHECK(set_feature_level(nodes, kNext) == ErrorCode::kNone);
+    CHECK(set_feature_level(nodes, metadata::kLatestFeatureLevel) ==
+          ErrorCode::kInvalidUpdateVersion);
+
+    nodes.configs.at(2).feature_level = metadata::kLatestFeatureLevel;
+    nodes.world.crash(nodes.host(2));
+    nodes.world.restart(nodes.host(2));
+    CHECK_FALSE(nodes.world.run_until([&] { return nodes.are_all_ready(); }, seconds(20)));
+    std::vector<std::string> values;
+    nodes.run(leader_of(nodes, 1, "t"), [&](Wire& wire) { return read_values(wire, "t", values); });
+    CHECK(values == written);
+}
 
 TEST_CASE("a node whose disk is gone comes back under its number and has everything again") {
     Nodes nodes(3);
