@@ -1,6 +1,7 @@
 #include "client/connection.h"
 
 #include "base/assert.h"
+#include "base/format_version.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -15,6 +16,21 @@ constexpr std::int16_t kVersionsVersion = 3;
 
 std::string fault_text(protocol::ApiKey key, const protocol::Error& error) {
     return std::string(protocol::api_name(key)) + ": " + error.text();
+}
+
+/// DLog's own requests, and the data that tools copy with them, depend on the format version.
+Result<void> check_format(const protocol::ApiVersionsResponse& response, const std::string& peer) {
+    const auto version_of = [&](std::string_view name) {
+        for (const auto& feature : response.supported_features) {
+            if (feature.name == name) return int{feature.max_version};
+        }
+        return 0;
+    };
+    if (version_of("dlog.version") == 0 || version_of("dlog.format") == kFormatVersion) return {};
+    return unexpected(Error{.kind = ErrorKind::kRefused,
+                            .detail = "the node at " + peer +
+                                      " has another format version: use its own dlog, and see "
+                                      "\"Move data between formats\" in docs/install.md"});
 }
 
 }  // namespace
@@ -98,6 +114,7 @@ port::Task<Result<bool>> Connection::request_api_versions(std::int16_t version, 
     if (response->error_code != protocol::ErrorCode::kNone) {
         co_return unexpected(broker_error(response->error_code, channel_->peer()));
     }
+    DLOG_CO_TRY(check_format(*response, channel_->peer()));
     served_.clear();
     for (const auto& api : response->api_keys) {
         served_.push_back({api.api_key, api.min_version, api.max_version});

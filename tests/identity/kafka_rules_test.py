@@ -35,7 +35,7 @@ ALLOW, DENY = AclPermissionType.ALLOW, AclPermissionType.DENY
 
 # The errors here that Kafka does not have, and why that is meant.
 ONLY_IN_DLOG = {
-    "UpdateFeatures": "INVALID_UPDATE_VERSION",  # transaction.version follows dlog.version
+    "UpdateFeatures": "INVALID_UPDATE_VERSION",  # transaction.version is fixed
 }
 # Here a group that has only offsets also counts as a share group, because a restore creates one that way.
 ONLY_IN_KAFKA = dict.fromkeys(("AlterShareGroupOffsets", "DeleteShareGroupOffsets"), "GROUP_ID_NOT_FOUND")

@@ -22,6 +22,8 @@ def test_a_view_keeps_its_floating_point_columns_unless_they_are_keys_of_windows
 
 def test_compaction_keeps_the_progress_tombstone_of_a_windowed_view(node, sql):
     sql.execute("CREATE TABLE ticks (t TIMESTAMP)")
-    query = "SELECT count(*) AS n FROM ticks GROUP BY TUMBLE(t, INTERVAL '1' MINUTE) EMIT FINAL"
-    sql.execute(f"CREATE MATERIALIZED VIEW new_ticks AS {query}")
-    assert "3153600000000" in dlog(node, "topic", "describe", "new_ticks", "--json").stdout
+    query = "SELECT count(*) AS n FROM ticks GROUP BY TUMBLE(t, INTERVAL '1' MINUTE)"
+    views = {"closing": f"{query} EMIT FINAL", "open": query, "nested": f"SELECT max(n) FROM ({query})"}
+    for name, text in views.items():
+        sql.execute(f"CREATE MATERIALIZED VIEW ticks_{name} AS {text}")
+        assert "3153600000000" in dlog(node, "topic", "describe", f"ticks_{name}", "--json").stdout

@@ -1,27 +1,44 @@
-"""A data directory of another format is rejected with the remedy, and stays as it is."""
+"""A data directory or a backup of another format is rejected with the remedy, and stays as it is."""
 
+import blake3
 import crc32c
 import pytest
-from node import Node
+from dlog_command import dlog, dlog_at
+from node import FORMAT_VERSION, Node
 
 
 def state_of(directory) -> dict:
-    return {path: (path.stat().st_mtime_ns, path.is_file() and path.read_bytes()) for path in directory.rglob("*")}
+    return {path: (path.stat().st_mtime_ns, path.read_bytes()) for path in directory.rglob("*") if path.is_file()}
 
 
-@pytest.mark.parametrize("step", [-1, 1])
-def test_a_node_changes_nothing_in_a_data_directory_of_another_format(step):
+@pytest.mark.parametrize("other", [FORMAT_VERSION - 1, FORMAT_VERSION + 1])
+def test_a_node_changes_nothing_in_a_data_directory_of_another_format(other):
     with Node() as node:
         assert node.stop() == 0
         meta = node.data / "meta"
         own = meta.read_text()
-        first, *others, _ = own.splitlines(keepends=True)
-        other = int(first.split()[-1]) + step
+        _, *others, _ = own.splitlines(keepends=True)
         text = "".join([f"dlog meta {other}\n", *others])
         meta.write_text(f"{text}crc32c {crc32c.crc32c(text.encode()):08x}\n")
         before = state_of(node.data)
         with pytest.raises(RuntimeError, match=f"has format {other}, .*Move data between formats"):
             node.start()
+        for command in (["check"], ["audit"], ["encryption", "rotate"]):
+            assert "Move data between formats" in dlog_at(None, *command, node.data, code=1)
         assert state_of(node.data) == before
         meta.write_text(own)
         node.start()
+
+
+def test_no_command_changes_a_backup_of_another_format(tmp_path):
+    with Node() as node:
+        dlog(node, "topic", "create", "orders")
+        dlog(node, "backup", "create", tmp_path)
+        (manifest,) = [path for path in tmp_path.rglob("*.json") if '"dlog_backup"' in path.read_text()]
+        body = manifest.read_text().split("\n", 2)[2].replace(f'"dlog_backup": {FORMAT_VERSION}', '"dlog_backup": 1')
+        manifest.write_text(f'{{\n"blake3": "{blake3.blake3(body.encode()).hexdigest()}",\n{body}')
+        before = state_of(tmp_path)
+        assert "another destination" in dlog(node, "backup", "create", tmp_path, code=1)
+        assert "Move data between formats" in dlog(node, "backup", "restore", tmp_path, code=1)
+        assert "Move data between formats" in dlog_at(None, "backup", "prune", tmp_path, "--keep", 1, code=1)
+        assert state_of(tmp_path) == before

@@ -137,7 +137,7 @@ def test_series_that_differ_only_in_a_resource_attribute_stay_apart(node, instan
 
 
 @pytest.mark.full
-def test_the_series_of_a_table_that_sql_fills_are_listed_exactly():
+def test_the_series_of_a_table_that_sql_fills_are_listed_exactly_and_ingestion_needs_all_columns():
     with Node() as node, connect(node) as sql:
         sql.execute(
             "CREATE TABLE dlog_metrics (timestamp TIMESTAMPTZ, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN,"
@@ -165,6 +165,13 @@ def test_the_series_of_a_table_that_sql_fills_are_listed_exactly():
         kept = {name for (name,) in sql.execute("SELECT name FROM dlog_metrics")}
         times.update({name: None for name in times.keys() - kept})
         check()
+        late = counter("late", point(NOW - 60, asInt=2), point(NOW, asInt=3))
+        for column in "histogram JSON", "delta_id BIGINT", "delta DOUBLE":
+            with pytest.raises(AssertionError, match="400"):
+                send(node, late)
+            sql.execute(f"ALTER TABLE dlog_metrics ADD COLUMN {column}")
+        send(node, late)
+        assert values(node, "late_total") == [5]
 
 
 @pytest.mark.full

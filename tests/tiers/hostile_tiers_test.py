@@ -8,7 +8,7 @@ import blake3
 import pytest
 import wire
 from dlog_command import dlog, dlog_at
-from node import BINARY, Node
+from node import BINARY, FORMAT_VERSION, Node
 from sql_clients import connect
 from tiering import create_tiered, remote_segments, tier_settings, wait_until_uploaded
 from waiting import PATIENCE_S, eventually
@@ -28,16 +28,22 @@ def test_a_tenant_cannot_set_remote_source(node):
         sql.execute(f"CREATE TABLE own_table (n INTEGER) WITH ({settings})")
 
 
-def write_topic_manifest(store: pathlib.Path, partitions: bytes) -> None:
+def write_topic_manifest(store: pathlib.Path, partitions: bytes, version: int = FORMAT_VERSION) -> None:
     """Forges the manifest of the tiered topic `t`. `partitions` is a varint."""
     def text(value: str) -> bytes:
         return bytes([len(value)]) + value.encode()
 
     name = f"forged/{1:016x}{2:016x}/topic/0.0.{0:016x}"
-    contents = b"DLTT\1" + struct.pack("<qQQ", 1, 1, 2) + text("t") * 2 + text("") + b"\0\0" + partitions + b"\1\0"
+    contents = b"DLTT" + struct.pack("<BqQQ", version, 1, 1, 2) + text("t") * 2 + text("")
+    contents += b"\0\0" + partitions + b"\1\0"
     contents += b"\1" + text("remote.storage.enable") + text("true") + b"\0"
     (store / name).parent.mkdir(parents=True, exist_ok=True)
     (store / name).write_bytes(contents + blake3.blake3(name.encode() + contents).digest())
+
+
+def test_a_store_of_another_format_is_rejected(store):
+    write_topic_manifest(store, b"\1", FORMAT_VERSION - 1)
+    assert "Move data between formats" in dlog_at(None, "tier", "recover", store, "--dry-run", code=1)
 
 
 def test_a_forged_partition_count_costs_no_requests(store):

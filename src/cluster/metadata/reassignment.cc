@@ -52,10 +52,16 @@ std::expected<void, Rejection> check_spread(const TopicState& topic,
 }
 
 /// Rejects a reassignment that adds so many replicas that write.quorum would no longer be a
-/// majority.
+/// majority. A partition that already has such a quorum, because it is larger than its siblings,
+/// can still move.
 std::expected<void, Rejection> check_quorum_stays_majority(const TopicState& topic,
+                                                           const PartitionState& partition,
                                                            std::size_t factor) {
-    if (check_new_quorum({}, topic.configs, factor)) return {};
+    const auto is_valid_for = [&](std::size_t replicas) {
+        return check_new_quorum({}, topic.configs, replicas).has_value();
+    };
+    const std::size_t present = std::max(partition.replicas.size(), partition.full_replicas.size());
+    if (is_valid_for(factor) || !is_valid_for(present)) return {};
     return reject(ErrorCode::kInvalidReplicaAssignment,
                   "The topic's write.quorum would be below the majority of " +
                       std::to_string(factor) + " replicas: set write.quorum=majority first.");
@@ -80,7 +86,7 @@ std::expected<void, Rejection> check_target(const State& state, const TopicState
     if (auto check = check_replication(topic.configs, target.size(), true); !check) {
         return reject(ErrorCode::kInvalidReplicaAssignment, std::move(check.error()));
     }
-    DLOG_TRY(check_quorum_stays_majority(topic, target.size()));
+    DLOG_TRY(check_quorum_stays_majority(topic, partition, target.size()));
     DLOG_TRY(check_quorums_still_intersect(topic, partition, target.size()));
     return check_spread(topic, partition, target.size());
 }

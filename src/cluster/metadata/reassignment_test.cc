@@ -171,6 +171,14 @@ TEST_CASE("more replicas do not turn a write quorum into a minority") {
     };
     CHECK(move("q", {1, 2, 3}).message.contains("set write.quorum=majority"));
     CHECK(move("q", {2}).code == ErrorCode::kNone);
+
+    // The setting is validated only against the topic's smallest partition.
+    TopicConfigRecord record;
+    record.topic_id = cluster.state.topic("t")->id;
+    record.name = "write.quorum";
+    record.value = "1";
+    cluster.state.apply(record);
+    CHECK(move("t", {1, 4, 5}).code == ErrorCode::kNone);
 }
 
 TEST_CASE("a partition whose records are spread never has fewer replicas than it was to have") {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "base/format_version.h"
 #include "port/clock.h"
 
 namespace dlog::backup {
@@ -19,7 +20,7 @@ constexpr Duration kSilenceMax = seconds(3'600);
 
 Task<Result<Manifest>> read_kept(Destination at, Listed listed) {
     auto manifest = co_await read_manifest(at, listed);
-    if (manifest) co_return manifest;
+    if (manifest || manifest.error().hint == kOtherFormatHint) co_return manifest;
     co_return failed(manifest.error().text + "; cannot determine which files it needs",
                      "`dlog backup prune --backup " + listed.id + "` removes that backup");
 }

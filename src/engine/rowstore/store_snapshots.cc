@@ -117,7 +117,7 @@ const StoreState& see(ClientContext& context, const KeyedTable& table, std::int3
     return *transaction.seen(*table.topic(), partition);
 }
 
-/// The node rejects more partitions, but a topic may predate that rule, or be a mirror topic.
+/// The node rejects more partitions, except for a mirror topic.
 void check_partition_count(const KeyedTable& table) {
     constexpr std::int32_t kMax = 1 << (63 - kOffsetBits);
     if (table.topic()->partition_count <= kMax) return;

@@ -389,7 +389,7 @@ class CreateStatement final : public contract::Statement {
         settings.merge(
             ddl::Settings{{"min.compaction.lag.ms", kHistoryMs}, {"segment.ms", kHistoryMs}});
         // A tombstone may carry the progress, without which expired windows could not be rebuilt.
-        if (plan.definition.closes_windows() || (plan.window && !plan.has_sessions()))
+        if (plan.definition.closes_windows() || (plan.has_windows && !plan.has_sessions()))
             settings.emplace(live::kTombstoneRetentionSetting, live::kTombstoneRetentionMs);
         if (plan.definition.closes_windows()) {
             const std::string late = schema::late_topic_of(name_);

@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "codec/crc32c.h"
 #include "storage/batches.h"
+#include "storage/file_crc.h"
 #include "storage/log.h"
 #include "storage/recovery.h"
 
@@ -126,6 +127,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if ((mode & 1) != 0) make_crcs_true(bytes);
 
     if ((mode & 2) != 0) {
+        if ((mode & 1) != 0 && bytes.size() >= kCrcAt + sizeof(std::uint32_t))
+            store_little_endian(bytes.data() + kCrcAt, file_crc(bytes));
         // Any input accepted as a checkpoint must survive a round trip.
         const auto image = decode_checkpoint(bytes);
         if (image) {

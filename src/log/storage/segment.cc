@@ -136,7 +136,7 @@ std::string_view error_text(Error error) {
         case Error::kBadMagic:
             return "wrong magic number";
         case Error::kBadVersion:
-            return "written by a newer version";
+            return "written in another format";
         case Error::kBadChecksum:
             return "checksum mismatch";
         case Error::kBadLength:

@@ -6,9 +6,11 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "atrest/encrypted_disk.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "datafile/file.h"
+#include "node/data_directory.h"
 #include "reactor/reactor.h"
 #include "server/encryption.h"
 
@@ -21,6 +23,21 @@ port::Task<void> load_directory_keys(port::Ports ports, std::string dir, std::st
     const auto store = server::open_directory_keys(ports, std::move(dir), masters);
     if (store) *keys = co_await (*store)->load(atrest::KeyStore::Mode::kRead);
     if (!store) *keys = unexpected(store.error());
+}
+
+std::expected<void, std::string> check_directory_format(const std::string& dir,
+                                                        const envelope::DataKeysPtr& keys) {
+    std::expected<void, std::string> checked;
+    reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
+    atrest::EncryptedDisk encrypted(reactor.ports(CoreId(0)), dir, keys);
+    const auto check = [](port::Disk* disk, std::string path, auto* result) -> port::Task<void> {
+        *result = co_await node::check_data_format(disk, std::move(path));
+    };
+    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
+        return check(keys == nullptr ? &ports.disk : &encrypted.ports().disk, dir, &checked);
+    });
+    reactor.stop();
+    return checked;
 }
 
 }  // namespace
@@ -56,6 +73,7 @@ std::expected<envelope::DataKeysPtr, std::string> unlock_directory(const Invocat
         reactor.stop();
     }
     if (!keys) return unexpected(keys.error().text + "\n  " + keys.error().hint);
+    if (has("meta")) DLOG_TRY(check_directory_format(dir, *keys));
     datafile::set_keys(*keys);
     return *keys;
 }

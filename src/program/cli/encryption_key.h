@@ -13,7 +13,8 @@ namespace dlog::cli {
 [[nodiscard]] std::string master_keys_of(const Invocation& invocation);
 
 /// Returns the keys of the data directory that contains `path`, or null if it is not encrypted, and
-/// sets them for `datafile::File`. It blocks, so do not call it on an event loop.
+/// sets them for `datafile::File`. Fails if the directory has another format. It blocks, so do not
+/// call it on an event loop.
 [[nodiscard]] std::expected<envelope::DataKeysPtr, std::string> unlock_directory(
     const Invocation& invocation, const std::string& path);
 

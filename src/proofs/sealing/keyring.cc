@@ -208,10 +208,6 @@ proof::Hash Keyring::digest() const {
     return hash.finish();
 }
 
-bool Keyring::has_retired() const {
-    return std::ranges::any_of(trees_, [](const KeyTree& tree) { return !tree.retired().empty(); });
-}
-
 std::size_t Keyring::size_bytes() const {
     std::size_t size = kKeyringHeadBytes;
     for (const KeyTree& tree : trees_) size += tree.size_bytes();

@@ -86,7 +86,6 @@ class Keyring {
     [[nodiscard]] static std::expected<Keyring, std::string> decode(ByteView bytes);
 
   private:
-    [[nodiscard]] bool has_retired() const;
     /// The key's tree must be present.
     [[nodiscard]] KeyTree& tree_of(const KeyPlace& key);
 

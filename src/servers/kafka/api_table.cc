@@ -245,8 +245,7 @@ constexpr Served kServed[] = {
      .handler = handle_update_features,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "Only dlog.version can be updated, and transaction.version follows it. Downgrades "
-               "are not supported."},
+     .limits = "Only dlog.version can be updated. Downgrades are not supported."},
     {.key = ApiKey::kDescribeCluster,
      .handler = handle_describe_cluster,
      .on_cluster = Operation::kDescribe,

@@ -12,6 +12,7 @@
 #include "port/stop_signal.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/produce.h"
+#include "schema/columns.h"
 #include "web/user_client.h"
 
 namespace dlog::otlp {
@@ -77,6 +78,24 @@ port::Task<client::Result<Duration>> produce(client::Cluster* cluster, const Del
     }
 }
 
+/// A user may have created or altered the table. PromQL would not see the samples that need a
+/// missing column.
+client::Result<void> check_sample_columns(const metadata::TopicState& topic) {
+    const auto setting = topic.configs.find(schema::kSetting);
+    const auto declared = schema::parse_schema(
+        setting == topic.configs.end() ? "" : std::string_view(setting->second));
+    for (const std::string name : {"histogram", "delta_id", "delta"}) {
+        const auto is_it = [&](const schema::Column& one) {
+            return one.name == name && one.member() == name;
+        };
+        if (declared && std::ranges::any_of(declared->columns, is_it)) continue;
+        return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
+                                        .detail = "the table lacks its original column " + name +
+                                                  ": add it, or drop the table"});
+    }
+    return {};
+}
+
 }  // namespace
 
 bool Store::may_write(const access::Caller& caller, Table table) const {
@@ -117,6 +136,9 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
             client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + delivery.topic));
     }
     DLOG_CO_TRY(co_await make_topic(table, false, std::string(access::tenant_of(caller))));
+    if (const auto* topic = core_.view->find(delivery.topic);
+        topic != nullptr && table == Table::kMetrics)
+        DLOG_CO_TRY(check_sample_columns(*topic->topic));
     const std::string user = access::charged_user(caller.principal.name);
     port::StopSignal never_gone;
     web::UserClient client(core_, std::move(caller), never_gone);

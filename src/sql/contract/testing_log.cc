@@ -14,10 +14,6 @@ namespace {
 
 constexpr std::size_t kRecordsAtOnce = 1000;
 
-Error no_topic(std::string_view name) {
-    return {.sqlstate = "42P01", .message = "there is no topic \"" + std::string(name) + "\""};
-}
-
 Error topic_exists(const std::string& name) {
     return {.sqlstate = "42P07", .message = "topic \"" + name + "\" already exists"};
 }

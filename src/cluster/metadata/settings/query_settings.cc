@@ -20,11 +20,15 @@ std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
 }
 
 /// The author may have further claims, which only conditions that are newer than the view read.
+/// A view that was created with a delegation token has unknown groups, while its owner may have
+/// none.
 bool is_stored_owner(const Author& author, std::string_view stored) {
     if (author.user == stored) return true;
     auto now = access::parse_caller(author.user);
     auto then = access::parse_caller(stored);
     if (!now || !then) return false;
+    if (std::erase(then->groups, access::kUnknownGroups) > 0)
+        std::erase(now->groups, access::kUnknownGroups);
     std::erase_if(now->claims,
                   [&](const auto& claim) { return std::ranges::count(then->claims, claim) == 0; });
     return now == then;

@@ -28,7 +28,6 @@ TEST_CASE("a read quorum fits the replicas, and a reassignment keeps R + W > N")
     CHECK(move("two", {1, 2, 3, 4, 5}).message.contains("set read.quorum=majority"));
     CHECK(move("two", {3, 4, 5}).message == "");
     CHECK(move("most", {1, 2, 3, 4, 5}).message == "");
-    CHECK(fault_of_new_settings(State(), {}, {{"read.quorum", "2"}}).contains("read.quorum"));
 }
 
 TEST_CASE("a write quorum below the majority needs unclean elections for as long as it is set") {

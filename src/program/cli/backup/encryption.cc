@@ -1,6 +1,8 @@
 /// `dlog encryption`: lists and rotates the data keys of a data directory, a tier or backups.
 #include "server/encryption.h"
 
+#include <filesystem>
+
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/result.h"
@@ -67,6 +69,10 @@ int encryption_keys(const Invocation& invocation) {
         auto safe = check_same_owner(location->text + '/' + std::string(atrest::kKeysPrefix));
         if (safe) safe = check_no_links(invocation);
         if (!safe) return tell(kFailed, safe.error());
+        if (std::error_code ignored; std::filesystem::exists(location->text + "/meta", ignored)) {
+            if (const auto known = unlock_directory(invocation, location->text); !known)
+                return tell(kFailed, known.error());
+        }
     }
     atrest::KeyStore::Keys keys;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});

@@ -27,7 +27,7 @@ class Note {
 
     /// Called by the node. The client's next statement could overtake a message.
     void recall() { recalled_ = 1; }
-    /// If true, the engine must start no further statement, and return the socket.
+    /// If true, the engine must accept no further input, and return the socket.
     [[nodiscard]] bool is_recalled() const { return recalled_ != 0; }
 
   private:

@@ -13,7 +13,6 @@
 #include "client/admin/transaction_admin.h"
 #include "contract/log.h"
 #include "control/catalog_calls.h"
-#include "coordination/transaction/owner.h"
 #include "metadata/keyed_partitions.h"
 #include "partition/hybrid_clock.h"
 #include "snapshots/clock_poll.h"

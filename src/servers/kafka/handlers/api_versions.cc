@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "base/format_version.h"
 #include "kafka/api_table.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -90,6 +91,10 @@ port::Task<Response> handle_api_versions(Request request) {
                                      .max_version = api.version_max});
         }
         add_features(*request.core, body);
+        if (is_own_client)
+            body.supported_features.push_back({.name = "dlog.format",
+                                               .min_version = kFormatVersion,
+                                               .max_version = kFormatVersion});
         // KAFKA-17011: Java clients that use an older request version fail on a range that begins
         // at 0.
         if (request.version < 4)

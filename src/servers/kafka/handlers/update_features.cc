@@ -24,8 +24,7 @@ Rejection check_feature_update(const protocol::UpdateFeaturesRequest& request) {
     const std::string& name = request.feature_updates.front().feature;
     if (name == metadata::kFeatureName) return {};
     if (name == metadata::kTransactionFeatureName) {
-        return {ErrorCode::kInvalidUpdateVersion,
-                "transaction.version follows dlog.version: update dlog.version instead."};
+        return {ErrorCode::kInvalidUpdateVersion, "transaction.version cannot be changed."};
     }
     return {ErrorCode::kInvalidUpdateVersion, "There is no feature '" + name + "', only '" +
                                                   std::string(metadata::kFeatureName) + "'."};
