@@ -4,6 +4,7 @@
 #include <functional>
 #include <set>
 
+#include "base/format_version.h"
 #include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
@@ -581,6 +582,20 @@ TEST_CASE("a broker that knows only the first ApiVersions is understood (KIP-511
     REQUIRE(run.offsets.size() == 2);
     CHECK(run.offsets[0].partition == 0);
     CHECK(run.offsets[0].offset == Offset{0});
+}
+
+TEST_CASE("a DLog node of another format is rejected") {
+    for (const int format : {0, kFormatVersion - 1, int{kFormatVersion}, kFormatVersion + 1}) {
+        AskRun run;
+        Setup setup(1);
+        setup.broker.features = {{"dlog.version", 1, 1}};
+        if (format > 0)
+            setup.broker.features.push_back({"dlog.format", 1, static_cast<std::int16_t>(format)});
+        setup.client_host.ports().spawn.spawn(ask(setup.client_host.ports(), run));
+        REQUIRE(setup.run(run.is_done));
+        CHECK((run.error && run.error->text().contains("another format")) ==
+              (format != kFormatVersion));
+    }
 }
 
 TEST_CASE("a broker that is not there is unreachable, one that says nothing times out") {

@@ -45,6 +45,7 @@ class FakeBroker {
     std::map<std::string, std::vector<FakePartition>> topics;
     std::deque<ProduceFault> produce_faults;
     std::int16_t api_versions_max = 4;
+    std::vector<protocol::ApiVersionsResponse::SupportedFeatureKey> features;
     bool answers = true;  ///< false: reads requests but never responds
     bool damages_fetches = false;
     bool fetches_one_partition = false;  ///< A response has records of only one partition.
@@ -137,6 +138,7 @@ class FakeBroker {
             {22, 0, 5}, {10, 4, 6}, {24, 0, 5}, {25, 0, 4}, {26, 0, 5},
             {28, 0, 5}};
         response.finalized_features = {{"transaction.version", transactions.version, 0}};
+        if (start.api_version <= api_versions_max) response.supported_features = features;
         if (sign_in.users != nullptr) {
             response.api_keys.push_back({17, 0, 1});
             response.api_keys.push_back({36, 0, 2});

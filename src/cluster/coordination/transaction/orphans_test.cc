@@ -12,7 +12,7 @@ constexpr Owner kOwner{.node = NodeId(2), .incarnation = 7};
 
 /// A coordinator with one open transaction of node 2, which is up.
 struct Owned : World {
-    Owned() {
+    explicit Owned(std::string name = sql_id(kOwner, 1)) : id(std::move(name)) {
         tick.detection_timeout = seconds(2);
         node() = {.liveness = Liveness::kUp, .incarnation = kOwner.incarnation};
         open();
@@ -27,7 +27,7 @@ struct Owned : World {
         return state(id);
     }
 
-    const std::string id = sql_id(kOwner, 1);
+    const std::string id;
     Producer producer;
 };
 
