@@ -266,7 +266,8 @@ dlog_mutant(bump coordination/transaction/producers.cc ".epoch = now.epoch + 1}"
     ".epoch = is_new ? ProducerEpoch(0) : now.epoch}")
 dlog_mutant(unmet storage/latest_records.cc "if (is_met) continue;" "if (is_met || true) continue;")
 dlog_mutant(early coordinators/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
-dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))" "HybridTime(incarnation == 0 ? reply->time : 0))")
+dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))"
+    "HybridTime(node == home->config.node_id ? reply->time : 0))")
 dlog_mutant(push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")
 dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")

@@ -187,8 +187,6 @@ std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
 
 void LiveInputs::read_times(std::int64_t now_us) {
     const std::int64_t horizon = now_us + kClockSkewMaxUs;
-    // The watermark's indexes start as copies, which must not include the new records.
-    if (plan_.definition.closes_windows()) (void)event_times(now_us);
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
         const LiveSource& timed = plan_.sources[source];
         if (!timed.time) continue;
@@ -221,7 +219,7 @@ void LiveInputs::read_times(std::int64_t now_us) {
 /// Returns the time indexes for the watermark, in which each event time is capped at the time when
 /// it was read. They are separate because the source's main time index must keep future times to
 /// find those records again.
-std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
+std::vector<live::TimeIndex>& LiveInputs::event_times() {
     const std::vector<live::TimeIndex>& exact = times(*plan_.clock);
     auto& capped = progress_.times[input_of(*plan_.clock).topic->first_id() + ".watermark"];
     capped.resize(exact.size());
@@ -253,7 +251,7 @@ std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
     // records.
     if (has_future_records_ && !is_behind_) count_future_records(now_us);
     const Input& input = input_of(*plan_.clock);
-    std::vector<live::TimeIndex>& partitions = event_times(now_us);
+    std::vector<live::TimeIndex>& partitions = event_times();
     for (std::size_t i = 0; i < partitions.size(); ++i)
         if (partitions[i].active_at == live::kNoTime || input.from[i] < input.ranges[i].end)
             partitions[i].active_at = now_us;
@@ -261,17 +259,17 @@ std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
     for (const auto& [i, newest] : newest_new_)
         partitions.at(i).add_from(
             input.from[i], {.offset = input.ranges[i].end, .newest = std::min(newest, now_us)});
-    const auto timeout = idle_timeout(now_us);
+    const auto timeout = idle_timeout();
     return hold_watermark(before, std::max(live::watermark_of(partitions, now_us),
                                            timeout ? timeout->watermark(now_us) : live::kNoTime));
 }
 
-std::optional<live::IdleTimeout> LiveInputs::idle_timeout(std::int64_t now_us) {
+std::optional<live::IdleTimeout> LiveInputs::idle_timeout() {
     if (plan_.idle_timeout_us == 0) return std::nullopt;
     live::IdleTimeout timeout{.slide_us = plan_.window->slide_us,
                               .size_us = plan_.window->size_us,
                               .grace_us = plan_.within_us};
-    const std::vector<live::TimeIndex>& capped = event_times(now_us);
+    const std::vector<live::TimeIndex>& capped = event_times();
     for (std::size_t i = 0; i < capped.size(); ++i) {
         timeout.expires_at =
             std::max(timeout.expires_at, capped[i].active_at + plan_.idle_timeout_us);
@@ -301,7 +299,7 @@ std::int64_t LiveInputs::hold_watermark(std::int64_t before, std::int64_t after)
 }
 
 bool LiveInputs::has_active_partition(std::int64_t now_us) {
-    return std::ranges::any_of(event_times(now_us), [&](const live::TimeIndex& partition) {
+    return std::ranges::any_of(event_times(), [&](const live::TimeIndex& partition) {
         return now_us - partition.active_at < live::kIdleUs;
     });
 }

@@ -64,7 +64,7 @@ class LiveInputs {
     /// once, after `read_times`, and only if `LivePlan::clock` is set.
     [[nodiscard]] std::int64_t advance_watermark(std::int64_t now_us);
     /// Set if the plan has an idle timeout. Call it after `advance_watermark`.
-    [[nodiscard]] std::optional<live::IdleTimeout> idle_timeout(std::int64_t now_us);
+    [[nodiscard]] std::optional<live::IdleTimeout> idle_timeout();
     /// Whether a record of the log from this event time on can have been deleted.
     [[nodiscard]] bool may_have_lost(std::size_t source, std::int64_t time);
     /// Whether the watermark can advance without a new record, when a partition becomes idle.
@@ -108,7 +108,7 @@ class LiveInputs {
 
     [[nodiscard]] const Input& input_of(std::size_t source) const;
     [[nodiscard]] std::vector<live::TimeIndex>& times(std::size_t source);
-    [[nodiscard]] std::vector<live::TimeIndex>& event_times(std::int64_t now_us);
+    [[nodiscard]] std::vector<live::TimeIndex>& event_times();
     void count_future_records(std::int64_t now_us);
     [[nodiscard]] std::int64_t hold_watermark(std::int64_t before, std::int64_t after);
     [[nodiscard]] static bool has_new(const Input& input);

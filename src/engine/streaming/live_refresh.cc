@@ -324,7 +324,7 @@ class Refresh {
         const std::int64_t watermark = inputs_.advance_watermark(now_us);
         if (watermark != live::kNoTime)
             progress_.closed = std::max(progress_.closed, watermark - plan_.within_us);
-        const auto timeout = inputs_.idle_timeout(now_us);
+        const auto timeout = inputs_.idle_timeout();
         return timeout ? timeout->due_at(progress_.closed) : std::nullopt;
     }
 
