@@ -175,8 +175,8 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     // Handlers need a metadata snapshot, which a core has only while its node is serving.
     if (!is_known || here.view == nullptr) co_return std::nullopt;
     const auto principal = access::parse_principal(call.principal);
-    if (!principal) co_return std::nullopt;
-    access::Caller caller = control::take_caller(call, *principal);
+    if (!principal && !call.is_for_node) co_return std::nullopt;
+    access::Caller caller = control::take_caller(call, principal.value_or(access::Principal()));
     caller.is_owner |= call.is_for_node;
     caller.has_token = call.has_token;
     // The sender may not know yet that the user was deleted. No user has an even id.
