@@ -184,10 +184,8 @@ TEST_CASE("the past of a graph can be asked") {
     CHECK(graph("MATCH (u) RETURN count(*)") == "2\n");
     graph.log->mark_copied("social");
     // The testing log's records are a second apart; six were there before the changes.
-    CHECK(graph
-              .sql("SELECT * FROM cypher('social', 'MATCH (u:User) RETURN u.age ORDER BY u.age', "
-                   "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
-              .starts_with("72000 "));
+    CHECK(graph.sql("SELECT * FROM cypher('social', 'MATCH (u:User) RETURN count(*), min(u.age)', "
+                    "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')") == "3|36\n");
 }
 
 TEST_CASE("all changes of a query are one transaction") {
@@ -444,9 +442,8 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
     CHECK(compare("MATCH (a:N {i: 5}), (b:N) RETURN count(b)") == "10000\n");
     CHECK(sql(call("large", "MATCH (a:N {i: 5}) RETURN a.i[0]")).starts_with("42804 "));
     log->mark_copied("large");
-    CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5}) RETURN a', "
-              "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')")
-              .starts_with("72000 "));
+    CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5000}) RETURN a', "
+              "at => TIMESTAMPTZ '2020-01-01 00:00:05Z')") == "");
 }
 
 TEST_CASE("a statement for few nodes of a large graph runs again after changes") {

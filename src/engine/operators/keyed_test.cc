@@ -284,9 +284,9 @@ TEST_CASE("AT shows the rows as they were, as far back as the topic keeps them")
     CHECK(sql("SELECT * FROM users AT (TIMESTAMP => TIMESTAMPTZ '2020-01-01 00:00:01.5+00') "
               "ORDER BY id") == "1|ann\n2|bob\n");
     CHECK(sql("CREATE TABLE brief (id BIGINT PRIMARY KEY) "
-              "WITH (\"min.compaction.lag.ms\" = 1000)") == "");
+              "WITH (\"min.compaction.lag.ms\" = 1)") == "");
     CHECK(sql("INSERT INTO brief VALUES (1), (2)") == "");
-    log->mark_copied("brief");  // The history then starts by the records' old timestamps.
+    std::this_thread::sleep_for(std::chrono::milliseconds(5));
     const auto early = sql.run("SELECT * FROM brief AT (VERSION => 1)");
     REQUIRE(early.error);
     CHECK(early.error->sqlstate == "72000");

@@ -262,6 +262,7 @@ Task<DiskResult<void>> HybridClock::write_slot(storage::ClockState state) {
     port::Disk& disk = ports_.disk;
     std::vector<std::string> directories;
     if (file_ == nullptr) {
+        DLOG_CO_TRY(co_await disk.make_directories(dir_));
         DLOG_CO_TRY_ASSIGN(file_, co_await disk.open(dir_ + "/" + name_, port::OpenMode::kCreate));
         directories.push_back(dir_);
     }

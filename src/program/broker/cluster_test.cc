@@ -74,7 +74,7 @@ std::string metrics_of(Nodes& nodes, std::int32_t node) {
 }
 
 TEST_CASE("when a leader dies another one has all that was acknowledged") {
-    Nodes nodes(3, /*seed=*/4);
+    Nodes nodes(3);
     std::int32_t leader = start_with_topic(nodes);
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"a", "b"}); });
     nodes.world.crash(nodes.host(leader));
@@ -94,8 +94,8 @@ TEST_CASE("when a leader dies another one has all that was acknowledged") {
         const std::string name = "\ndlog_failover_" + phase + "seconds_";
         CHECK(metrics.contains(name + "count "));
         CHECK(!metrics.contains(name + "count 0\n"));
-        // The total is less than a second.
-        CHECK(metrics.contains(name + "sum 0."));
+        const std::string sum = name + "sum ";
+        CHECK(std::stod(metrics.substr(metrics.find(sum)).substr(sum.size())) < 1);
     }
     CHECK(metrics.contains("\ndlog_peer_up{node=\"" + std::to_string(leader) + "\"} 0\n"));
 

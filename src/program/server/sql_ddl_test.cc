@@ -376,6 +376,12 @@ port::Task<void> create_idle_log(node::Core* controller) {
     (void)co_await control::change(*controller, std::move(creation));
 }
 
+port::Task<void> grow_idle_log(node::Core* controller) {
+    metadata::CreatePartitions growth;
+    growth.topics.push_back({.name = "idle", .count = 13});
+    (void)co_await control::change(*controller, std::move(growth));
+}
+
 port::Task<void> validate_idle_log(DdlProcess* process, std::string* outcome) {
     ipc::WriteRecords message;
     message.is_commit = true;
@@ -408,12 +414,20 @@ TEST_CASE("a partition that is added after a validation is stamped above that co
     std::string outcome;
     cluster.run(validate_idle_log(cluster.processes.at(1).get(), &outcome));
     REQUIRE(outcome == "done");
-    // Any core may get the new partition.
+    REQUIRE(sim::run_task(cluster.nodes.world, controller.ports, grow_idle_log(&controller),
+                          seconds(60)));
+    cluster.nodes.world.run_for(seconds(1));
+    const TopicId id = controller.view->state().topic("idle")->id;
+    int later_count = 0;
     for (const std::int32_t node : {1, 2, 3}) {
         for (node::Core* const core : cluster.nodes.program(node).node->cores()) {
-            CHECK(core->shard.hybrid_clock().last() > ahead);
+            for (std::int32_t added = 1; added < 13; ++added) {
+                later_count += core->shard.find(id, PartitionId(added)) != nullptr &&
+                               core->shard.hybrid_clock().last() > ahead;
+            }
         }
     }
+    CHECK(later_count == 12);
 }
 
 port::Task<void> widen_idle_log(node::Core* controller) {
