@@ -217,7 +217,7 @@ GROUPS = {
     "requests": python_slice("new random requests to every listener", 10, "tests/faults", "-k", "whole_requests",
                              setup="test", DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="40"),
     "long_differential": python_slice("new random statements on topics, DuckDB and PostgreSQL", 15,
-                                      "tests/differential/differential_test.py", DLOG_SEED=str(NEW_SEED),
+                                      "tests/differential", "-k", "not catalog_test", DLOG_SEED=str(NEW_SEED),
                                       DLOG_SEEDS="1000"),
     "catalog": python_slice("every operator, cast and function, compared with PostgreSQL", 5,
                             "tests/differential/catalog_test.py"),

@@ -3,7 +3,6 @@
 #include <utility>
 #include <variant>
 
-
 namespace dlog::metadata {
 
 LogReplayer::Replayed LogReplayer::fold(const Record& record, Offset at, std::size_t size_bytes) {

@@ -397,6 +397,8 @@ TEST_CASE("an idle segment is closed and compacted when max.compaction.lag.ms ha
     REQUIRE(harness.world.run_until([&] { return harness.metrics().cleaner_removed_records == 9; },
                                     seconds(60)));
     CHECK(harness.read_all() == CleanerHarness::Records{{Offset{9}, "key"}});
+    harness.wait_for_rounds(harness.metrics().cleaner_rounds +
+                            1);  // Its end makes the swap durable.
     harness.append("key", "10");
     CHECK(harness.read_all().size() == 2);
     harness.restart(true);
