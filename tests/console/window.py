@@ -25,7 +25,8 @@ class Window:
         self.context.set_default_timeout(PATIENCE_MS)
         if user:
             credentials = {"user": user, "password": password_of(user)}
-            assert self.context.request.post(self.base + "v1/sign-in", data=credentials).ok
+            origin = {"Origin": self.base.rstrip("/")}  # Playwright sends only the browser's User-Agent.
+            assert self.context.request.post(self.base + "v1/sign-in", data=credentials, headers=origin).ok
         self.page = self.context.new_page()
         self.faults: list[str] = []
         self.page.on("pageerror", lambda error: self.faults.append(error.stack or error.message))

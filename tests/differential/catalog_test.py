@@ -15,7 +15,7 @@ import pytest
 from catalog_accepted import ACCEPTED
 from catalog_calls import FAMILIES, routines
 from catalog_comparison import Comparison, Difference
-from differential_test import postgres, topics  # noqa: F401
+from differential_test import postgres  # noqa: F401
 
 pytestmark = pytest.mark.full
 

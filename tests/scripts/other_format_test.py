@@ -23,7 +23,7 @@ def test_a_node_changes_nothing_in_a_data_directory_of_another_format(other):
         before = state_of(node.data)
         with pytest.raises(RuntimeError, match=f"has format {other}, .*Move data between formats"):
             node.start()
-        for command in (["check"], ["audit"], ["encryption", "rotate"]):
+        for command in (["log", "check"], ["audit"], ["encryption", "rotate"]):
             assert "Move data between formats" in dlog_at(None, *command, node.data, code=1)
         assert state_of(node.data) == before
         meta.write_text(own)

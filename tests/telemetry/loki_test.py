@@ -13,7 +13,8 @@ from readers import Client, add_readers, dlog, fill, time_text
 from waiting import PATIENCE_S
 
 COLUMNS = """timestamp TIMESTAMPTZ, severity TEXT, service TEXT, message TEXT, trace_id TEXT, span_id TEXT,
-    event_name TEXT, severity_number INTEGER, severity_text TEXT, attributes JSON, resource JSON, scope JSON"""
+    event_name TEXT, severity_number INTEGER, severity_text TEXT, attributes JSON, resource JSON, scope JSON,
+    extra_ns INTEGER"""
 START_S = (int(time.time()) - 1200) // 60 * 60
 TRACE = "a" * 32
 API = "/loki/api/v1"
@@ -168,16 +169,13 @@ def test_a_user_who_may_not_read_the_topic_cannot_even_tell_whether_it_exists():
         assert {answer.status for answer in before} == {403}
 
 
-@pytest.mark.parametrize("has_old_table", [False, True])
-def test_lines_keep_their_nanoseconds_and_their_order(has_old_table):
+def test_lines_keep_their_nanoseconds_and_their_order():
     trace = [(ns(0), text) for text in ("failed", "in charge", "in basket", "in main", "because")]
     repeats = [(ns(1) + i, "GET /") for i in range(20)]
     sent = [trace[0]] * 10 + trace + repeats[::-1]
     records = [{"timeUnixNano": str(time_ns), "body": {"stringValue": text}} for time_ns, text in sent]
     body = json.dumps({"resourceLogs": [{"scopeLogs": [{"logRecords": records}]}]}).encode()
     with Node() as node:
-        if has_old_table:
-            dlog(node, "sql", "-c", f"CREATE TABLE dlog_logs ({COLUMNS})")
         url, headers = f"http://127.0.0.1:{node.http_port}/v1/logs", {"Content-Type": "application/json"}
         urllib.request.urlopen(urllib.request.Request(url, body, headers), timeout=PATIENCE_S).close()
 

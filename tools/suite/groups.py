@@ -106,7 +106,8 @@ def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **optio
 
 
 def fuzz_slice(number: int) -> Group:
-    targets = programs.fuzz_targets()[number - 1 :: FUZZ_SLICES]
+    every = programs.fuzz_targets()
+    targets = every[len(every) * (number - 1) // FUZZ_SLICES : len(every) * number // FUZZ_SLICES]
     return Group(f"{len(targets)} of the fuzz targets, for one minute each", 9, lambda: programs.fuzzers(targets, 60),
                  build=("debug", *(f"fuzz_{name}" for name in targets)), setup="sanitize")
 

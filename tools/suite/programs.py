@@ -283,8 +283,11 @@ def canaries() -> list[str]:
 
 
 def fuzz_targets() -> list[str]:
+    """Those of the lowest layers come first, so that their slices need only a small part of the build."""
+    layers = [line.partition(":")[0] for line in (ROOT / "layers.txt").read_text().splitlines()]
     found = [(name, file.stem) for name, path in module_directories().items() for file in path.rglob("*_fuzz.cc")]
-    return sorted(f"{module}_{stem.removesuffix('_fuzz')}" for module, stem in found)
+    found.sort(key=lambda one: (layers.index(one[0]) if one[0] in layers else len(layers), one))
+    return [f"{module}_{stem.removesuffix('_fuzz')}" for module, stem in found]
 
 
 def fuzzers(targets: list[str], seconds: int) -> Outcome:
