@@ -9,7 +9,7 @@ import urllib.request
 
 import pytest
 from node import Node
-from readers import Client, add_readers, dlog, fill, time_text
+from readers import Client, add_readers, fill, time_text
 from waiting import PATIENCE_S
 
 COLUMNS = """timestamp TIMESTAMPTZ, severity TEXT, service TEXT, message TEXT, trace_id TEXT, span_id TEXT,
