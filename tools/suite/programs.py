@@ -291,13 +291,9 @@ def fuzz_targets() -> list[str]:
 
 
 def fuzzers(targets: list[str], seconds: int) -> Outcome:
-    """Runs each fuzz target for so long. Each must have a seed corpus."""
+    """Runs each fuzz target for so long."""
 
     def one(name: str) -> Outcome:
-        module, _, target = name.partition("_")
-        seeds = module_directories()[module] / "testdata" / "fuzz" / target
-        if not seeds.is_dir() or not any(seeds.iterdir()):
-            return Outcome(failures=[f"fuzz {name}: has no seed corpus in {seeds.relative_to(ROOT)}"])
         code, output = execute([ROOT / "tools/fuzz.sh", name, seconds], seconds + 120)
         runs = re.search(r"stat::number_of_executed_units:\s*(\d+)", output)
         if code == 0 and runs and int(runs[1]) > 0:

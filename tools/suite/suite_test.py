@@ -116,3 +116,9 @@ def test_some_slice_runs_the_long_tests_of_each_directory(monkeypatch):
     selected = {programs.ROOT / word for call in calls for word in call if word.startswith("tests/")}
     assert all(path.exists() for path in selected)
     assert [file for file in programs.ROOT.glob("tests/*/*_test.py") if not {file, file.parent} & selected] == []
+
+
+def test_every_fuzz_target_has_seeds():
+    directories = programs.module_directories()
+    targets = [name.split("_", 1) for name in programs.fuzz_targets()]
+    assert [name for module, name in targets if not any(directories[module].glob(f"testdata/fuzz/{name}/*"))] == []
