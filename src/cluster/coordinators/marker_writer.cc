@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <utility>
 
 #include "coordination/transaction/input.h"
 #include "coordinators/groups.h"
@@ -57,6 +58,10 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
     if (topic == nullptr || log == nullptr) co_return owner->missing_error(one->topic);
     if (!log->leadership().accepts_appends) co_return ErrorCode::kNotLeaderOrFollower;
     if (is_late(*log, *one)) co_return ErrorCode::kNone;
+    // Waiting for the replicas would delay all further markers that the coordinator has for this
+    // node.
+    if (std::cmp_less(log->live_replicas(), topic->config.min_insync_replicas))
+        co_return ErrorCode::kNotEnoughReplicas;
     owner->part<Transactions>().joins().ended(
         {.topic = one->topic, .partition = one->partition, .producer = one->marker.producer_id},
         one->marker.producer_epoch);

@@ -484,25 +484,32 @@ TEST_CASE("the commits of a user with a quota are not grouped") {
 }
 
 TEST_CASE("a commit that waits for a partition does not hold up commits to its other partitions") {
-    CommitterCluster cluster;
-    cluster.create("strict", 1, "3");
-    cluster.nodes.world.crash(cluster.nodes.host(3));
-    cluster.nodes.world.run_for(seconds(5));
-    cluster.start("running");
-    RowCommit& stuck = cluster.start("stuck", {{"t", 0}, {"strict", 0}});
-    RowCommit& cancelled = cluster.start("cancelled", {{"t", 1}, {"strict", 0}});
-    CHECK(cluster.finish(cluster.start("same-group"), seconds(1)) == "done");
-    cluster.nodes.world.run_for(seconds(5));
-    CHECK(cluster.finish(cluster.start("later"), milliseconds(50)) == "done");
-    *cancelled.is_interrupted = true;
-    CHECK(cluster.finish(cancelled, milliseconds(500)) == "57014");
-    CHECK(stuck.outcome.empty());
-    cluster.nodes.world.restart(cluster.nodes.host(3));
-    CHECK(cluster.finish(stuck) == "done");
-    cluster.nodes.world.run_for(seconds(30));
-    std::map<std::string, int> counts = cluster.row_counts();
-    CHECK(counts["stuck"] == 1);
-    CHECK(counts["cancelled"] == 0);
+    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+        CAPTURE(seed);
+        CommitterCluster cluster(seed);
+        cluster.create("strict", 1, "3");
+        cluster.nodes.world.crash(cluster.nodes.host(3));
+        cluster.nodes.world.run_for(seconds(5));
+        cluster.start("running");
+        RowCommit& stuck = cluster.start("stuck", {{"t", 0}, {"strict", 0}});
+        RowCommit& cancelled = cluster.start("cancelled", {{"t", 1}, {"strict", 0}});
+        CHECK(cluster.finish(cluster.start("same-group"), seconds(1)) == "done");
+        cluster.nodes.world.run_for(seconds(5));
+        // One simulated sync can take 40 ms, so the limit is for the mean.
+        const Instant began = cluster.nodes.world.now();
+        for (int i = 0; i < 10; ++i)
+            CHECK(cluster.finish(cluster.start("later" + std::to_string(i))) == "done");
+        CHECK((cluster.nodes.world.now() - began).ms() / 10 < 50);
+        *cancelled.is_interrupted = true;
+        CHECK(cluster.finish(cancelled, milliseconds(500)) == "57014");
+        CHECK(stuck.outcome.empty());
+        cluster.nodes.world.restart(cluster.nodes.host(3));
+        CHECK(cluster.finish(stuck) == "done");
+        cluster.nodes.world.run_for(seconds(30));
+        std::map<std::string, int> counts = cluster.row_counts();
+        CHECK(counts["stuck"] == 1);
+        CHECK(counts["cancelled"] == 0);
+    }
 }
 
 TEST_CASE("an idle committer writes nothing, and outlives the expiry of its transactional ids") {
