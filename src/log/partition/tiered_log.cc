@@ -183,6 +183,10 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
         }
         if (is_done) break;
     }
+    // The pages end at the high watermark, but the producer state reflects later markers too.
+    for (const storage::CommitTransaction& ended : times.index().recent().transactions) {
+        if (ended.first_offset < start) spanning.push_back(ended);
+    }
     if (start < partition->first_offset()) co_return std::nullopt;
     co_return encode_install(
         state_, storage::install_image(log_, start, is_tiered, std::move(last), spanning));
