@@ -596,6 +596,10 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         assert (problem["file"], problem["backups"]) == (name, [second] if name == manifest else [first, second])
         assert told in problem["problem"]
         assert told in dlog(node, "backup", "restore", copy, "hurt", "--as", "never", code=1)
+        if change is older:
+            assert told in dlog(None, "backup", "prune", copy, "--backup", second, "--yes", code=1)
+            assert told in dlog(node, "backup", "create", copy, "hurt", code=1)
+            assert file.exists()
     assert "never" not in dlog(node, "topic", "list")
     # The next backup fetches the missing records again.
     healed = backup(node, "create", copy, "hurt")["id"]

@@ -13,7 +13,6 @@
 #include "backup/incremental.h"
 #include "backup/source.h"
 #include "backup/written_ranges.h"
-#include "base/format_version.h"
 #include "base/joined.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -433,7 +432,7 @@ Task<Result<void>> Creator::find_earlier() {
         auto earlier = co_await read_manifest(at_, listed);
         if (earlier) {
             take_earlier(*std::move(earlier), listed.is_finished);
-        } else if (earlier.error().hint == kOtherFormatHint) {
+        } else if (earlier.error().is_other_format) {
             co_return failed(earlier.error().text, "write new backups to another destination");
         } else {
             at_.observer.noted(earlier.error().text + "; this backup does not build on it");

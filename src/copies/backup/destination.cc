@@ -217,7 +217,8 @@ Task<Result<Manifest>> read_manifest(Destination at, Listed listed) {
     if (!bytes) co_return unexpected(bytes.error());
     auto manifest = parse_manifest(as_text(bytes->view()));
     if (!manifest) {
-        co_return failed(listed.name() + ' ' + manifest.error().text, manifest.error().hint);
+        manifest.error().text.insert(0, listed.name() + ' ');
+        co_return manifest;
     }
     if (manifest->id != listed.id) {
         co_return failed(listed.name() + " is corrupt: it is the manifest of " + manifest->id);

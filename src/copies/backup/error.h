@@ -26,6 +26,7 @@ struct Error {
     std::string hint;
     std::optional<client::Error> of_cluster;
     bool is_of_store = false;
+    bool is_other_format = false;  ///< See `kFormatVersion`.
 };
 
 template <class T>

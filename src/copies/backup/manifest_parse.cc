@@ -299,9 +299,11 @@ Result<Manifest> parse_manifest(std::string_view text) {
     const auto version = value.find("dlog_backup");
     if (version != value.end() && version->is_number_integer() &&
         version->get<std::int64_t>() != kFormatVersion) {
-        return failed("has format " + std::to_string(version->get<std::int64_t>()) +
-                          ", and this dlog reads only format " + std::to_string(kFormatVersion),
-                      std::string(kOtherFormatHint));
+        Error error("has format " + std::to_string(version->get<std::int64_t>()) +
+                        ", and this dlog reads only format " + std::to_string(kFormatVersion),
+                    std::string(kOtherFormatHint));
+        error.is_other_format = true;
+        return std::unexpected(std::move(error));
     }
     Reader reader;
     Manifest manifest = reader.manifest(value);

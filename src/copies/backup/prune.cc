@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "base/format_version.h"
 #include "port/clock.h"
 
 namespace dlog::backup {
@@ -20,7 +19,7 @@ constexpr Duration kSilenceMax = seconds(3'600);
 
 Task<Result<Manifest>> read_kept(Destination at, Listed listed) {
     auto manifest = co_await read_manifest(at, listed);
-    if (manifest || manifest.error().hint == kOtherFormatHint) co_return manifest;
+    if (manifest || manifest.error().is_other_format) co_return manifest;
     co_return failed(manifest.error().text + "; cannot determine which files it needs",
                      "`dlog backup prune --backup " + listed.id + "` removes that backup");
 }
@@ -49,6 +48,10 @@ Task<Result<Pruned>> choose(Destination at, const PruneOptions* options) {
     std::set<std::string> named;
     for (const std::string& id : options->backups) {
         DLOG_CO_TRY_ASSIGN(const Listed listed, find_backup(all, id));
+        // A damaged backup may be removed by name, but one of another format stays untouched.
+        const auto manifest = co_await read_manifest(at, listed);
+        if (!manifest && manifest.error().is_other_format)
+            co_return std::unexpected(manifest.error());
         named.insert(listed.id);
     }
     std::ranges::reverse(all);
