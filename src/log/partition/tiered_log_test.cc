@@ -379,6 +379,24 @@ TEST_CASE("time travel into the remote range gives the same cuts, also after an 
     }
 }
 
+TEST_CASE("an Install reopens a transaction whose marker is above the high watermark") {
+    FakeTier tier;
+    TierHarness leader(tier);
+    leader.append(10);
+    leader.append(10, in_transaction(1));
+    for (int i = 0; i < 2; ++i) leader.append(10);
+    leader.upload_and_drop(1);
+    REQUIRE(leader.log->append(
+        record::build_end_marker({ProducerId{1}, ProducerEpoch{0}, 0, true}, Timestamp{10}),
+        leader.wall_now()));
+    const auto state = leader.run(leader.log->tier().install_state(Offset{3}));
+    REQUIRE(leader.log->high_watermark() == Offset{4});
+
+    TierHarness follower(tier);
+    REQUIRE(follower.run(follower.log->reset_to(Offset{3}, state.value())));
+    CHECK(follower.log->last_stable_offset() == Offset{1});
+}
+
 TEST_CASE("offsets that were appended as remote-only are read from the tier, in own epochs") {
     FakeTier tier;
     {
