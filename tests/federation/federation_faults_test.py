@@ -119,7 +119,8 @@ def test_a_key_that_runs_on_two_clusters_is_noticed_and_forks_nothing(tmp_path):
         federation[3].write("original")
         federation.agreed(1)
         twin.start()
-        eventually(lambda: "is its key in use elsewhere" in twin.log)
+        # The order of the random keys decides which of the two keeps the links.
+        eventually(lambda: "is its key in use elsewhere" in twin.log + federation[3].log)
         for number in range(20):
             federation[number % 3].write(str(number))
         federation.agreed(21)

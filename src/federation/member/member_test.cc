@@ -379,6 +379,27 @@ TEST_CASE("a member cannot take over the link between two others by announcing o
     }
 }
 
+TEST_CASE("a second process with a member's key is told why it gets no link") {
+    auto [low, high] = std::pair(key_of(0).public_key(), key_of(1).public_key());
+    if (high < low) std::swap(low, high);
+    for (const bool is_first_alive : {false, true}) {
+        NetworkEffects effects;
+        Random random(1);
+        Peers peers({.self = low, .chain_id = "t"}, make_genesis(2), effects, random);
+        Instant now;
+        peers.connect(now, 1, high, {"first:1", high});
+        REQUIRE(peers.greet(now, 1, {.chain_id = "t"}));
+        for (LinkId id = 2; id < 10; ++id) {
+            now = now + milliseconds(100);
+            if (is_first_alive) peers.find(1)->heard_at = now;
+            peers.connect(now, id, high, {});
+            REQUIRE(!peers.greet(now, id, {.chain_id = "t"}));
+        }
+        CHECK(effects.closes.front().reason.empty());
+        CHECK(effects.closes.back().reason.contains("in use elsewhere") == is_first_alive);
+    }
+}
+
 TEST_CASE("members that have all lost the latest blocks say so, and continue when forced") {
     Network network(1, make_genesis(4));
     network.start_all();

@@ -19,6 +19,8 @@ constexpr Duration kRedialPause = milliseconds(500);
 constexpr Duration kRelayPause = seconds(2);
 constexpr Duration kRotationPause = seconds(2);
 constexpr Duration kBanSpan = seconds(5);
+/// Simultaneous dials and a restart cause a few duplicate links. A second process causes more.
+constexpr int kRoutineDuplicatesMax = 4;
 constexpr std::size_t kObserverAddressesMax = 64;
 constexpr std::size_t kSharedObserverAddresses = 4;
 
@@ -79,10 +81,11 @@ bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
         close(id, "the peers belong to different federations, or use different protocol versions");
         return false;
     }
-    if (link.is_revoked || is_duplicate(now, id)) {
+    if (link.is_revoked) {
         close(id, {});
         return false;
     }
+    if (close_if_duplicate(now, id)) return false;
     if (link.role != Role::kUntrusted) send(id, sample_addresses());
     // In a public federation, unlisted peers must not take the places of the listed observers.
     const auto is_inbound_observer = [&](const Link& one) {
@@ -98,13 +101,17 @@ bool Peers::greet(Instant now, LinkId id, const Hello& hello) {
 }
 
 /// Of two links between the same peers, both sides keep the one that the lower key has dialed.
-bool Peers::is_duplicate(Instant now, LinkId id) {
+bool Peers::close_if_duplicate(Instant now, LinkId id) {
     const Link& link = links_.at(id);
     for (const LinkId other_id : select([&](const Link& other) { return other.key == link.key; })) {
-        const Link& other = links_.at(other_id);
+        Link& other = links_.at(other_id);
         const bool is_preferred = link.dialed.empty() != (config_.self < link.key);
         if (!is_preferred && other.dialed.empty() != link.dialed.empty() &&
             now < other.heard_at + kStaleAfter) {
+            other.duplicate_count += other.heard_at > std::exchange(other.duplicated_at, now);
+            close(id, other.duplicate_count > kRoutineDuplicatesMax
+                          ? "this peer already has a link: is its key in use elsewhere?"
+                          : "");
             return true;
         }
         close(other_id, {});

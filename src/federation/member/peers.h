@@ -39,6 +39,9 @@ struct Link {
     Instant heard_at = {};
     bool is_revoked = false;
     TokenBucket budget = {};
+    /// How often the same key has opened another link while this one was alive, and when last.
+    int duplicate_count = 0;
+    Instant duplicated_at = {};
 
     /// The last block that the peer claims to have, and the earliest time to request blocks.
     Height stored = 0;
@@ -130,7 +133,7 @@ class Peers {
     [[nodiscard]] std::string address_of(const chain::MemberTerms& member) const;
 
   private:
-    [[nodiscard]] bool is_duplicate(Instant now, LinkId id);
+    [[nodiscard]] bool close_if_duplicate(Instant now, LinkId id);
     [[nodiscard]] Addresses sample_addresses();
     [[nodiscard]] bool is_newer(const SignedAddress& address) const;
     void store(const SignedAddress& address);
