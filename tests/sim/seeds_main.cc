@@ -27,6 +27,7 @@ struct Arguments {
     bool is_traced = false;
     bool is_single = false;
     bool is_always_twice = false;
+    std::uint64_t stride = 1;
     bool expects_failure = false;
     Canary canary = Canary::kNone;
     /// The bug is in the product: it takes another program.
@@ -139,7 +140,7 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
 Totals run_share(const Arguments& arguments, std::uint64_t job) {
     Totals totals;
     for (std::uint64_t at = job; at < arguments.seed_count; at += arguments.jobs) {
-        run_seed(arguments, arguments.first_seed + at, totals);
+        run_seed(arguments, arguments.first_seed + at * arguments.stride, totals);
         if (arguments.expects_failure && totals.failed_seeds > 0) break;
     }
     return totals;
@@ -231,7 +232,7 @@ int run_all(const Arguments& arguments) {
 }
 
 constexpr std::string_view kUsage =
-    "usage: sim_seeds [--seed N | --seeds FIRST COUNT]\n"
+    "usage: sim_seeds [--seed N | --seeds FIRST COUNT [--stride N]]\n"
     "                 [--level node|partitions|cluster|brokers|tiers|encrypted]\n"
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
@@ -299,6 +300,8 @@ bool parse(int count, char** words, Arguments& arguments) {
         } else if (word == "--seeds" && at + 2 < count) {
             arguments.first_seed = number();
             arguments.seed_count = number();
+        } else if (word == "--stride") {
+            arguments.stride = number();
         } else if (word == "--jobs") {
             arguments.jobs = number();
         } else if (word == "--level") {

@@ -243,11 +243,11 @@ def canary(name: str) -> Outcome:
               "tiers": ["unlisted", "trimmed", "stateless", "boundary", "undecided", "skipped"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
-    count = 400 if name in ("early", "poll", "push", "hasty") else 100
+    first, stride = (1, 4) if name in ("early", "poll", "push", "hasty") else (0, 1)
     # About one seed in 600 catches "push". If a change of timing loses seed 1065, try others that leave 1 modulo 4.
-    first = 1062 if name == "push" else 0
-    words = ["--seeds", first, count, "--level", level, "--canary", name, "--expect-failure", "--jobs", WORKERS]
-    code, output = execute([program, *words], 600)
+    first = 1065 if name == "push" else first
+    words = ["--seeds", first, 100, "--stride", stride, "--level", level, "--canary", name, "--expect-failure"]
+    code, output = execute([program, *words, "--jobs", WORKERS], 600)
     if code == 0 and "the canary was caught" in output:
         return Outcome(1)
     show(output)
