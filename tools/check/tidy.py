@@ -114,7 +114,7 @@ def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] =
     if not by_unit:
         raise tree.NothingToCheck(f"no C++ file has changed since {since}" if since else "there is no C++ file")
 
-    tidy = ["clang-tidy-19", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
+    tidy = ["clang-tidy-22", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
     commands = [[*tidy, unit if len(files) > 1 else files[0]] for unit, files in by_unit.items()]
     for file in (file for files in by_unit.values() if len(files) > 1 for file in files):
         compiler, *arguments = shlex.split(entries[file]["command"])
