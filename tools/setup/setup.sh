@@ -157,6 +157,15 @@ install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/
     done
 }
 
+compile_go() { # DIRECTORY...: fetches and compiles the dependencies of those Go modules, into Go's own caches
+    local module
+    for module in "$@"; do
+        step "compiling the Go packages of $module" env PATH="$root/.venv/bin:$PATH" \
+            go -C "$root/$module" list -buildvcs=false -deps -test -export -f '{{""}}' . ||
+            die "Go could not compile the packages of $module/go.mod"
+    done
+}
+
 install_npm() {
     local packages
     mapfile -t packages < <(grep -v '^#' "$setup/npm.txt")
@@ -205,6 +214,7 @@ step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console
 if [ $packages = test ]; then
     install_wheels
     install_jars copy clients console-tools frameworks broker sdk
+    compile_go tests/clients/go sdk/go
 fi
 case $level in
 full | bench)
