@@ -138,7 +138,8 @@ def test_thresholds_split_a_busy_topic_name_a_hot_key_and_merge_an_idle_topic(tm
         assert problems == {("one partition 0", True)}
         dlog(node, "topic", "alter", "many", "-c", "partitions.merge.bytes.per.second=1000")
         eventually(lambda: open_count(node, "many"), "two merges", equals=1)
-        assert (success_count(node, "split"), success_count(node, "merge")) == (2, 2)
+        # A success is recorded after the change.
+        eventually(lambda: (success_count(node, "split"), success_count(node, "merge")), equals=(2, 2))
         received = dlog(node, "consume", "many", "--format", "%k:%v\\n").split()
 
         def by_key(lines):
