@@ -237,6 +237,7 @@ def test_a_broker_keeps_settings_that_it_does_not_know(own_broker):
     eventually(lambda: setting(own_broker, "1", key, kind)[1], equals="DYNAMIC_BROKER_CONFIG")
 
 
+@pytest.mark.full
 def test_the_quorum_tool_describes_who_votes_on_the_metadata(broker):
     where = ["--bootstrap-server", broker.bootstrap, "describe"]
     status = console("MetadataQuorumCommand", *where, "--status")

@@ -38,7 +38,9 @@ def node(tmp_path):
 @pytest.fixture(scope="module")
 def browser():
     with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=os.environ.get("CHROMIUM") or shutil.which("chromium"))
+        # Chromium would otherwise emulate a GPU.
+        yield playwright.chromium.launch(executable_path=os.environ.get("CHROMIUM") or shutil.which("chromium"),
+                                         args=["--disable-gpu", "--disable-software-rasterizer"])
 
 
 @pytest.fixture

@@ -4,11 +4,13 @@ import subprocess
 import sys
 import types
 
+import pytest
 from node import ROOT, answers, free_port
 from waiting import eventually
 from web import dlog
 
 
+@pytest.mark.full
 def test_the_sources_are_served_with_a_node_behind_them(visit, node):
     dlog(node, "topic", "create", "t")
     port = free_port()

@@ -9,6 +9,7 @@ import socket
 import threading
 
 import confluent_kafka
+import pytest
 from demo_shop import SETTINGS, add_people
 from node import BINARY, Node, NodeCluster
 from playwright.sync_api import expect
@@ -16,6 +17,7 @@ from waiting import PATIENCE_S, eventually
 from web import Visitor, dlog
 
 
+@pytest.mark.full
 def test_a_cluster_of_three_is_shown_by_any_node_and_says_what_it_has_lost(visit, tmp_path):
     with NodeCluster(tmp_path, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes.values()
@@ -92,6 +94,7 @@ def with_another_page(node: Node, folder) -> str:
     return copy
 
 
+@pytest.mark.full
 def test_an_open_page_goes_on_after_a_restart_and_loads_itself_again_after_an_upgrade(visit, tmp_path):
     with UpgradedNode(tmp_path / "node") as node:
         dlog(node, "topic", "create", "t")
@@ -164,6 +167,7 @@ def test_a_page_of_another_site_changes_nothing_even_beside_a_user_who_has_signe
     window.faults.clear()
 
 
+@pytest.mark.full
 def test_a_value_of_100_mb_is_searched_whole_and_shown_in_part(visit, tmp_path):
     with Node(tmp_path, {"message-max-bytes": "110000000", "socket-request-max-bytes": "120000000"}) as node:
         dlog(node, "topic", "create", "large")

@@ -47,6 +47,7 @@ def test_the_keyboard_alone_finds_a_group(ann):
     window.review("groups")
 
 
+@pytest.mark.full
 def test_the_keyboard_alone_proves_a_record(ann):
     window = ann("topics/orders")
     newest = window.rows("Records of orders").first
@@ -274,6 +275,7 @@ def test_a_statement_that_runs_is_cancelled_by_its_button(ann):
     watcher.shows("No running statements")
 
 
+@pytest.mark.full
 def test_the_session_that_blocks_a_statement_is_named_and_can_be_disconnected(visit, node):
     with connect(node) as holder:
         holder.execute("CREATE TABLE seats (id INT PRIMARY KEY); INSERT INTO seats VALUES (1)")
@@ -322,6 +324,7 @@ def test_the_first_screen_says_which_group_lags_and_who_deleted_a_topic(ann, sho
     window.review("overview")
 
 
+@pytest.mark.full
 def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
     window = visit(node, "nonsense/%zz?at=never")
     window.shows(re.compile("^(Healthy|Degraded)"))

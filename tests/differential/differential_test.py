@@ -17,7 +17,7 @@ from systems import Postgres, System, Tables, Topics
 from tables import TYPES
 
 FIRST = int(os.environ.get("DLOG_SEED", 1))
-SEEDS = range(FIRST, FIRST + int(os.environ.get("DLOG_SEEDS", 50)))
+SEEDS = range(FIRST, FIRST + int(os.environ.get("DLOG_SEEDS", 20)))
 QUERIES = 8  # for each seed
 SHRINK_S = 20
 

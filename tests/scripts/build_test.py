@@ -7,6 +7,7 @@ import shutil
 import subprocess
 
 import pytest
+from selection import one_by_default
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -72,7 +73,7 @@ class Tree:
         return subprocess.run([program], capture_output=True, text=True, check=True).stdout.strip()
 
 
-@pytest.mark.parametrize("preset", ["release", "debug"])
+@pytest.mark.parametrize("preset", one_by_default("release", ["release", "debug"]))
 def test_what_was_compiled_with_the_headers_of_an_upgraded_package_is_compiled_anew(tmp_path, preset):
     tree = Tree(tmp_path, preset)
     tree.install("one")

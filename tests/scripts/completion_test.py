@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from node import BINARY
+from selection import one_by_default
 from waiting import PATIENCE_S
 
 BASH = """
@@ -44,7 +45,7 @@ def offered(shell: str, words: list[str]) -> str:
     return ran.stdout
 
 
-@pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
+@pytest.mark.parametrize("shell", one_by_default("bash", ["bash", "zsh", "fish"]))
 @pytest.mark.parametrize(
     "words, expected",
     [

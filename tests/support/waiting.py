@@ -32,7 +32,8 @@ def eventually(
     deadline = time.monotonic() + wait_s
     while True:
         # The clock is read first, so that a stall of this process is always followed by another attempt.
-        is_last_attempt = time.monotonic() >= deadline
+        started = time.monotonic()
+        is_last_attempt = started >= deadline
         try:
             value = probe()
         except ignoring as error:
@@ -44,4 +45,5 @@ def eventually(
             if is_last_attempt:
                 expected = "" if equals is UNSET else f"\nexpected:   {equals!r:.5000}"
                 raise AssertionError(f"not within {wait_s} s: {what}\nlast value: {value!r:.5000}{expected}")
-        time.sleep(interval_s)
+        # A node's engine and background threads have a low priority, so a costly probe would starve what it waits for.
+        time.sleep(max(interval_s, min(2 * (time.monotonic() - started), 0.2)))

@@ -153,6 +153,7 @@ def test_floods_of_http2_frames_leave_the_node_serving(node):
     assert node.resident_bytes() - before < 32 << 20
 
 
+@pytest.mark.full
 def test_a_million_label_values_are_cut_off_and_named(node):
     now = time.time_ns() // 10**6
     series = sized(1, labels({"__name__": "clicks"}), sized(2, unsigned(2, now)), labels({"user": "????"}))

@@ -60,10 +60,14 @@ TIDY_SLICES = 8
 
 
 def checks() -> Outcome:
-    tools = programs.pytest("tools") + programs.pytest("src/format/protocol")
+    def run(name: str) -> Outcome:
+        if name == "tools":
+            return programs.pytest("tools") + programs.pytest("src/format/protocol")
+        return programs.check(name)
+
     names = programs.execute([sys.executable, programs.CHECK, "--list"], 600)[1].split()
     names.remove("tidy")  # It has slices of its own.
-    return tools + programs.in_parallel(programs.check, names)
+    return programs.in_parallel(run, ["tools", *names])
 
 
 def end_to_end(*directories: str) -> Callable[[], Outcome]:
