@@ -46,4 +46,4 @@ def eventually(
                 expected = "" if equals is UNSET else f"\nexpected:   {equals!r:.5000}"
                 raise AssertionError(f"not within {wait_s} s: {what}\nlast value: {value!r:.5000}{expected}")
         # A node's engine and background threads have a low priority, so a costly probe would starve what it waits for.
-        time.sleep(max(interval_s, min(2 * (time.monotonic() - started), 0.2)))
+        time.sleep(max(interval_s, min(2 * (time.monotonic() - started), 10 * interval_s)))

@@ -206,7 +206,7 @@ GROUPS = {
                                     "tests/federation", "-m", "full", workers=2, setup="test"),
     "long_federation": unit_slice("simulated federations with faulty members on new seeds, and 1,000 observers", 5,
                                   "release", "member", files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9),
-                                  DLOG_SEEDS="10", DLOG_OBSERVERS="1000"),
+                                  DLOG_ROUNDS="10", DLOG_OBSERVERS="1000"),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
                                                       python=ML_PYTHON), setup="ml"),

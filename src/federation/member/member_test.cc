@@ -118,7 +118,7 @@ TEST_CASE(
     "partitions") {
     const int first = number_in("DLOG_SEED", 0);
     auto seed = static_cast<std::uint64_t>(first);
-    for (int round = 0; round < number_in("DLOG_SEEDS", 1); ++round) {
+    for (int round = 0; round < number_in("DLOG_ROUNDS", 1); ++round) {
         for (const std::string mechanism : {"tendermint", "pbft", "stake", "work"}) {
             for (const Fault fault : {Fault::kNone, Fault::kEquivocate, Fault::kWithhold,
                                       Fault::kReplay, Fault::kTwin}) {
