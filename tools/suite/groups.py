@@ -55,6 +55,7 @@ FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
 THREADED = ("cli", "reactor", "peers", "sdk")
+ASAN_SLICES = 5
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
 
@@ -109,6 +110,11 @@ def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **optio
                  setup="test" if preset == "release" else "sanitize")
 
 
+def asan_slice(number: int) -> Group:
+    modules = [name for name in MODULES if name not in ENGINE + PROGRAM][number - 1 :: ASAN_SLICES]
+    return unit_slice(f"the unit tests of {len(modules)} other modules under ASan and UBSan", 15, "debug", *modules)
+
+
 def fuzz_slice(number: int) -> Group:
     every = programs.fuzz_targets()
     targets = every[len(every) * (number - 1) // FUZZ_SLICES : len(every) * number // FUZZ_SLICES]
@@ -157,8 +163,7 @@ GROUPS = {
     "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
     "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 9, "debug",
                                *PROGRAM),
-    "asan": unit_slice("the other unit tests under ASan and UBSan", 10, "debug",
-                       *(name for name in MODULES if name not in ENGINE + PROGRAM)),
+    **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
     "tsan": Group("event loops, peers, the C++ client, a node of two cores and its shared quotas under TSan", 9,
                   threads, build=("tsan", *(f"test_{name}" for name in (*THREADED, "broker"))), setup="sanitize"),
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
