@@ -16,7 +16,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     const Labels labels = {{"job", "shop"}, {"instance", "a:1"}};
     if (const auto made = Template::parse(text)) {
-        if (made->expand({labels, 1.5, labels, ""}).size() > 2 * kTextBytesMax) std::abort();
+        if (made->expand({labels, 1.5, labels, ""}).size() > 2 * dlog::gotemplate::kTextBytesMax)
+            std::abort();
     }
     (void)parse_query_response(text);
     const auto groups = parse_rule_file("file", text);
