@@ -49,7 +49,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") 
     """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
     folder = prefix.with_name(f"{source.parent.name}-{source.name}-{build_type}")
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
-    if build_type == "None":  # GNU ld would take a third of the time. The optimised build still uses it.
+    if build_type == "None":  # With GNU ld, linking is a third of this build. The optimised build still uses it.
         options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin")
     with built_by_one(folder.name):
         run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])

@@ -326,7 +326,6 @@ def test_what_a_group_may_not_do_has_kafkas_errors(broker, parted):
 
 
 @pytest.mark.parametrize("strategy", ["range", pytest.param("cooperative-sticky", marks=pytest.mark.full)])
-@pytest.mark.full
 def test_a_group_goes_over_to_the_new_protocol_and_back_with_its_members(broker, parted, strategy):
     """KIP-848: members of both protocols share the partitions for as long as both are there."""
     group = f"g-{parted}"

@@ -112,15 +112,18 @@ def test_a_member_moves_to_its_mirror_by_a_planned_failover(tmp_path):
         assert federation.agreed(4) == list("abcd") and new.status()["evidence"] == []
 
 
-def test_a_key_that_runs_on_two_clusters_is_noticed_and_forks_nothing(tmp_path):
+@pytest.mark.parametrize("choose", [min, max])
+def test_a_key_that_runs_on_two_clusters_is_noticed_and_forks_nothing(tmp_path, choose):
+    """The twin of the lowest key takes over the links. Those of the highest key's twin are closed as duplicates."""
     with Federation(tmp_path, settings={"block.idle.ms": 100}) as federation:
+        original = choose(federation.firms, key=lambda firm: firm.key)
+        others = [firm for firm in federation.firms if firm is not original]
         twin = federation.add("twin")
-        shutil.copy(federation[3].key_file, twin.key_file)
-        federation[3].write("original")
+        shutil.copy(original.key_file, twin.key_file)
+        original.write("original")
         federation.agreed(1)
         twin.start()
-        # The order of the random keys decides which of the two keeps the links.
-        eventually(lambda: "is its key in use elsewhere" in twin.log + federation[3].log)
+        eventually(lambda: "is its key in use elsewhere" in twin.log)
         for number in range(20):
-            federation[number % 3].write(str(number))
+            others[number % 3].write(str(number))
         federation.agreed(21)

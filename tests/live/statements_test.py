@@ -234,25 +234,26 @@ def test_an_idle_partition_stops_nobody_and_late_records_are_kept_aside(node, sq
         )
         sql.execute(f"REFRESH MATERIALIZED VIEW {view}")
 
-    def set_up_s() -> float:
-        sql.execute(f"DROP TABLE IF EXISTS {log} CASCADE")
-        sql.execute(f"CREATE TABLE {log} (t TIMESTAMP) WITH (partitions = 2)")
-        began = time.monotonic()
-        sql.execute(
-            f"CREATE MATERIALIZED VIEW {view} AS SELECT minute(window_start) AS m, count(*) FROM {log} {BY_MINUTE} "
-            f"EMIT {emit} WITHIN INTERVAL '10' SECOND"
-        )
-        write(0, "10:00:01", "10:01:20")
-        # The other partition has had nothing yet, so its records are not late.
-        write(1, "10:00:02")
-        return time.monotonic() - began
+    def late_records() -> list[tuple]:
+        return listed(sql, f'SELECT source_partition, source_offset FROM "{view}.late"')
 
-    eventually(set_up_s, "both partitions have records before one counts as idle", until=lambda seconds: seconds < 5)
+    sql.execute(f"CREATE TABLE {log} (t TIMESTAMP) WITH (partitions = 2)")
+    began = time.monotonic()
+    sql.execute(
+        f"CREATE MATERIALIZED VIEW {view} AS SELECT minute(window_start) AS m, count(*) FROM {log} {BY_MINUTE} "
+        f"EMIT {emit} WITHIN INTERVAL '10' SECOND"
+    )
+    write(0, "10:00:01", "10:01:20")
+    write(1, "10:00:02")
+    # An empty partition holds the windows open until it has been idle for 5 seconds.
+    late = late_records() if time.monotonic() - began >= 5 else []
+    assert late in ([], [(1, 0)])
+    first = (0, 2 - len(late))
     eventually(lambda: (described(node, view)["closed_ms"] or 0) % 3_600_000, equals=70_000)
     write(1, "10:00:03", "10:01:30")
-    eventually(lambda: listed(sql, f"FROM {view}"), equals=[(0, 2)] if emit == "FINAL" else [(0, 2), (1, 2)])
-    eventually(lambda: listed(sql, f'SELECT source_partition, source_offset FROM "{view}.late"'), equals=[(1, 1)])
-    eventually(lambda: described(node, view)["late"], equals=1)
+    eventually(lambda: listed(sql, f"FROM {view}"), equals=[first] if emit == "FINAL" else [first, (1, 2)])
+    eventually(late_records, equals=[*late, (1, 1)])
+    eventually(lambda: described(node, view)["late"], equals=len(late) + 1)
     sql.execute(f"DROP MATERIALIZED VIEW {view}")
     assert view not in dlog(node, "topic", "list").stdout
 
