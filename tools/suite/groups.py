@@ -2,6 +2,8 @@
 
 import dataclasses
 import enum
+import functools
+import operator
 import sys
 from collections.abc import Callable
 
@@ -61,14 +63,11 @@ TIDY_SLICES = 8
 
 
 def checks() -> Outcome:
-    def run(name: str) -> Outcome:
-        if name == "tools":
-            return programs.pytest("tools") + programs.pytest("src/format/protocol")
-        return programs.check(name)
-
     names = programs.execute([sys.executable, programs.CHECK, "--list"], 600)[1].split()
     names.remove("tidy")  # It has slices of its own.
-    return programs.in_parallel(run, ["tools", *names])
+    jobs = [lambda: programs.pytest("tools") + programs.pytest("src/format/protocol"),
+            *(functools.partial(programs.check, name) for name in names)]
+    return programs.in_parallel(operator.call, jobs)
 
 
 def end_to_end(*directories: str) -> Callable[[], Outcome]:
