@@ -45,8 +45,8 @@ def expect_to_go_on(node: Node, first: int = 35) -> None:
         assert sql.execute("SELECT n FROM days ORDER BY w").fetchall() == [(21,), (22,)]
         assert sql.execute("FROM both_views").fetchall() == [(43, 49)]
         assert sql.execute("SELECT count(*) FROM shares").fetchall() == [(45,)]
-        for name in ("days", "q"):
-            assert sql.execute(f'SELECT count(*) FROM "{name}.errors"').fetchall() == [(5,)]
+        for name in ("days", "q"):  # The three records that TRUNCATE deleted are only counted.
+            assert sql.execute(f'SELECT source_offset FROM "{name}.errors" ORDER BY 1').fetchall() == [(30,), (40,)]
     eventually(lambda: described(node, "days")["errors"], equals=5)
 
 

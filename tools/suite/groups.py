@@ -185,7 +185,7 @@ GROUPS = {
     "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
                                  "tests/console", "-m", "full"),
     "more_live": python_slice("live views with more seeds, and 30 failovers", 15, "tests/live", "-m", "full",
-                              setup="test"),
+                              "--numprocesses=2", setup="test"),
     "more_telemetry": python_slice("the SDKs for Go and JavaScript, the Collector, Prometheus and Alertmanager", 15,
                                    "tests/telemetry", "-m", "full", workers=2),
     "more_copies": python_slice("mirrors and backups of Apache Kafka, a real bucket, and more kills", 15,
