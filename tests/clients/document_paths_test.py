@@ -460,8 +460,8 @@ def test_the_open_cursors_of_all_sessions_share_the_limit(tmp_path):
     with Node(tmp_path, {"sql-memory-bytes": str(128 << 20)}) as node, connect(node) as sql, connect(node) as other:
         document = json.dumps({"long": "x" * 100})
         sql.execute("CREATE TABLE pinned (id INT PRIMARY KEY, doc json)")
-        sql.execute(f"INSERT INTO pinned SELECT range, '{document}' FROM range(130000)")
-        # Either column fits, but not both.
+        sql.execute(f"INSERT INTO pinned SELECT range, '{document}' FROM range(200000)")
+        # At 124 bytes a row, either column fits into a quarter of the memory, but not both.
         first, second = (f"SELECT {path} FROM pinned" for path in ["doc->>'long'", "doc #>> '{long}'"])
         for scan in (first, second):
             wait_until_cached(sql, scan, "pinned")
