@@ -241,7 +241,9 @@ def add_producers(node, count: int, idle_s: int) -> None:
     """Adds producers with five batches at offset 0 to the checkpoint of "t", which has no transactions."""
     (path,) = files_below(node.data / "topics" / "t", "log.checkpoint")
     state = struct.pack("<hBBq", 0, 5, 0, int(time.time() - idle_s) * 1000) + bytes(5 * 24)
-    file = bytearray(path.read_bytes()) + b"".join(struct.pack("<q", 2**62 + i) + state for i in range(count))
+    file = bytearray(path.read_bytes())
+    assert file.endswith(bytes(8)), "the empty transaction section follows the producers"
+    file[-8:-8] = b"".join(struct.pack("<q", 2**62 + i) + state for i in range(count))
     struct.pack_into("<Iq", file, 36, struct.unpack_from("<I", file, 36)[0] + count, len(file))
     struct.pack_into("<I", file, 8, crc32c.crc32c(file[:8] + file[12:]))
     path.write_bytes(file)
