@@ -149,7 +149,7 @@ def test_kafkas_api_forges_neither_a_location_nor_an_author(site):
     dlog(node, "produce", "guest_plain", text="{}\n")
     assert "at topic creation" in dlog(node, "topic", "alter", "guest_plain", "-c", secret, code=1)
     assert "no records" in dlog(node, "topic", "alter", "guest_forged", "-c", "columns=always", code=1)
-    assert "external table" in dlog(node, "produce", "guest_forged", text="{}\n", code=1)
+    assert "topic is external" in dlog(node, "produce", "guest_forged", text="{}\n", code=1)
 
 
 @full
