@@ -91,6 +91,8 @@ bool ignores_unmatched(const duckdb::LogicalJoin& join, const LogicalOperator& c
 /// `path` lists the operators from the root to the parent of `plan`.
 bool has_indexed_scan(duckdb::ClientContext& context, LogicalOperator& plan,
                       std::vector<LogicalOperator*>& path) {
+    // A scan below an aggregate, as in a scalar subquery, yields no `possible_values`.
+    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) return false;
     if (plan.type == Operator::LOGICAL_GET) {
         const auto& scan = plan.Cast<duckdb::LogicalGet>();
         if (scan.function.name != kKeyedScanName) return false;
