@@ -49,18 +49,17 @@ namespace {
 NodeRows index_progress_rows(duckdb::ClientContext& context) {
     using duckdb::Value;
     const auto visible = SessionCatalog::of(context);
-    const auto oid_of = [&](const std::string& name) {
-        const auto* const relation = visible->catalog().of_topic(name);
-        return relation != nullptr ? std::int64_t{relation->oid} : 0;
-    };
     const auto builds = IndexProgress::Builds::of(context);
     const std::lock_guard lock(builds->mutex);
     NodeRows rows;
-    for (const IndexProgress::Build& build : builds->running)
-        if (oid_of(build.table) != 0)
-            rows.push_back({Value::INTEGER(build.process_id), Value::BIGINT(oid_of(build.table)),
-                            Value::BIGINT(oid_of(build.index)), Value::BIGINT(build.total),
-                            Value::BIGINT(build.done)});
+    for (const IndexProgress::Build& build : builds->running) {
+        const auto* const table = visible->catalog().of_topic(build.table);
+        if (table == nullptr) continue;
+        const auto* const index = visible->catalog().find(table->schema, build.index);
+        rows.push_back({Value::INTEGER(build.process_id), Value::BIGINT(table->oid),
+                        Value::BIGINT(index != nullptr ? index->oid : 0),
+                        Value::BIGINT(build.total), Value::BIGINT(build.done)});
+    }
     return rows;
 }
 
