@@ -88,6 +88,15 @@ def test_a_missing_engine_is_reported_with_its_path(program):
         assert "; Put dlog-engine" in dlog(node, "sql", "-c", "SELECT 1").stderr
 
 
+def test_the_engine_is_found_after_the_running_program_was_replaced(program):
+    install_engine(program)
+    with Node(program=program) as node:
+        program.unlink()
+        program.symlink_to(BINARY)
+        with connect(node) as session:
+            assert session.execute("SELECT 6 * 7").fetchall() == [(42,)]
+
+
 def test_views_alerts_and_column_files_wait_for_the_engine(program, building, tmp_path):
     with Node(tmp_path / "node") as node:
         with connect(node) as session:

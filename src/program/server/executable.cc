@@ -26,9 +26,10 @@ constexpr const char* kTrustedFiles[] = {
     "/etc/ssl/ca-bundle.pem",                             // SUSE
     "/etc/ssl/cert.pem"};
 
+/// Resolved once, at start-up: the link dangles after an upgrade or a build has replaced the file.
 std::string running_file() {
-    const std::unique_ptr<char, decltype(&std::free)> real(::realpath(kOwnFile, nullptr),
-                                                           &std::free);
+    static const std::unique_ptr<char, decltype(&std::free)> real(::realpath(kOwnFile, nullptr),
+                                                                  &std::free);
     return real ? real.get() : "";
 }
 
