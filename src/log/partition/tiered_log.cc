@@ -168,12 +168,15 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
     CommitTimes& times = partition->commit_times();
     storage::CommitPage last;
     std::vector<storage::CommitTransaction> spanning;
+    const auto add_spanning = [&](const storage::CommitPage& page) {
+        for (const storage::CommitTransaction& ended : page.transactions) {
+            if (ended.first_offset < start) spanning.push_back(ended);
+        }
+    };
     for (Offset next = std::max(start - 1, times.index().start()); is_tiered;) {
         auto page = co_await times.read_index(next);
         if (!page) co_return std::nullopt;
-        for (const storage::CommitTransaction& ended : page->transactions) {
-            if (ended.first_offset < start) spanning.push_back(ended);
-        }
+        add_spanning(*page);
         const bool is_done =
             page->end() <= next || (page->end() >= start && page->first_open >= start);
         next = page->end();
@@ -184,9 +187,7 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
         if (is_done) break;
     }
     // The pages end at the high watermark, but the producer state reflects later markers too.
-    for (const storage::CommitTransaction& ended : times.index().recent().transactions) {
-        if (ended.first_offset < start) spanning.push_back(ended);
-    }
+    add_spanning(times.index().recent());
     if (start < partition->first_offset()) co_return std::nullopt;
     co_return encode_install(
         state_, storage::install_image(log_, start, is_tiered, std::move(last), spanning));
