@@ -1,7 +1,7 @@
-"""README's first two commands, in their order, on a fresh Debian 12.
+"""README's first two commands, in their order, on a fresh Debian 12, by a user who may use sudo.
 
 The system is made by debootstrap in a folder of its own. It takes over only how this machine reaches its package
-registries, and shares the compiler's cache, which serves nothing that its own headers would not give.
+registries, and reads the compiler's cache, which serves nothing that its own headers would not give.
 """
 
 import os
@@ -19,15 +19,17 @@ from node import BUILD, ROOT, answers, free_port
 NETWORK = ["etc/resolv.conf", "etc/hosts", "etc/ssl/certs", "usr/local/share/ca-certificates", "etc/pip.conf",
            "etc/maven/settings.xml"]
 QUICK_GROUPS = ["checks", "unit", "docs"]
+USER = "newcomer"
+DISK_BYTES_MAX = 10**10
 
 
 class Debian:
-    """A root file system, and commands that run in it as root."""
+    """A root file system, and commands that run in it."""
 
     def __init__(self, folder: pathlib.Path):
         self.folder = folder
         mirror = sources()["bookworm"].split()[1]
-        subprocess.run(["debootstrap", "--variant=minbase", "bookworm", str(folder), mirror], check=True)
+        subprocess.run(["debootstrap", "--variant=minbase", "--include=sudo", "bookworm", folder, mirror], check=True)
         for name in NETWORK:
             source, target = pathlib.Path("/") / name, folder / name
             if source.is_dir():
@@ -37,30 +39,41 @@ class Debian:
                 shutil.copy(source, target)
         fetching = subprocess.run(["apt-config", "dump", "Acquire"], capture_output=True, text=True, check=True).stdout
         (folder / "etc/apt/apt.conf.d/fetching").write_text(fetching)
-        subprocess.run(["git", "clone", "-q", str(ROOT), str(folder / "dlog")], check=True)
+        subprocess.run(["git", "clone", "-q", "--no-hardlinks", str(ROOT), str(folder / "dlog")], check=True)
+        (folder / "etc/sudoers.d" / USER).write_text(f"{USER} ALL=(ALL) NOPASSWD: ALL\n")
+        self.run(f"useradd --create-home {USER} && chown -R {USER}: .", "root")
 
-    def command(self, script: str) -> list[str]:
+    def disk_bytes(self) -> int:
+        return int(subprocess.check_output(["du", "--summarize", "--block-size=1", self.folder]).split()[0])
+
+    def command(self, script: str, user: str = USER) -> list[str]:
         """The command for `script` in the tree's clone. Whatever it starts ends with it."""
         cache = subprocess.run(["ccache", "--get-config", "cache_dir"], capture_output=True, text=True).stdout.strip()
         mounts = f"""
             set -e
+            mount --bind {self.folder} {self.folder}
             cd {self.folder}
-            mkdir -p compiled proc dev
+            mkdir -p compiled
             mount -t proc proc proc
             mount --rbind /dev dev
-            mount --bind {cache} compiled
-            exec chroot . /bin/bash -c "export HOME=~root; cd /dlog; $0"
+            mount --rbind /sys sys
+            mount --bind --read-only {cache} compiled
+            pivot_root . mnt  # After chroot, Linux would allow no user namespaces.
+            umount --lazy mnt
+            cd /dlog
+            exec runuser --user {user} -- bash -c "$0"
         """
         return ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", mounts, script]
 
     def environment(self) -> dict[str, str]:
         taken_over = {name: text for name, text in os.environ.items() if re.search("CERT|_CA_|^PIP_|proxy", name)}
         path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-        return taken_over | {"PATH": path, "LANG": "C.UTF-8", "CCACHE_DIR": "/compiled"}
+        cache = {"CCACHE_DIR": "/compiled", "CCACHE_READONLY": "1", "CCACHE_NOSTATS": "1", "CCACHE_TEMPDIR": "/tmp/cc"}
+        return taken_over | cache | {"PATH": path, "LANG": "C.UTF-8"}
 
-    def run(self, script: str) -> str:
+    def run(self, script: str, user: str = USER) -> str:
         ran = subprocess.run(
-            self.command(script), env=self.environment(), stdin=subprocess.DEVNULL,
+            self.command(script, user), env=self.environment(), stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
         )
         assert ran.returncode == 0, f"`{script}` ended with {ran.returncode}:\n{ran.stdout[-8000:]}"
@@ -70,7 +83,7 @@ class Debian:
 @pytest.fixture
 def debian():
     if os.geteuid() != 0:
-        pytest.skip("debootstrap and chroot need root")
+        pytest.skip("debootstrap and mount need root")
     folder = BUILD / "fresh-debian"
     shutil.rmtree(folder, ignore_errors=True)
     try:
@@ -81,6 +94,7 @@ def debian():
 
 def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
     first, second = re.findall(r"^\$ (\./\w+)", (ROOT / "README.md").read_text(), re.MULTILINE)[:2]
+    bytes_before = debian.disk_bytes()
     port = free_port()
     command = debian.command(f"{first} --listen 127.0.0.1:{port} --http 127.0.0.1:{free_port()}")
     with subprocess.Popen(command, env=debian.environment(), stdin=subprocess.DEVNULL) as node:
@@ -93,6 +107,7 @@ def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
 
     # Days may lie between the two: the system's packages, the C library's headers among them, are upgraded.
     (debian.folder / "etc/apt/sources.list").write_text("\n".join(sources().values()) + "\n")
-    debian.run("apt-get -qq update && apt-get -qq -y upgrade")
+    debian.run("apt-get -qq update && apt-get -qq -y upgrade && apt-get clean", "root")
     printed = debian.run(f"{second} {' '.join(QUICK_GROUPS)}")
     assert re.search(r"^\d+ passed, 0 failed, \d+ skipped$", printed, re.MULTILINE), printed
+    assert debian.disk_bytes() - bytes_before < DISK_BYTES_MAX
