@@ -118,7 +118,7 @@ def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] =
     commands = [[*tidy, unit if len(files) > 1 else files[0]] for unit, files in by_unit.items()]
     for file in (file for files in by_unit.values() if len(files) > 1 for file in files):
         compiler, *arguments = shlex.split(entries[file]["command"])
-        commands.append([compiler, "-fsyntax-only", "-Qunused-arguments", *arguments])
+        commands.append(["ccache", compiler, "-fsyntax-only", "-Qunused-arguments", *arguments])
     print(f"clang-tidy checks {sum(map(len, by_unit.values()))} files in {len(by_unit)} units", flush=True)
     with concurrent.futures.ThreadPoolExecutor(min(8, len(os.sched_getaffinity(0)))) as pool:
         results = pool.map(lambda command: findings_of(command, build), commands)
