@@ -361,8 +361,9 @@ def test_a_request_sees_all_or_none_of_a_transaction(nocache):
 
 
 @pytest.mark.full
-def test_a_request_sees_all_or_none_of_a_transaction_that_truncates():
-    query = {"query": "sum(sum_over_time(a[1h])) + sum(sum_over_time(b[2h]))", "time": NOW}
+@pytest.mark.parametrize("nocache", [0, 1])
+def test_a_request_sees_all_or_none_of_a_transaction_that_truncates(nocache):
+    query = {"query": "sum(sum_over_time(a[1h])) + sum(sum_over_time(b[2h]))", "time": NOW, "nocache": nocache}
     with Node() as node, connect(node) as sql, concurrent.futures.ThreadPoolExecutor() as pool:
         create(sql)
 

@@ -506,7 +506,8 @@ class Handler {
             }
             return {};
         };
-        return api::read_rows(source_, sql, take);
+        DLOG_TRY(api::read_rows(source_, sql, take));
+        return samples_.take_snapshot();
     }
 
     Result<void> exemplars() {

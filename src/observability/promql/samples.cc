@@ -42,10 +42,15 @@ Result<void> Samples::read_or_discard(const contract::BlockPtr& block,
 
 Result<void> Samples::each_source(const Selection& selection, const ReadBlock& read_block,
                                   const ReadTable& read_table) {
+    // A statement looks the topic up again, so a later TRUNCATE hides samples of the snapshot.
+    const auto read_and_validate = [&](SampleTable& table) -> Result<void> {
+        DLOG_TRY(read_table(table));
+        return take_snapshot();
+    };
     if (cache_ != nullptr) blocks_.use_filters(cache_->page_filters());
     // A pack is less trusted than the cache's own blocks.
     blocks_.limit_pages(packs::kPageBytesMax);
-    DLOG_TRY(packs_.each_source(selection, read_block, read_table));
+    DLOG_TRY(packs_.each_source(selection, read_block, read_and_validate));
     blocks_.limit_pages(tsblock::PageReader::kPageBytesMax);
     DLOG_TRY(update_cover(selection));
     if (cover_) {
@@ -57,11 +62,11 @@ Result<void> Samples::each_source(const Selection& selection, const ReadBlock& r
     DLOG_TRY(request_.snapshot.take(request_.log, topic));
     if (!cover_ || cover_->blocks.empty()) {
         SampleTable table(request_.source, topic);
-        return read_table(table);
+        return read_and_validate(table);
     }
     for (const Offsets& gap : cover_->gaps) {
         SampleTable table(request_.source, topic, gap);
-        DLOG_TRY(read_table(table));
+        DLOG_TRY(read_and_validate(table));
     }
     return {};
 }
@@ -86,6 +91,7 @@ Result<void> Samples::select(const Selection& selection, SeriesSet& into) {
                     packs_.relation(packs::kHasDeltas, {INT64_MIN, selection.first_ms}));
     table.read_from(std::move(relation));
     DLOG_TRY(accumulate_deltas(selection, table, into));
+    DLOG_TRY(take_snapshot());
     if (packs_.is_whole()) return {};
     if (topic == nullptr) return {};
     // Retention may have advanced since the snapshot.

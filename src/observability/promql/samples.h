@@ -46,7 +46,7 @@ class Samples final : public Storage {
     [[nodiscard]] Result<void> each_label(const Selection& selection, std::string_view name,
                                           const TakeText& take);
 
-    /// Call it before a statement on the sample table that this class does not run.
+    /// Call it before and after a statement on the sample table that this class does not run.
     [[nodiscard]] Result<void> take_snapshot();
     /// True if a call has failed for a reason that a new request will not meet.
     [[nodiscard]] bool can_retry() const {
