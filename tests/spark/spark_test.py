@@ -112,7 +112,7 @@ import json
 from confluent_kafka import Producer
 from waiting import PATIENCE_S, eventually
 
-producer = Producer({"bootstrap.servers": BROKERS, "transactional.id": "trips"})
+producer = Producer({"log_level": 4, "bootstrap.servers": BROKERS, "transactional.id": "trips"})
 producer.init_transactions(PATIENCE_S)
 for city, end in [("Lima", producer.abort_transaction), ("Rome", producer.commit_transaction)]:
     producer.begin_transaction()
