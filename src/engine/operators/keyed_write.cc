@@ -59,7 +59,16 @@ class MergedRows {
   public:
     explicit MergedRows(bool is_upsert) : is_upsert_(is_upsert) {}
 
-    void clear() { keys_.clear(); }
+    void clear() {
+        keys_.clear();
+        returned_ = nullptr;
+    }
+    /// Where an action puts its rows for RETURNING. Those of an upsert share the first one's
+    /// collection, so that the rows stay in the order in which they were written.
+    duckdb::ColumnDataCollection& returned(duckdb::ColumnDataCollection& own) {
+        if (returned_ == nullptr || !is_upsert_) returned_ = &own;
+        return *returned_;
+    }
     /// `misplaced` is the record's partition if that is not its key's partition; see `RowChange`.
     void add(ClientContext& context, const std::string& key,
              std::optional<std::int32_t> misplaced = {}) {
@@ -70,6 +79,7 @@ class MergedRows {
   private:
     const bool is_upsert_;
     std::map<std::optional<std::int32_t>, CountedKeySet> keys_;
+    duckdb::ColumnDataCollection* returned_ = nullptr;
 };
 
 /// Returns a record key for a table with hidden row ids: a time in microseconds that increases with
@@ -209,7 +219,9 @@ class RowWriter {
         if (has_rows) arrange(chunk, state.rows);
         if (layout_.action != Action::kDelete)
             fit_columns(context, table_, state.rows, layout_.action == Action::kUpdate);
-        if (layout_.is_returning) state.returned.Append(state.rows);
+        if (layout_.is_returning)
+            (layout_.merged ? layout_.merged->returned(state.returned) : state.returned)
+                .Append(state.rows);
         if (state.collector.is_wanted()) collect(context, chunk, state);
         if (layout_.action == Action::kDelete) {
             for (idx_t row = 0; row < chunk.size(); ++row) {
@@ -520,6 +532,31 @@ class WriteOperator : public duckdb::PhysicalOperator {
     RowWriter writer_;
 };
 
+/// DuckDB writes the matched rows of a chunk before the others. This keeps the order of the input,
+/// by passing on each run of matched or unmatched rows as a chunk of its own.
+class OrderedMerge : public duckdb::PhysicalMergeInto {
+  public:
+    using PhysicalMergeInto::PhysicalMergeInto;
+
+    duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& chunk,
+                                duckdb::OperatorSinkInput& input) const override {
+        if (!return_chunk) return PhysicalMergeInto::Sink(context, chunk, input);
+        chunk.Flatten();
+        const duckdb::ValidityMask& matched =
+            duckdb::FlatVector::Validity(chunk.data[row_id_index]);
+        for (idx_t first = 0, end = 0; first < chunk.size(); first = end) {
+            while (end < chunk.size() && matched.RowIsValid(end) == matched.RowIsValid(first))
+                ++end;
+            DataChunk run;
+            run.InitializeEmpty(chunk.GetTypes());
+            run.Slice(chunk, duckdb::SelectionVector(first, end - first), end - first);
+            const duckdb::SinkResultType result = PhysicalMergeInto::Sink(context, run, input);
+            DLOG_ASSERT(result == duckdb::SinkResultType::NEED_MORE_INPUT);
+        }
+        return duckdb::SinkResultType::NEED_MORE_INPUT;
+    }
+};
+
 std::vector<idx_t> columns_in_order(const KeyedTable& table) {
     std::vector<idx_t> columns(table.sources().size());
     for (idx_t i = 0; i < columns.size(); ++i) columns[i] = i;
@@ -690,8 +727,8 @@ duckdb::PhysicalOperator& plan_keyed_merge(ClientContext& context,
     for (auto& [condition, bound] : op.actions)
         for (auto& action : bound)
             actions[condition].push_back(plan_action(context, planner, op, *action, merged));
-    auto& merge = planner.Make<duckdb::PhysicalMergeInto>(
-        op.types, std::move(actions), op.row_id_start, op.source_marker, false, op.return_chunk);
+    auto& merge = planner.Make<OrderedMerge>(op.types, std::move(actions), op.row_id_start,
+                                             op.source_marker, false, op.return_chunk);
     merge.children.push_back(rows);
     return merge;
 }

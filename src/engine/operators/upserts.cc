@@ -301,9 +301,10 @@ void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merg
         auto* const source = remove_distinct(join);
         if (i == 0 && source != nullptr && is_keyed(merge.table))
             generate_proposed(binder.context, merge.table.Cast<LogTable>(), **source);
-        // If several new rows have the same key, DO NOTHING inserts the first.
-        if (i == 0 && source != nullptr && clause.action == OnConflictAction::NOTHING)
-            keep_source_order(binder, *source, join);
+        // If several new rows have the same key, DO NOTHING inserts the first. ORMs match the rows
+        // of RETURNING with their objects by position.
+        const bool needs_order = clause.action == OnConflictAction::NOTHING || merge.return_chunk;
+        if (i == 0 && source != nullptr && needs_order) keep_source_order(binder, *source, join);
     }
     const auto changed =
         std::make_shared<ClaimedKeys>(binder.context, UniqueKeys(1, {idx_t{0}}), clause);
