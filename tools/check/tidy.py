@@ -1,13 +1,18 @@
 """Runs clang-tidy with the checks in .clang-tidy, and treats every finding as an error.
 
 Most of its time goes into headers. If several files of one unit (cmake/units.cmake) are to be checked, it therefore
-runs once on the unit. Each file is also parsed alone and without precompiled headers, which finds missing includes.
+runs once on the unit. Two things find missing includes: clang-tidy has no precompiled headers, and each file is also
+parsed alone, as ./dev compiles it once it is edited.
+
+The whole tree takes hours. A command that has passed is recorded in the build directory, and runs again only if its
+files, their headers (`coverage`) or the rules change.
 
 Tests may write coroutines as capturing lambdas, because the code that runs them keeps them alive to the end.
 """
 
 import collections
 import concurrent.futures
+import hashlib
 import json
 import os
 import pathlib
@@ -30,13 +35,12 @@ THIRD_PARTY = "src/base/doctest_main.cc"
 def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, dict], dict[str, str]]:
     """Writes build/tidy/compile_commands.json, which has every unit and every file, without precompiled headers.
 
-    Returns its entries by file, and the unit of each file that is in one.
+    Returns the entries by file, with their precompiled headers, and the unit of each file that is in one.
     """
     entries, units = {}, {}
 
     def add(file: str, like: dict) -> None:
-        command = PRECOMPILED.sub("", like["command"]).replace(like["file"], file)
-        entries.setdefault(file, like | {"file": file, "command": command})
+        entries.setdefault(file, like | {"file": file, "command": like["command"].replace(like["file"], file)})
 
     for entry in json.loads((build / "compile_commands.json").read_text()):
         add(entry["file"], entry)
@@ -49,8 +53,8 @@ def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, di
     by_directory = {pathlib.Path(file).parent: entry for file, entry in entries.items()}
     for fuzzer in (root / "src").rglob("*_fuzz.cc"):
         add(str(fuzzer), by_directory[fuzzer.parent])
-    (build / "tidy").mkdir(exist_ok=True)
-    (build / "tidy" / "compile_commands.json").write_text(json.dumps(list(entries.values())))
+    (build / "tidy/passed").mkdir(parents=True, exist_ok=True)
+    (build / "tidy/compile_commands.json").write_text(PRECOMPILED.sub("", json.dumps(list(entries.values()))))
     return entries, units
 
 
@@ -65,30 +69,38 @@ def is_excused(finding: str) -> bool:
     return BORROWED.match(text[int(column) - 1 :]) is not None
 
 
-def findings_of(command: list[str], directory: str) -> list[str]:
-    ran = subprocess.run(command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+def findings_of(command: list[str], inputs: list[pathlib.Path], build: pathlib.Path) -> list[str]:
+    """Runs the command, unless it has passed with the same contents of `inputs`."""
+    key = repr((command, [file.read_bytes() for file in inputs]))
+    passed = build / "tidy/passed" / hashlib.sha256(key.encode()).hexdigest()
+    if passed.exists():
+        return []
+    ran = subprocess.run(command, cwd=build, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                         env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})  # as in tools/compile.sh
     found = FINDING.findall(ran.stdout)
-    if ran.returncode and not found:
+    if ran.returncode not in ((0, 1) if found else (0,)):
         return [f"{command[-1]}: {command[0]} failed: {ran.stdout.strip()[:400]}"]
-    return [line for line in found if not is_excused(line)]
+    if not (found := [line for line in found if not is_excused(line)]):
+        passed.touch()
+    return found
 
 
-def sources_for(root: pathlib.Path, changed: set[pathlib.Path], sources: set[pathlib.Path]) -> set[pathlib.Path]:
-    """The changed sources, and for each changed header the nearest source that includes it."""
-    includers = collections.defaultdict(list)
-    for file in tree.files(root, ".cc", ".h"):
+def coverage(root: pathlib.Path, sources: set[pathlib.Path]) -> dict[pathlib.Path, list[pathlib.Path]]:
+    """For each source: itself, and the headers of which it is the nearest includer."""
+    files = tree.files(root, ".cc", ".h")
+    includers, covered = collections.defaultdict(list), collections.defaultdict(list)
+    for file in files:
         for name in INCLUDE.findall((root / file).read_text()):
             includers[name if "/" in name else str(file.parent / name)].append(file)
-    chosen = set()
-    for file in changed:
-        queue = [file.with_suffix(".cc"), file] if file.suffix in (".cc", ".h") else []
+    for file in files:
+        queue = [file.with_suffix(".cc"), file]
         for candidate in queue:  # a breadth-first search: the queue grows
             if candidate in sources:
-                chosen.add(candidate)
+                covered[candidate].append(file)
                 break
             spellings = ("/".join(candidate.parts[start:]) for start in range(len(candidate.parts)))
             queue += [user for name in spellings for user in includers[name] if user not in queue]
-    return chosen
+    return covered
 
 
 def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] = (1, 1)) -> list[str]:
@@ -103,23 +115,28 @@ def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] =
     wanted.discard(pathlib.Path(THIRD_PARTY))
     if unknown := [file for file in sorted(wanted) if str(root / file) not in entries]:
         return [f"{file}: the build has no command for it: build first (./dev build)" for file in unknown]
+    covered = coverage(root, wanted)
     if since and pathlib.Path(".clang-tidy") not in (changed := tree.changed_since(root, since)):
-        wanted = sources_for(root, changed, wanted)
+        wanted = {file for file in wanted if changed.intersection(covered[file])}
     number, count = shard
     by_unit = collections.defaultdict(list)
     for file in sorted(wanted):
         unit = units.get(str(root / file), str(file))
         if zlib.crc32(os.path.basename(unit).encode()) % count == number - 1:
-            by_unit[unit].append(str(root / file))
+            by_unit[unit].append(file)
     if not by_unit:
         raise tree.NothingToCheck(f"no C++ file has changed since {since}" if since else "there is no C++ file")
 
     tidy = ["clang-tidy-22", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
-    commands = [[*tidy, unit if len(files) > 1 else files[0]] for unit, files in by_unit.items()]
+    jobs = []
+    for unit, files in by_unit.items():
+        inputs = [root / ".clang-tidy", *(root / name for file in files for name in covered[file])]
+        jobs.append(([*tidy, unit if len(files) > 1 else str(root / files[0])], inputs))
     for file in (file for files in by_unit.values() if len(files) > 1 for file in files):
-        compiler, *arguments = shlex.split(entries[file]["command"])
-        commands.append(["ccache", compiler, "-fsyntax-only", "-Qunused-arguments", *arguments])
+        compiler, *arguments = shlex.split(entries[str(root / file)]["command"])
+        inputs = [root / name for name in covered[file]]
+        jobs.append(([compiler, "-fsyntax-only", "-Qunused-arguments", *arguments], inputs))
     print(f"clang-tidy checks {sum(map(len, by_unit.values()))} files in {len(by_unit)} units", flush=True)
     with concurrent.futures.ThreadPoolExecutor(min(8, len(os.sched_getaffinity(0)))) as pool:
-        results = pool.map(lambda command: findings_of(command, build), commands)
+        results = pool.map(lambda job: findings_of(*job, build), jobs)
         return sorted({line.replace(f"{root}/", "") for found in results for line in found})
