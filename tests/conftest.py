@@ -1,5 +1,6 @@
 """Options, file order and environment for all end-to-end tests."""
 
+import gc
 import os
 import pathlib
 import tempfile
@@ -35,6 +36,17 @@ os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 def pytest_addoption(parser):
     parser.addoption("--against", choices=["dlog", "kafka"], default="dlog", help="the broker for tests/clients")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Each worker imports every test. Searching those modules for garbage would take a quarter of that time."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.hookimpl(trylast=True)

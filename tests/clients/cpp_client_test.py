@@ -42,6 +42,8 @@ def prefix(tmp_path_factory) -> pathlib.Path:
         if not folder.exists():
             (BUILD / "release/libdlog.a").unlink(missing_ok=True)  # ./run does not build it
             run(["cmake", "--install", str(BUILD / "release"), "--component", "client", "--prefix", str(folder)])
+            (folder / "all.h").write_text("".join(f"#include <dlog/{name}>\n" for name in HEADERS))
+            run(["g++", "-std=gnu++23", f"-I{folder}/include", str(folder / "all.h")])
     return folder
 
 
@@ -49,7 +51,8 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") 
     """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
     folder = prefix.with_name(f"{source.parent.name}-{source.name}-{build_type}")
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
-    if build_type == "None":  # With GNU ld, linking is a third of this build. The optimised build still uses it.
+    if build_type == "None":  # lld and a precompiled header save two thirds. The optimised build has neither.
+        options.append(f"-DCMAKE_CXX_FLAGS=-Werror=invalid-pch -include {prefix}/all.h -I{prefix}/include -std=gnu++23")
         options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin")
     with built_by_one(folder.name):
         run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])

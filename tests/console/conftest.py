@@ -3,11 +3,9 @@
 Both have module scope: the shop's traffic and Playwright's event loop must stop before a worker runs its next file.
 """
 
-import os
-import shutil
-
 import demo_shop as made_up
 import pytest
+from chromium import launch_chromium
 from node import Node, free_port
 from playwright.sync_api import expect, sync_playwright
 from window import PATIENCE_MS, Window
@@ -38,9 +36,7 @@ def node(tmp_path):
 @pytest.fixture(scope="module")
 def browser():
     with sync_playwright() as playwright:
-        # Chromium would otherwise emulate a GPU.
-        yield playwright.chromium.launch(executable_path=os.environ.get("CHROMIUM") or shutil.which("chromium"),
-                                         args=["--disable-gpu", "--disable-software-rasterizer"])
+        yield launch_chromium(playwright)
 
 
 @pytest.fixture

@@ -81,15 +81,13 @@ class Debian:
 
 
 @pytest.fixture
-def debian():
+def debian() -> Debian:
+    """A failed test leaves the system in place, to be examined."""
     if os.geteuid() != 0:
         pytest.skip("debootstrap and mount need root")
     folder = BUILD / "fresh-debian"
     shutil.rmtree(folder, ignore_errors=True)
-    try:
-        yield Debian(folder)
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+    return Debian(folder)
 
 
 def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
@@ -111,3 +109,4 @@ def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
     printed = debian.run(f"{second} {' '.join(QUICK_GROUPS)}")
     assert re.search(r"^\d+ passed, 0 failed, \d+ skipped$", printed, re.MULTILINE), printed
     assert debian.disk_bytes() - bytes_before < DISK_BYTES_MAX
+    shutil.rmtree(debian.folder)

@@ -1,9 +1,7 @@
 """The guide in docs/single-sign-on.md, with Keycloak and Chromium. A second realm is the SAML identity provider."""
 
 import json
-import os
 import re
-import shutil
 import subprocess
 import time
 import urllib.request
@@ -11,6 +9,7 @@ import urllib.request
 import pytest
 from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
+from chromium import launch_chromium
 from dlog_command import dlog_at
 from keycloak import Keycloak
 from node import BINARY, ROOT
@@ -97,7 +96,7 @@ def keycloak(tmp_path_factory):
 @pytest.fixture
 def page():
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=os.environ.get("CHROMIUM") or shutil.which("chromium"))
+        browser = launch_chromium(playwright)
         opened = browser.new_page()
         opened.set_default_timeout(60_000)
         yield opened
