@@ -372,14 +372,19 @@ def test_a_request_sees_all_or_none_of_a_transaction_that_truncates(nocache):
                 rows = f"(to_timestamp({NOW}), 'a', {value}), (to_timestamp({NOW}), 'b', -{value})"
                 sql.execute(f"TRUNCATE dlog_metrics; INSERT INTO dlog_metrics (timestamp, name, value) VALUES {rows}")
 
+        def results_beside_writer() -> set[tuple[str, ...]]:
+            writer, results = pool.submit(replace, 2, 100), set()
+            while not writer.done():
+                answer = client.ask("/api/v1/query", query)
+                # Each attempt of a request may meet another TRUNCATE.
+                if answer.status != 422:
+                    results.add(tuple(series["value"][1] for series in json.loads(answer.text)["data"]["result"]))
+            writer.result()
+            return results
+
         replace(1, 2)
-        writer, client = pool.submit(replace, 2, 100), Client(node.http_port)
-        while not writer.done():
-            answer = client.ask("/api/v1/query", query)
-            # Each attempt of a request may meet another TRUNCATE.
-            if answer.status != 422:
-                assert [series["value"][1] for series in json.loads(answer.text)["data"]["result"]] == ["0"]
-        writer.result()
+        client = Client(node.http_port)
+        assert eventually(results_beside_writer, "a request succeeds beside the writer") == {("0",)}
         assert client.get("/api/v1/query", query)["data"]["result"][0]["value"][1] == "0"
 
 
