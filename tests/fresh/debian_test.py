@@ -37,6 +37,8 @@ class Debian:
             elif source.exists():
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy(source, target)
+        # Debian's installer and images enable the security updates, and debootstrap does not.
+        (folder / "etc/apt/sources.list").write_text("\n".join(sources().values()) + "\n")
         fetching = subprocess.run(["apt-config", "dump", "Acquire"], capture_output=True, text=True, check=True).stdout
         (folder / "etc/apt/apt.conf.d/fetching").write_text(fetching)
         subprocess.run(["git", "clone", "-q", "--no-hardlinks", str(ROOT), str(folder / "dlog")], check=True)
@@ -103,9 +105,6 @@ def test_the_first_two_commands_of_the_readme_work_in_their_order(debian):
         finally:
             node.kill()
 
-    # Days may lie between the two: the system's packages, the C library's headers among them, are upgraded.
-    (debian.folder / "etc/apt/sources.list").write_text("\n".join(sources().values()) + "\n")
-    debian.run("apt-get -qq update && apt-get -qq -y upgrade && apt-get clean", "root")
     printed = debian.run(f"{second} {' '.join(QUICK_GROUPS)}")
     assert re.search(r"^\d+ passed, 0 failed, \d+ skipped$", printed, re.MULTILINE), printed
     assert debian.disk_bytes() - bytes_before < DISK_BYTES_MAX
