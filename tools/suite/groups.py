@@ -51,6 +51,7 @@ END_TO_END = {
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28),
          "encrypted": (4, 24)}
+RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")
 FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
 # A test that hangs then fails alone, and the others still report.
@@ -80,8 +81,15 @@ def first_seeds() -> Outcome:
     return sum((programs.seeds(level, 0, few) for level, (few, _) in SEEDS.items()), programs.canary(FIRST_CANARY))
 
 
+def raft_seeds(first: int, count: int) -> Outcome:
+    """The random histories of one Raft group, of which the unit tests run the seeds 1 to 5."""
+    run = functools.partial(programs.doctest, programs.BUILD / "release/src/test_consensus", DLOG_SEED=str(first),
+                            DLOG_SEEDS=str(count))
+    return programs.in_parallel(run, (f"--test-case=*{words}*" for words in RAFT_HISTORIES))
+
+
 def other_seeds() -> Outcome:
-    return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), Outcome())
+    return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), raft_seeds(6, 25))
 
 
 def other_canaries() -> Outcome:
@@ -92,7 +100,8 @@ def other_canaries() -> Outcome:
 
 def new_seeds() -> Outcome:
     print(f"   the first seed is {NEW_SEED}")
-    return sum((programs.seeds(level, NEW_SEED, total) for level, (_, total) in SEEDS.items()), Outcome())
+    raft = raft_seeds(NEW_SEED, 30)
+    return sum((programs.seeds(level, NEW_SEED, total) for level, (_, total) in SEEDS.items()), raft)
 
 
 def threads() -> Outcome:
@@ -156,7 +165,7 @@ GROUPS = {
                         end_to_end("governance"), Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
     **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
-    "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI),
+    "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI, EVERYTHING),
     "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
 
     "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
@@ -165,7 +174,7 @@ GROUPS = {
     **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
     "tsan": Group("event loops, peers, the C++ client, a node of two cores and its shared quotas under TSan", 9,
                   threads, build=("tsan", *(f"test_{name}" for name in (*THREADED, "broker"))), setup="sanitize"),
-    "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
+    "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds, build=EVERYTHING),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
     "autopilot": unit_slice("the autopilot on 50 simulated nodes", 5, "release", "autopilot",

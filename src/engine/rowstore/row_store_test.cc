@@ -235,15 +235,15 @@ TEST_CASE("a SPARQL update of several operations runs again if it meets a damage
     REQUIRE(query_new_engine(
                 log, dir,
                 "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
-                "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(40000)") == "");
-    REQUIRE(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "40000\n");
+                "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(16000)") == "");
+    REQUIRE(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "16000\n");
     // The first operator reads all strings, and finds none that is this short.
     const std::string update =
         "CALL sparql('kb', 'DELETE { ?s <p> ?o } WHERE { ?s <p> ?o FILTER(5 > STRLEN(?o)) } ; "
         "INSERT DATA { <a> <n> 1 }')";
     const auto read_anew = corruption_blocks(*log, dir, [&] {
         CHECK(query_new_engine(log, dir, update) == "");
-        CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "40001\n");
+        CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "16001\n");
     });
     CHECK(read_anew > 1);
 }

@@ -222,6 +222,9 @@ std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
     return text == nullptr ? otherwise : std::stoull(text);
 }
 
+/// `./test seeds` runs the next ones.
+constexpr std::uint64_t kFirstSeeds = 5;
+
 /// Runs `test` with each of DLOG_SEEDS seeds from DLOG_SEED on, by default `count` from 1 on.
 /// Returns how many there were.
 std::uint64_t with_seeds(std::uint64_t count, const std::function<void(std::uint64_t)>& test) {
@@ -256,7 +259,7 @@ std::string live(Life& life, int turns, int splits = 0) {
 TEST_CASE("a group keeps what Raft promises through crashes, partitions and changes of voters") {
     std::size_t committed = 0;
     std::size_t terms = 0;
-    const std::uint64_t seeds = with_seeds(30, [&](std::uint64_t seed) {
+    const std::uint64_t seeds = with_seeds(kFirstSeeds, [&](std::uint64_t seed) {
         Life life(seed);
         REQUIRE(live(life, 400) == "");
         committed += life.cluster().committed.size();
@@ -267,7 +270,7 @@ TEST_CASE("a group keeps what Raft promises through crashes, partitions and chan
 }
 
 TEST_CASE("a group keeps what Raft promises while it is split again and again") {
-    with_seeds(30, [](std::uint64_t seed) {
+    with_seeds(kFirstSeeds, [](std::uint64_t seed) {
         Life life(seed);
         REQUIRE(live(life, 0, 60) == "");
     });
@@ -275,7 +278,7 @@ TEST_CASE("a group keeps what Raft promises while it is split again and again") 
 
 TEST_CASE("records that are spread have their copies through all of that") {
     std::size_t committed = 0;
-    const std::uint64_t seeds = with_seeds(30, [&](std::uint64_t seed) {
+    const std::uint64_t seeds = with_seeds(kFirstSeeds, [&](std::uint64_t seed) {
         Life life(seed, true);
         REQUIRE(live(life, 400) == "");
         committed += life.cluster().committed.size();
