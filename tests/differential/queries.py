@@ -97,7 +97,8 @@ class Queries:
         ]
         if rows > ROWS_MOST:
             # The numbers of rows meet once.
-            pairs = [f"{left.keys[0]} = {right.keys[0]}"] if len(left.keys) == len(right.keys) == 1 else []
+            on_keys = f"{left.keys[0]} = {right.keys[0]}"
+            pairs = [on_keys] if on_keys in pairs and len(left.keys) == len(right.keys) == 1 else []
             rows = TABLE_ROWS
         if not pairs:
             return left
