@@ -145,6 +145,8 @@ function(dlog_module_library_)
     list(TRANSFORM ARG_SPLIT_AT PREPEND ${dir}/)
     dlog_unite(${module} sources ${ARG_SPLIT_AT})
     add_library(dlog_${module} STATIC ${sources} ${generated})
+    # A thin archive refers to its objects. Copies of them would take 300 MB.
+    set_target_properties(dlog_${module} PROPERTIES STATIC_LIBRARY_OPTIONS --thin)
     target_link_libraries(dlog_${module} PUBLIC dlog_options ${dependencies} PRIVATE ${ARG_LIBRARIES})
     if(ARG_COLD)
         dlog_compile_as(dlog_${module} COLD ${header_set})

@@ -3,6 +3,7 @@
 import gc
 import os
 import pathlib
+import shutil
 import tempfile
 
 import pytest
@@ -60,6 +61,17 @@ def postgres_path():
     """A place for a PostgreSQL server. Root runs it as another user, who cannot enter `tmp_path`."""
     with tempfile.TemporaryDirectory() as directory:
         yield pathlib.Path(directory, "postgresql")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def remove_data_of_passed_file(request, tmp_path_factory):
+    """pytest would keep all of `tmp_path_factory` to the end. A fixture of the session must therefore not use that."""
+    base, failures = tmp_path_factory.getbasetemp(), request.session.testsfailed
+    earlier = set(base.iterdir())
+    yield
+    if request.session.testsfailed == failures:
+        for directory in set(base.iterdir()) - earlier:
+            shutil.rmtree(directory, ignore_errors=True)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -1,12 +1,14 @@
 """The packages are made once, by the command that users run."""
 
 import pathlib
+import tempfile
 
 import pytest
 from commands import make_packages
 
 
 @pytest.fixture(scope="session")
-def packages(tmp_path_factory) -> pathlib.Path:
+def packages():
     """The folder that has them."""
-    return make_packages(tmp_path_factory.mktemp("packages"))
+    with tempfile.TemporaryDirectory() as directory:
+        yield make_packages(pathlib.Path(directory))

@@ -83,7 +83,10 @@ header_upgrades_for_tests() {
 # A service that a package starts must not inherit the set-up's lock.
 privileged() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive "$@" 8>&-; }
 
-apt_get() { privileged apt-get -qq -y --no-install-recommends -o DPkg::Lock::Timeout=600 "$@"; }
+apt_get() {
+    privileged apt-get -qq -y --no-install-recommends -o DPkg::Lock::Timeout=600 \
+        -o APT::Keep-Downloaded-Packages=false "$@"
+}
 
 unpack_packages() { # those of unpacked.txt; installing them would start their servers, now and at every boot
     local target=$root/.cache/unpacked names package
@@ -110,7 +113,7 @@ install_wheels() {
 
 pip_install() { # FILE: the wheels that it lists
     step "installing the wheels of $1" \
-        "$root/.venv/bin/pip" install -q --disable-pip-version-check -r "$setup/$1" ||
+        "$root/.venv/bin/pip" install -q --disable-pip-version-check --no-cache-dir -r "$setup/$1" ||
         die "pip could not install the wheels of tools/setup/$1"
 }
 
