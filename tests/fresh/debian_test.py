@@ -63,7 +63,8 @@ class Debian:
             pivot_root . mnt  # After chroot, Linux would allow no user namespaces.
             umount --lazy mnt
             cd /dlog
-            exec runuser --user {user} -- bash -c "$0"
+            runuser --user {user} -- bash -c "$0"
+            exit  # This shell stays process 1, which has to reap orphans.
         """
         return ["unshare", "--mount", "--pid", "--fork", "--kill-child", "sh", "-c", mounts, script]
 
