@@ -318,8 +318,9 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     const auto appended = log_.append(std::move(batch), state_.leadership.epoch, now);
     if (!appended) {
         const bool is_gap = appended.error() == storage::Error::kOutOfOrderSequence;
-        return unexpected(is_gap && is_new_leader() ? Error::kNotLeader
-                                                    : from_storage(appended.error()));
+        // Without a lease, the batches that seem to be missing may be in another leader's log.
+        if (is_gap && (is_new_leader() || !may_serve_reads())) return unexpected(Error::kNotLeader);
+        return unexpected(from_storage(appended.error()));
     }
     if (!appended->is_duplicate) {
         parts_->times.appended(above, false);
