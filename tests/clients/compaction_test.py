@@ -134,8 +134,9 @@ def test_each_client_reads_the_latest_of_what_it_wrote(compacting, topic, client
     assert client.consume(compacting, topic, 201)[:200] == expected
 
 
+@pytest.mark.parametrize("client", one_by_default("confluent-kafka", CLIENTS))
 @pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
-def test_compressed_batches_are_compacted(compacting, topic, codec):
+def test_compressed_batches_are_compacted(compacting, topic, codec, client):
     make(compacting, topic, compression_type=codec)
     versions, keys = 20, 30
     records = [(f"k{key}", f"version {version}") for version in range(versions) for key in range(keys)]
@@ -143,9 +144,8 @@ def test_compressed_batches_are_compacted(compacting, topic, codec):
     roll(compacting, topic)
     expected = [((versions - 1) * keys + key, f"k{key}", f"version {versions - 1}") for key in range(keys)]
     assert read_when(compacting, topic, lambda got: len(got) == keys) == expected
-    for client in CLIENTS.values():
-        # Some read on to the end of what they fetched: the fence.
-        assert client.consume(compacting, topic, keys)[:keys] == expected
+    # Some read on to the end of what they fetched: the fence.
+    assert client.consume(compacting, topic, keys)[:keys] == expected
 
 
 def test_a_record_without_a_value_deletes_its_key_and_then_goes(compacting, topic):

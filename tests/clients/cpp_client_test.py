@@ -53,7 +53,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") 
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
     if build_type == "None":  # lld and a precompiled header save two thirds. The optimised build has neither.
         options.append(f"-DCMAKE_CXX_FLAGS=-Werror=invalid-pch -include {prefix}/all.h -I{prefix}/include -std=gnu++23")
-        options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin")
+        options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin -Wl,--strip-debug")
     with built_by_one(folder.name):
         run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
         run(["cmake", "--build", str(folder)], timeout_s=5 * PATIENCE_S)

@@ -41,6 +41,11 @@ def test_a_log_file_gets_a_line_for_a_step_and_not_what_it_prints():
     assert re.fullmatch(r"fetching(, \d+ s)?\n", ran.stderr)
 
 
+def test_a_step_that_has_ended_at_once_shows_nothing():
+    ran = bash("show_progress fetching /dev/null </dev/null")
+    assert (ran.returncode, ran.stdout, ran.stderr) == (0, "", "")
+
+
 def test_a_terminal_has_one_line_for_a_step_that_is_written_anew():
     shown = eventually(lambda: on_a_terminal("step fetching sh -c 'echo noise; sleep 1.6'"))
     assert shown.count("\r\x1b[Kfetching") >= 2 and "noise" not in shown

@@ -28,7 +28,9 @@ def test_a_second_start_neither_sets_up_nor_builds():
 
 
 def test_a_start_with_nothing_to_do_says_nothing_of_it():
-    eventually(lambda: call("run", "--version").stderr, equals="")  # A slow attempt shows its progress.
+    call("run", "--version")
+    # On a busy machine a step shows its name and its time. One that has work to do also counts it: "compiling 1 of 2".
+    assert re.fullmatch(r"((compiling|waiting for another build)(, \d+ s)?\n)*", call("run", "--version").stderr)
 
 
 def test_run_starts_a_node_in_the_given_folder(tmp_path):

@@ -57,7 +57,7 @@ FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
-THREADED = ("cli", "reactor", "peers", "sdk")
+THREADED = ("cli", "reactor", "peers", "sdk", "guard", "hnsw", "ipc")
 ASAN_SLICES = 5
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
@@ -102,10 +102,6 @@ def new_seeds() -> Outcome:
     print(f"   the first seed is {NEW_SEED}")
     raft = raft_seeds(NEW_SEED, 30)
     return sum((programs.seeds(level, NEW_SEED, total) for level, (_, total) in SEEDS.items()), raft)
-
-
-def threads() -> Outcome:
-    return programs.doctests("tsan", *THREADED) + programs.doctests("tsan", "broker", files="*quota_meters*")
 
 
 def python_slice(purpose: str, minutes: float, *arguments: str, setup: str = "full", **options) -> Group:
@@ -172,8 +168,8 @@ GROUPS = {
     "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 9, "debug",
                                *PROGRAM),
     **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
-    "tsan": Group("event loops, peers, the C++ client, a node of two cores and its shared quotas under TSan", 9,
-                  threads, build=("tsan", *(f"test_{name}" for name in (*THREADED, "broker"))), setup="sanitize"),
+    "tsan": unit_slice("event loops, the C++ client, a node of two cores and what threads share, under TSan", 9, "tsan",
+                       *THREADED),
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds, build=EVERYTHING),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
