@@ -32,13 +32,14 @@ class Deaf final : public Consensus {
     void stored() override {}
     void lost() override { ++losses; }
     void trimmed() override {}
-    [[nodiscard]] bool may_serve_reads() const override { return true; }
+    [[nodiscard]] bool may_serve_reads() const override { return has_lease; }
     [[nodiscard]] bool has_other_replicas() const override { return true; }
     [[nodiscard]] std::size_t live_replicas() const override { return 1; }
     [[nodiscard]] Offset start_of_quorum() const override { return {}; }
     [[nodiscard]] Offset held_by_all() const override { return {}; }
     [[nodiscard]] Offset synced_by_quorum() const override { return {}; }
     int losses = 0;
+    bool has_lease = true;
 };
 
 storage::LogConfig small_segments() {
@@ -553,6 +554,22 @@ TEST_CASE("a log that is being compacted begins anew") {
     // Some of these happened before compaction had rewritten anything, and some after.
     CHECK(rounds > 5);
     CHECK(rounds < 55);
+}
+
+TEST_CASE("a leader that may have been deposed reports no sequence gap") {
+    CutterHarness harness(1);
+    harness.fill(2, 0);
+    harness.partition->set_leadership(
+        {.epoch = LeaderEpoch(0), .is_here = true, .accepts_appends = true});
+    for (const bool has_lease : {true, false}) {
+        harness.deaf.has_lease = has_lease;
+        record::BatchBuilder builder(
+            {.producer_id = ProducerId{9}, .producer_epoch = ProducerEpoch{0}, .base_sequence = 3});
+        builder.append(Timestamp{1000}, as_bytes("key"), as_bytes("value"));
+        const auto appended = harness.partition->append(*builder.build(), Timestamp{1000});
+        REQUIRE_FALSE(appended.has_value());
+        CHECK(appended.error() == (has_lease ? Error::kOutOfOrderSequence : Error::kNotLeader));
+    }
 }
 
 }  // namespace

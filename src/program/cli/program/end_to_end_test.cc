@@ -42,6 +42,7 @@ struct Process {
         pid = ::fork();
         REQUIRE(pid >= 0);
         if (pid != 0) return;
+        ::signal(SIGTERM, SIG_DFL);  // The handler of doctest is not async-signal-safe.
         redirect(input, O_RDONLY, STDIN_FILENO);
         redirect(output, O_WRONLY | O_CREAT | O_TRUNC, STDOUT_FILENO);
         redirect(errors, O_WRONLY | O_CREAT | O_TRUNC, STDERR_FILENO);
