@@ -108,7 +108,7 @@ def test_a_failed_or_skipped_slice_keeps_the_commit_at_which_it_last_passed():
 def test_some_slice_runs_the_long_tests_of_each_directory(monkeypatch):
     calls = []
     monkeypatch.setattr(programs, "pytest", lambda *arguments, **_: calls.append(arguments))
-    for name in ("doctests", "fuzzers", "check", "seeds"):
+    for name in ("doctest", "doctests", "fuzzers", "check", "seeds"):
         monkeypatch.setattr(programs, name, lambda *_, **__: Outcome())
     for group in groups.GROUPS.values():
         if group.tier == Tier.FULL:
