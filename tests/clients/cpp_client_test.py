@@ -51,7 +51,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") 
     """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
     folder = prefix.with_name(f"{source.parent.name}-{source.name}-{build_type}")
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
-    if build_type == "None":  # lld and a precompiled header save two thirds. The optimised build has neither.
+    if build_type == "None":  # For speed. The optimised build has neither, so it finds missing includes.
         options.append(f"-DCMAKE_CXX_FLAGS=-Werror=invalid-pch -include {prefix}/all.h -I{prefix}/include -std=gnu++23")
         options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin -Wl,--strip-debug")
     with built_by_one(folder.name):

@@ -1,5 +1,6 @@
 """The systems whose answers are compared: topics, DuckDB's own tables, and PostgreSQL's."""
 
+import collections
 import math
 import re
 from decimal import Decimal
@@ -122,13 +123,24 @@ def is_same_value(left, right) -> bool:
 
 
 def place_of(row: tuple) -> list[str]:
-    """Equal rows come to the same place, however their numbers are written."""
+    """Equal rows sort close together, however their numbers are written."""
     return [f"{float(value):.6g}" if is_number(value) else str(value) for value in row]
+
+
+def is_same_row(left: tuple, right: tuple) -> bool:
+    return len(left) == len(right) and all(map(is_same_value, left, right))
 
 
 def is_same_answer(left: list[tuple], right: list[tuple], is_ordered: bool = False) -> bool:
     if len(left) != len(right):
         return False
-    if not is_ordered:
-        left, right = sorted(left, key=place_of), sorted(right, key=place_of)
-    return all(all(map(is_same_value, one, other)) for one, other in zip(left, right, strict=True))
+    if is_ordered:
+        return all(map(is_same_row, left, right))
+    # No sort key agrees with a tolerance, so sorting only keeps the search for each row's match short.
+    unmatched = collections.deque(sorted(right, key=place_of))
+    for row in sorted(left, key=place_of):
+        match = next((index for index, other in enumerate(unmatched) if is_same_row(row, other)), None)
+        if match is None:
+            return False
+        del unmatched[match]
+    return True

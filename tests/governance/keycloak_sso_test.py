@@ -7,9 +7,9 @@ import time
 import urllib.request
 
 import pytest
+from chromium import launch_chromium
 from cryptography.hazmat.primitives.hashes import SHA1
 from cryptography.hazmat.primitives.twofactor.totp import TOTP
-from chromium import launch_chromium
 from dlog_command import dlog_at
 from keycloak import Keycloak
 from node import BINARY, ROOT
