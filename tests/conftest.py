@@ -24,11 +24,11 @@ LONGEST_FILES = [
     "console/routes_test.py",
     "live/statements_test.py",
     "scripts/build_test.py",
-    "faults/keyed_partitions_test.py",
     "differential/differential_test.py",
-    "faults/cluster_faults_test.py",
     "faults/greedy_test.py",
     "faults/kill_test.py",
+    "tensors/datasets_test.py",
+    "tensors/zarr_conformance_test.py",
 ]
 
 # Once a worker has used gRPC, its fork handlers would also run in the child processes of later tests.

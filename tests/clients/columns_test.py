@@ -71,6 +71,7 @@ def test_a_topic_that_is_read_gets_files_without_aborted_records(node):
     eventually(lambda: not files(node), "the files go with their topic")
 
 
+@pytest.mark.full
 def test_kills_while_files_are_made_change_no_answer(node):
     fill(node, 400_000, ", columns = 'always', \"clustering.columns\" = 'word'")
     ask(node, "CREATE INDEX ON events (id)")

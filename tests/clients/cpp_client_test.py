@@ -29,6 +29,7 @@ COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
 HEADERS = sorted(path.name for path in (ROOT / "include/dlog").glob("*.h"))
+USAGE_EXAMPLES = sorted(path.stem for path in (ROOT / "examples/python").glob("*.py"))
 # Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
 KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]
 
@@ -42,21 +43,30 @@ def prefix(tmp_path_factory) -> pathlib.Path:
         if not folder.exists():
             (BUILD / "release/libdlog.a").unlink(missing_ok=True)  # ./run does not build it
             run(["cmake", "--install", str(BUILD / "release"), "--component", "client", "--prefix", str(folder)])
-            (folder / "all.h").write_text("".join(f"#include <dlog/{name}>\n" for name in HEADERS))
-            run(["g++", "-std=gnu++23", f"-I{folder}/include", str(folder / "all.h")])
     return folder
 
 
-def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None") -> pathlib.Path:
+def precompile_headers(prefix: pathlib.Path) -> str:
+    """Returns the compiler options with which a program includes all of the package's headers, precompiled."""
+    header, options = prefix.with_name("client-headers.h"), ["-std=gnu++23", f"-I{prefix}/include"]
+    with built_by_one(header.stem):
+        if not header.exists():
+            header.write_text("".join(f"#include <dlog/{name}>\n" for name in HEADERS))
+            run(["g++", *options, str(header)])
+    return " ".join([*options, "-Werror=invalid-pch", f"-include {header}"])
+
+
+def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None", target: str = "all") -> pathlib.Path:
     """Builds a user's CMake project with the system's own compiler, by default without optimisation."""
     folder = prefix.with_name(f"{source.parent.name}-{source.name}-{build_type}")
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
     if build_type == "None":  # For speed. The optimised build has neither, so it finds missing includes.
-        options.append(f"-DCMAKE_CXX_FLAGS=-Werror=invalid-pch -include {prefix}/all.h -I{prefix}/include -std=gnu++23")
+        options.append(f"-DCMAKE_CXX_FLAGS={precompile_headers(prefix)}")
         options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin -Wl,--strip-debug")
     with built_by_one(folder.name):
-        run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
-        run(["cmake", "--build", str(folder)], timeout_s=5 * PATIENCE_S)
+        if not (folder / "build.ninja").exists():
+            run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
+        run(["cmake", "--build", str(folder), "--target", target], timeout_s=5 * PATIENCE_S)
     return folder
 
 
@@ -97,8 +107,9 @@ def client(prefix) -> Cpp:
 
 
 @pytest.fixture(scope="module")
-def example(prefix) -> pathlib.Path:
-    return build(ROOT / "examples/cpp", prefix)
+def example(prefix):
+    """A function that builds one of the examples, and returns the program's path."""
+    return lambda name: str(build(ROOT / "examples/cpp", prefix, target=name) / name)
 
 
 @pytest.fixture(scope="module", params=one_by_default("dlog", ["dlog", "kafka"]))
@@ -242,9 +253,9 @@ def test_a_bounded_read_merges_the_committed_records_by_time(client, either, top
 
 
 def test_the_example_builds_against_the_package_and_runs(example, either, topic):
-    assert run([str(example / "produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
+    assert run([example("produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
     # The example exits after an idle second, which a busy machine can spend on a fetch.
-    consume = [str(example / "consume"), either.bootstrap, topic, "3600"]
+    consume = [example("consume"), either.bootstrap, topic, "3600"]
     printed = eventually(lambda: run(consume).splitlines(), "all orders", until=lambda found: len(found) >= 25)
     assert sorted(line.split(" ", 1)[1] for line in printed) == sorted(
         f"customer-{i % 10}: order {i} origin=example" for i in range(25)
@@ -253,7 +264,7 @@ def test_the_example_builds_against_the_package_and_runs(example, either, topic)
 
 def test_the_example_hears_of_deliveries_in_every_way(example, client, either, topic):
     make(client, either, topic)
-    printed = run([str(example / "deliveries"), either.bootstrap, topic]).splitlines()
+    printed = run([example("deliveries"), either.bootstrap, topic]).splitlines()
     ways = ["callback", "future", "observer", "coroutine", "coroutine"]
     assert sorted(printed) == sorted(f"{way}: partition 0, offset {i}" for i, way in enumerate(ways))
 
@@ -382,12 +393,12 @@ def test_a_static_member_comes_back_to_its_partitions(client, either, topic):
 
 def test_the_example_reads_as_a_member_of_a_group(example, client, either, topic):
     make(client, either, topic, 3)
-    assert run([str(example / "produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
+    assert run([example("produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
     counts = []
 
     def has_joined() -> bool:
         """The example exits after five idle seconds, which a busy machine can spend on joining or fetching."""
-        printed = run([str(example / "group"), either.bootstrap, topic, "example"]).splitlines()
+        printed = run([example("group"), either.bootstrap, topic, "example"]).splitlines()
         counts.extend(int(line.split()[0]) for line in printed if line.endswith(" records"))
         changes = sorted(line for line in printed if " partition " in line)
         assert changes in ([], [f"{what} partition {i}" for what in ("assigned", "revoked") for i in range(3)])
@@ -405,7 +416,7 @@ def committed(client: Cpp, broker, topic: str) -> list[str]:
 
 def test_the_example_commits_a_transaction_and_aborts_another(example, client, either, topic):
     orders, receipts = make(client, either, topic), make(client, either, f"{topic}-receipts")
-    printed = run([str(example / "transactions"), either.bootstrap, orders, receipts])
+    printed = run([example("transactions"), either.bootstrap, orders, receipts])
     assert printed == "one transaction committed, one aborted\n"
     # Markers are written after the answer.
     eventually(lambda: committed(client, either, receipts), "the receipt", equals=["12.50"])
@@ -472,14 +483,14 @@ def observed(tmp_path_factory):
         yield node
 
 
-@pytest.mark.parametrize("name", sorted(path.stem for path in (ROOT / "examples/python").glob("*.py")))
+@pytest.mark.parametrize("name", one_by_default("distributed_log", USAGE_EXAMPLES))
 def test_a_usage_example_prints_what_it_shows_and_can_run_again(example, observed, name):
     assert f"(cpp/{name}.cc)" in (ROOT / "examples/README.md").read_text()
     shown = "".join(re.findall("→ (.*\n)", (ROOT / f"examples/cpp/{name}.cc").read_text()))
-    printed = run([str(example / name), observed.bootstrap])
+    printed = run([example(name), observed.bootstrap])
     assert shown and doctest.OutputChecker().check_output(shown, printed, doctest.ELLIPSIS), printed
     if name != "observability":
-        run([str(example / name), observed.bootstrap])
+        run([example(name), observed.bootstrap])
         return
     took = {span: float(ms) for span, ms in re.findall(r"^(.*) took (\S+) ms$", printed, re.MULTILINE)}
     steps = ["Produce", "socket", "append", "sync", "answer"]
@@ -525,7 +536,7 @@ def test_each_step_of_a_query_gives_its_rows(client, broker):
 def test_the_example_writes_arrow(example, broker):
     def answer(statement: str) -> subprocess.CompletedProcess:
         return subprocess.run(
-            [str(example / "arrow"), broker.bootstrap, statement], capture_output=True, timeout=PATIENCE_S
+            [example("arrow"), broker.bootstrap, statement], capture_output=True, timeout=PATIENCE_S
         )
 
     read = pyarrow.ipc.open_stream(answer("SELECT range AS n FROM range(200000) -- all").stdout).read_all()
@@ -535,14 +546,14 @@ def test_the_example_writes_arrow(example, broker):
 
 
 def test_the_example_takes_a_seat_once(example, broker):
-    command = [str(example / "seats"), broker.bootstrap]
+    command = [example("seats"), broker.bootstrap]
     assert run([*command, "ann"]) == "the seat is yours\n7A: ann\n"
     assert run([*command, "bob"]) == "ann sits there\n7A: ann\n"
 
 
 def test_the_example_holds_a_lock_and_restores_its_order(example):
     with Node(settings={"node-id": "7"}) as node:
-        lines = run([str(example / "coordination"), node.bootstrap]).splitlines()
+        lines = run([example("coordination"), node.bootstrap]).splitlines()
     invoices = [f"invoice {number + 1} in {number % 3}" for number in range(5)]
     assert lines == ["leader: host1:8080", "no second one", *invoices, "generator 7"]
 
@@ -552,7 +563,7 @@ def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_pa
         run([str(BINARY), "kv", "put", "users", "7", value, "--bootstrap", node.bootstrap])
 
     def start() -> subprocess.Popen:
-        command = [example / "lookup", node.bootstrap, "users", tmp_path / "users.tbl"]
+        command = [example("lookup"), node.bootstrap, "users", tmp_path / "users.tbl"]
         return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def ask(program: subprocess.Popen, key: str) -> str:
@@ -613,7 +624,7 @@ def test_the_guide_shows_what_the_examples_do():
 def test_errors_say_what_is_wrong(example, broker, topic):
     def error(*words: str) -> str:
         return subprocess.run(
-            [str(example / "consume"), *words], capture_output=True, text=True, timeout=PATIENCE_S
+            [example("consume"), *words], capture_output=True, text=True, timeout=PATIENCE_S
         ).stderr
 
     assert "cannot reach the broker: 127.0.0.1:1 (connection refused)" in error("127.0.0.1:1", topic, "1")

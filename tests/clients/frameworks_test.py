@@ -141,6 +141,7 @@ def word_count_topics(broker):
     return names
 
 
+@pytest.mark.full
 def test_streams_counts_words(broker, word_count_topics, tmp_path):
     plain, counted = word_count_topics
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})

@@ -8,6 +8,7 @@ import time
 
 import confluent_kafka
 import confluent_kafka.admin
+import pytest
 from dlog_command import dlog_at
 from drivers import console
 from node import BINARY, Node, NodeCluster
@@ -114,6 +115,7 @@ def test_a_node_with_an_empty_disk_gets_everything_again(tmp_path):
         assert read(nodes.bootstrap, "orders", count) == list(range(count))
 
 
+@pytest.mark.full
 def test_kafkas_tool_moves_a_partition_at_a_limited_speed(tmp_path):
     with NodeCluster(tmp_path, 4) as nodes:
         dlog(nodes, "topic", "create", "moved", "--replication-factor", "2")

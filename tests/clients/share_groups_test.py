@@ -253,7 +253,8 @@ class Workers:
         return [line.split()[1:] for line in self.output.read_text().splitlines() if line.startswith(f"{word} ")]
 
 
-@pytest.mark.parametrize("client", ["java", pytest.param("franz-go", marks=pytest.mark.full)])
+@pytest.mark.full
+@pytest.mark.parametrize("client", ["java", "franz-go"])
 def test_every_record_is_processed_or_dead_lettered_while_consumers_and_nodes_are_killed(client, tmp_path):
     command = java("ShareWorker", "clients") if client == "java" else [*CLIENTS[client].command(), "share"]
     with NodeCluster(tmp_path, settings=BRISK, steady_leaders=False) as cluster, contextlib.ExitStack() as stack:

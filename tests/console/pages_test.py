@@ -36,6 +36,7 @@ def test_nobody_sees_anything_before_signing_in_and_after_signing_out(visit, sho
     assert window.context.cookies() == []
 
 
+@pytest.mark.full
 def test_the_keyboard_alone_finds_a_group(ann):
     window = ann()
     window.shows("billing")
@@ -109,6 +110,7 @@ def test_the_editor_runs_what_it_shows_right_after_the_last_key(ann):
     expect(window.rows("Rows")).to_have_text(["12"])
 
 
+@pytest.mark.full
 def test_the_past_is_one_switch_for_all_pages(ann, shop):
     before = now()
     dlog(shop, "sql", "-c", "UPDATE stock SET pieces = 0 WHERE item = 'pot'")
@@ -151,6 +153,7 @@ def test_imported_history_is_shown_by_record_time(ann, shop):
     dlog(shop, "sql", "-c", "DROP TABLE imported")
 
 
+@pytest.mark.full
 def test_a_topic_is_made_changed_and_deleted_each_after_its_dry_run(ann, shop):
     window = ann("topics")
     page = window.page
@@ -241,6 +244,7 @@ def test_what_was_written_outlives_a_reload_and_a_link_and_a_link_runs_nothing(a
     assert "stock" in dlog(shop, "topic", "list")
 
 
+@pytest.mark.full
 def test_graphs_and_facts_are_drawn_and_a_node_brings_its_neighbours(ann):
     window = ann("graph")
     window.shows("openCypher: 7 nodes, 8 edges")
@@ -289,6 +293,7 @@ def test_the_session_that_blocks_a_statement_is_named_and_can_be_disconnected(vi
         holder.close()
 
 
+@pytest.mark.full
 def test_who_did_what_is_found_by_the_words_that_it_shows(ann):
     window = ann("audit")
     window.shows("added an ACL: allow all on topics that begin with 'old-' to bob")

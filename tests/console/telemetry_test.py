@@ -97,6 +97,7 @@ def test_a_failed_trace_is_found_and_leads_to_its_logs_and_back(visit, observed)
         assert statement.count("FROM dlog_") == len(re.findall("WHERE (_timestamp >=|_partition =)", statement))
 
 
+@pytest.mark.full
 def test_searches_keep_to_their_words_their_range_and_the_moment_in_the_past(visit, observed):
     window = visit(observed, f"traces?minutes=15&until={time_text(observed.now)}")
     counts(window, "15 traces")
@@ -144,6 +145,7 @@ def test_attributes_are_searched_and_the_overview_tells_of_alerts(visit, observe
         counts(window, found)
 
 
+@pytest.mark.full
 def test_traces_that_are_deep_wide_old_or_broken_are_shown(visit, observed):
     start = observed.now - EARLIER_S
     deep = [span(100, n, n - 1 if n else None, f"step {n}", start + n / 1e5, 200 - n / 50) for n in range(5000)]

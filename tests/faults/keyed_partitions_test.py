@@ -89,6 +89,7 @@ class Changer(threading.Thread):
                 return
 
 
+@pytest.mark.full
 def test_random_changes_equal_a_model_while_nodes_die(tmp_path):
     chance = random.Random(KILLS)
     ends = threading.Event()

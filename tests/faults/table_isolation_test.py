@@ -12,6 +12,7 @@ import threading
 import time
 
 import psycopg
+import pytest
 from histories import ABORTED, COMMITTED, Transaction, problems
 from node import Node, NodeCluster
 from waiting import eventually
@@ -113,6 +114,7 @@ def committed(clients: list[Client]) -> int:
     return sum(t.outcome == COMMITTED for client in clients for t in list(client.history))
 
 
+@pytest.mark.full
 def test_transactions_see_snapshots_while_nodes_die(tmp_path):
     rng = random.Random("tables")
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:

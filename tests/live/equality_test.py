@@ -20,9 +20,9 @@ from waiting import PATIENCE_S, eventually
 
 
 def runs(first_seed: int, steps: int) -> list:
-    """Seeds and their steps. By default only the first third of the first seed runs."""
+    """Seeds and their steps. By default only the first quarter of the first seed runs."""
     whole = [pytest.param(seed, steps, marks=pytest.mark.full) for seed in (first_seed, *range(2, 12))]
-    return [(first_seed, steps // 3), *whole]
+    return [(first_seed, steps // 4), *whole]
 
 
 def make_views(sql, chance: random.Random, count: int) -> dict[str, str]:
@@ -218,14 +218,14 @@ def test_each_record_counts_once_while_the_node_and_its_engine_are_killed():
             expect_each_counted_once(sql, node.bootstrap, len(sent))
 
 
-@pytest.mark.parametrize("rounds", [3, pytest.param(30, marks=pytest.mark.full)])
-def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path, rounds):
+@pytest.mark.full
+def test_each_record_counts_once_while_leaders_are_killed_and_frozen(tmp_path):
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         nodes = list(cluster.nodes.values())
         with connect(nodes[0]) as sql:
             make_counting_views(sql)
         with numbers_flowing(cluster.bootstrap) as sent:
-            for round_ in range(rounds):
+            for round_ in range(30):
                 has_moved(nodes[0], "counts")
                 view = "copying" if round_ % 3 == 1 else "counts"
                 victim = cluster.nodes[leader_of(nodes[0], view)]
@@ -274,10 +274,8 @@ def test_views_on_several_nodes_share_snapshots_beside_an_open_transaction(tmp_p
         assert all(int(state["plus"] or 0) == -int(state["minus"] or 0) for state in states), states
 
 
-@pytest.mark.parametrize(
-    ("kind", "output"),
-    [("MATERIALIZED VIEW big", "big"), pytest.param("CONTINUOUS QUERY big INTO out", "out", marks=pytest.mark.full)],
-)
+@pytest.mark.full
+@pytest.mark.parametrize("kind, output", [("MATERIALIZED VIEW big", "big"), ("CONTINUOUS QUERY big INTO out", "out")])
 def test_a_node_that_dies_amid_a_large_refresh_and_stays_away_holds_nobody_up(tmp_path, kind, output):
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         with connect(cluster.nodes[1]) as sql:
