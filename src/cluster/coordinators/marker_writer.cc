@@ -59,8 +59,11 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
     if (!log->leadership().accepts_appends) co_return ErrorCode::kNotLeaderOrFollower;
     if (is_late(*log, *one)) co_return ErrorCode::kNone;
     // Waiting for the replicas would delay all further markers that the coordinator has for this
-    // node.
-    if (std::cmp_less(log->live_replicas(), topic->config.min_insync_replicas))
+    // node. A quorum never exceeds the replica count, even if the setting does.
+    const std::size_t live = log->live_replicas();
+    if (std::cmp_less(live, topic->config.min_insync_replicas) &&
+        topic->has(one->partition.value) &&
+        live < topic->partition(one->partition.value).replicas.size())
         co_return ErrorCode::kNotEnoughReplicas;
     owner->part<Transactions>().joins().ended(
         {.topic = one->topic, .partition = one->partition, .producer = one->marker.producer_id},

@@ -512,6 +512,23 @@ TEST_CASE("a commit that waits for a partition does not hold up commits to its o
     }
 }
 
+TEST_CASE("a transaction ends although min.insync.replicas exceeds the replica count") {
+    CommitterCluster cluster;
+    cluster.create("strict", 1, "4");
+    RowCommit& commit = cluster.start("rejected", {{"t", 0}, {"strict", 0}});
+    cluster.nodes.world.run_for(seconds(5));
+    *commit.is_interrupted = true;
+    CHECK(cluster.finish(commit) == "57014");
+    cluster.nodes.world.run_for(seconds(30));
+    for (std::int32_t node = 1; node <= 3; ++node) {
+        cluster.nodes.run(node, [](nodes_testing::Wire& wire) -> port::Task<void> {
+            const auto reply = co_await call(wire, 0, protocol::ListTransactionsRequest());
+            for (const auto& one : reply.message.transaction_states)
+                CHECK(one.transaction_state != "PrepareAbort");
+        });
+    }
+}
+
 TEST_CASE("an idle committer writes nothing, and outlives the expiry of its transactional ids") {
     CommitterCluster cluster(
         1, {{"transactional.id.expiration.ms", "2000"},
