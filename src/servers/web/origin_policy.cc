@@ -26,11 +26,6 @@ bool is_browser(const http::RequestHead& head) {
     const std::string* const agent = head.header("user-agent");
     return agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/");
 }
-
-std::string_view origin_of(std::string_view url) {
-    const std::size_t mark = url.find(kMarkOfScheme);
-    return mark == url.npos ? url : url.substr(0, url.find('/', mark + kMarkOfScheme.size()));
-}
 }  // namespace
 
 std::optional<std::string> host_of(std::string_view authority) {
@@ -86,10 +81,12 @@ std::optional<std::string> Site::reject(const http::RequestHead& head) const {
     const std::string* const origin = head.header("origin");
     const std::string* const relation = head.header("sec-fetch-site");
     // A browser sends neither header with a GET to a URL that it does not trust, such as
-    // http://0.0.0.0. Another site's page can hide its referrer too, but cannot forge one.
+    // http://0.0.0.0. Another site can forge the referrer, with a style sheet from its service
+    // worker, but cannot add a header without a preflight request.
     if (origin == nullptr && relation == nullptr && is_browser(head)) {
-        const std::string* const referrer = head.header("referer");
-        if (referrer != nullptr && has_page(origin_of(*referrer), host)) return std::nullopt;
+        // Android's WebView adds this header to every request, with the name of its app.
+        const std::string* const sender = head.header("x-requested-with");
+        if (sender != nullptr && *sender == "console") return std::nullopt;
         return "Cross-origin requests are not allowed, and the browser does not say which page "
                "sent this one. Use HTTPS, localhost, the console, or a client such as curl.";
     }

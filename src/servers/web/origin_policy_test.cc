@@ -72,14 +72,10 @@ TEST_CASE("a browser must show that a request comes from the node's own page") {
         };
         CHECK(passes("origin", "http://" + host));
         CHECK(passes("sec-fetch-site", "same-origin"));
-        CHECK(passes("referer", "http://" + host + "/index.html?a=b"));
-        CHECK(passes("referer", "https://db.example.org/"));
+        CHECK(passes("x-requested-with", "console"));
+        CHECK_FALSE(passes("x-requested-with", "com.example.app"));
+        CHECK_FALSE(passes("referer", "http://" + host + "/index.html"));
         CHECK_FALSE(passes("accept", "*/*"));
-        for (const std::string& referrer :
-             {std::string(), host, "http://evil.example/http://" + host,
-              "http://" + host + ".evil.example/", "http://" + host + "@evil.example/"}) {
-            CHECK_FALSE_MESSAGE(passes("referer", referrer), referrer);
-        }
         for (const char* const agent : {"curl/8.5.0", "Mozilla/5.0 (Linux) PowerShell/7.4.1"}) {
             CHECK(is_let_in({{"host", host}, {"user-agent", agent}}));
         }
