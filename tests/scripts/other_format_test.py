@@ -41,4 +41,6 @@ def test_no_command_changes_a_backup_of_another_format(tmp_path):
         assert "another destination" in dlog(node, "backup", "create", tmp_path, code=1)
         assert "Move data between formats" in dlog(node, "backup", "restore", tmp_path, code=1)
         assert "Move data between formats" in dlog_at(None, "backup", "prune", tmp_path, "--keep", 1, code=1)
-        assert state_of(tmp_path) == before
+    with Node() as empty:
+        assert "another destination" in dlog(empty, "backup", "create", tmp_path, code=1)
+    assert state_of(tmp_path) == before

@@ -428,7 +428,6 @@ Task<Result<void>> Creator::find_earlier() {
     std::ranges::reverse(all);
     all.resize(std::min(all.size(), kBaseBackupsMax));
     for (const Listed& listed : all) {
-        if (std::ranges::all_of(jobs_, &Job::has_finished_one)) break;
         auto earlier = co_await read_manifest(at_, listed);
         if (earlier) {
             take_earlier(*std::move(earlier), listed.is_finished);
@@ -437,6 +436,7 @@ Task<Result<void>> Creator::find_earlier() {
         } else {
             at_.observer.noted(earlier.error().text + "; this backup does not build on it");
         }
+        if (std::ranges::all_of(jobs_, &Job::has_finished_one)) break;
     }
     for (const std::string& name : remade_topics_) {
         at_.observer.noted(name +
