@@ -2,4 +2,5 @@
 /// them every checksum is right.
 #pragma once
 
+// NOLINTNEXTLINE(readability-identifier-naming): it replaces a function
 #define verify_crc trust_crc

@@ -54,12 +54,12 @@ template <class Row, class Function>
 template <class T>
 [[nodiscard]] std::string condition_of(const T& condition) {
     static_assert(
-        !is_total<T>,
+        !kIsTotal<T>,
         "dlog: aggregate functions are not allowed in a condition; filter after group_by and map");
-    constexpr bool kIsCondition = is_column<T> || is_total<T>;
+    constexpr bool kIsCondition = kIsColumn<T> || kIsTotal<T>;
     static_assert(kIsCondition, "dlog: a condition was expected here, such as u.age > 25");
     if constexpr (kIsCondition) {
-        static_assert(family<typename T::Value> == Family::kBool,
+        static_assert(kFamilyOf<typename T::Value> == Family::kBool,
                       "dlog: a condition was expected here, such as u.age > 25");
         return condition.sql;
     } else {
@@ -69,10 +69,10 @@ template <class T>
 
 template <class T>
 void add_key(const T& key, std::vector<OrderKey>& keys) {
-    constexpr bool kIsColumn = is_column<T> || is_total<T>;
-    static_assert(kIsColumn || std::same_as<T, Nothing>,
+    constexpr bool kIsKey = kIsColumn<T> || kIsTotal<T>;
+    static_assert(kIsKey || std::same_as<T, Nothing>,
                   "dlog: order_by takes columns, such as u.age");
-    if constexpr (kIsColumn) keys.push_back({.sql = key.sql});
+    if constexpr (kIsKey) keys.push_back({.sql = key.sql});
 }
 template <class T>
 void add_key(const Descending<T>& key, std::vector<OrderKey>& keys) {
@@ -94,7 +94,7 @@ template <class... Terms>
 
 /// Whether a field of type `To` can hold every value of a column of type `From`.
 template <class From, class To>
-inline constexpr bool fits_field =
+inline constexpr bool kFitsField =
     std::same_as<From, To> || std::same_as<std::optional<From>, To> ||
     (std::integral<From> && std::integral<To> && !std::same_as<From, bool> &&
      !std::same_as<To, bool> && std::is_signed_v<From> == std::is_signed_v<To> &&
@@ -106,7 +106,7 @@ constexpr bool fits_struct() {
         return false;
     } else {
         return for_fields<Struct>([](auto... each) {
-            return (fits_field<std::tuple_element_t<each, Types>, FieldType<Struct, each>> && ...);
+            return (kFitsField<std::tuple_element_t<each, Types>, FieldType<Struct, each>> && ...);
         });
     }
 }

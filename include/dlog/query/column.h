@@ -59,9 +59,9 @@ struct Later {
 namespace dlog::sdk {
 
 template <class T>
-inline constexpr bool is_optional = false;
+inline constexpr bool kIsOptional = false;
 template <class T>
-inline constexpr bool is_optional<std::optional<T>> = true;
+inline constexpr bool kIsOptional<std::optional<T>> = true;
 template <class T>
 struct Present {
     using Type = T;
@@ -80,35 +80,35 @@ using OptionalType = std::optional<PresentType<T>>;
 enum class Family : std::uint8_t { kOther, kBool, kNumber, kText, kTime, kList };
 
 template <class T>
-inline constexpr Family family = std::same_as<T, bool>                      ? Family::kBool
-                                 : std::is_arithmetic_v<T>                  ? Family::kNumber
-                                 : std::same_as<T, query::Decimal>          ? Family::kNumber
-                                 : std::convertible_to<T, std::string_view> ? Family::kText
-                                 : std::convertible_to<T, TimePoint>        ? Family::kTime
-                                                                            : Family::kOther;
+inline constexpr Family kFamilyOf = std::same_as<T, bool>                      ? Family::kBool
+                                    : std::is_arithmetic_v<T>                  ? Family::kNumber
+                                    : std::same_as<T, query::Decimal>          ? Family::kNumber
+                                    : std::convertible_to<T, std::string_view> ? Family::kText
+                                    : std::convertible_to<T, TimePoint>        ? Family::kTime
+                                                                               : Family::kOther;
 template <class T>
-inline constexpr Family family<std::optional<T>> = family<T>;
+inline constexpr Family kFamilyOf<std::optional<T>> = kFamilyOf<T>;
 template <class T>
-inline constexpr Family family<std::vector<T>> = Family::kList;
+inline constexpr Family kFamilyOf<std::vector<T>> = Family::kList;
 
 /// Whether `T` is a specialization of the template `Of`.
 template <class T, template <class> class Of>
-inline constexpr bool is_made_of = false;
+inline constexpr bool kIsMadeOf = false;
 template <class T, template <class> class Of>
-inline constexpr bool is_made_of<Of<T>, Of> = true;
+inline constexpr bool kIsMadeOf<Of<T>, Of> = true;
 
 template <class T>
-inline constexpr bool is_column = is_made_of<T, query::Column>;
+inline constexpr bool kIsColumn = kIsMadeOf<T, query::Column>;
 template <class T>
-inline constexpr bool is_total = is_made_of<T, query::Total>;
+inline constexpr bool kIsTotal = kIsMadeOf<T, query::Total>;
 template <class T>
-inline constexpr bool is_constant = is_made_of<T, query::Constant>;
+inline constexpr bool kIsConstant = kIsMadeOf<T, query::Constant>;
 template <class T>
-inline constexpr bool is_later = is_made_of<T, query::Later>;
+inline constexpr bool kIsLater = kIsMadeOf<T, query::Later>;
 
 /// Whether `T` is a column expression, so that operators on it generate SQL.
 template <class T>
-concept Term = is_column<T> || is_total<T> || is_constant<T> || is_later<T>;
+concept Term = kIsColumn<T> || kIsTotal<T> || kIsConstant<T> || kIsLater<T>;
 /// The arguments that functions such as `sum` take: terms, and pointers to the fields of a plain
 /// struct.
 template <class T>
@@ -126,9 +126,9 @@ concept Given = Term<T> || std::is_member_object_pointer_v<T>;
 template <class T>
 [[nodiscard]] auto constant(const T& value) {
     using Value = std::decay_t<T>;
-    static_assert(
-        family<Value> != Family::kOther && family<Value> != Family::kList && !is_optional<Value>,
-        "dlog: a constant must be a number, a bool, a string or a time");
+    static_assert(kFamilyOf<Value> != Family::kOther && kFamilyOf<Value> != Family::kList &&
+                      !kIsOptional<Value>,
+                  "dlog: a constant must be a number, a bool, a string or a time");
     if constexpr (std::same_as<Value, bool> || std::same_as<Value, query::Decimal>) {
         return query::Constant<Value>{literal(value)};
     } else if constexpr (std::signed_integral<Value>) {
@@ -137,9 +137,9 @@ template <class T>
         return query::Constant<Value>{literal(static_cast<std::uint64_t>(value))};
     } else if constexpr (std::floating_point<Value>) {
         return query::Constant<Value>{literal(static_cast<double>(value))};
-    } else if constexpr (family<Value> == Family::kTime) {
+    } else if constexpr (kFamilyOf<Value> == Family::kTime) {
         return query::Constant<TimePoint>{literal(TimePoint(value))};
-    } else if constexpr (family<Value> == Family::kText && !is_optional<Value>) {
+    } else if constexpr (kFamilyOf<Value> == Family::kText && !kIsOptional<Value>) {
         return query::Constant<std::string>{literal(std::string_view(value))};
     } else {
         return query::Constant<int>();
@@ -167,7 +167,7 @@ struct Columns {
 };
 
 template <class Part, class Struct>
-inline constexpr bool is_row_of =
+inline constexpr bool kIsRowOf =
     std::same_as<Part, Struct> || std::same_as<Part, Columns<Struct, false>> ||
     std::same_as<Part, Columns<Struct, true>>;
 
@@ -176,13 +176,12 @@ template <class Field, class Struct, class Part, class... Parts>
 [[nodiscard]] auto find_column(Field Struct::* member, const Part& part, const Parts&... others) {
     if constexpr (std::same_as<Part, Struct>) {
         return part.*member;
-    } else if constexpr (is_row_of<Part, Struct>) {
+    } else if constexpr (kIsRowOf<Part, Struct>) {
         return part[member];
     } else if constexpr (sizeof...(Parts) > 0) {
         return find_column(member, others...);
     } else {
-        static_assert(is_row_of<Part, Struct>,
-                      "dlog: the row does not contain this field's struct");
+        static_assert(kIsRowOf<Part, Struct>, "dlog: the row does not contain this field's struct");
         return query::Column<Field>();
     }
 }
@@ -190,7 +189,7 @@ template <class Field, class Struct, class Part, class... Parts>
 /// Resolves an expression against a row, which has one part for each joined struct.
 template <class T, class... Parts>
 [[nodiscard]] auto resolve(const T& term, const Parts&... parts) {
-    if constexpr (is_later<T>) {
+    if constexpr (kIsLater<T>) {
         return term.find(parts...);
     } else if constexpr (std::is_member_object_pointer_v<T>) {
         return find_column(term, parts...);
@@ -204,15 +203,15 @@ struct Nothing {};
 
 /// Whether `T` holds a struct's columns, which `row` accepts unchanged.
 template <class T>
-inline constexpr bool is_part = false;
+inline constexpr bool kIsPart = false;
 template <class Struct, bool may_miss>
-inline constexpr bool is_part<Columns<Struct, may_miss>> = true;
+inline constexpr bool kIsPart<Columns<Struct, may_miss>> = true;
 template <template <template <class> class> class Struct, template <class> class Of>
-inline constexpr bool is_part<Struct<Of>> = true;
+inline constexpr bool kIsPart<Struct<Of>> = true;
 
 template <class T>
 [[nodiscard]] auto as_term(const T& value) {
-    if constexpr (Given<T> || is_part<T>) {
+    if constexpr (Given<T> || kIsPart<T>) {
         return value;
     } else {
         return constant(value);
@@ -222,7 +221,7 @@ template <class T>
 /// Calls `make` with the terms. If a term is not yet bound to a row, the call is deferred.
 template <class Make, class... Terms>
 [[nodiscard]] auto combine(Make make, const Terms&... terms) {
-    if constexpr ((is_later<Terms> || ...) || (std::is_member_object_pointer_v<Terms> || ...)) {
+    if constexpr ((kIsLater<Terms> || ...) || (std::is_member_object_pointer_v<Terms> || ...)) {
         return query::Later{[make, ... waiting = as_term(terms)](const auto&... parts) {
             return make(resolve(waiting, parts...)...);
         }};
@@ -233,15 +232,15 @@ template <class Make, class... Terms>
 
 /// `T`, or `std::optional<T>` if one of the terms can be NULL.
 template <class T, class... Terms>
-using Carried = std::conditional_t<(is_optional<typename Terms::Value> || ...), OptionalType<T>, T>;
+using Carried = std::conditional_t<(kIsOptional<typename Terms::Value> || ...), OptionalType<T>, T>;
 
 /// The result of a function of these terms: a `Total` if one of them is a `Total`, else a `Column`.
 template <class T, class... Terms>
 [[nodiscard]] auto result(std::string sql) {
-    static_assert(!((is_total<Terms> || ...) && (is_column<Terms> || ...)),
+    static_assert(!((kIsTotal<Terms> || ...) && (kIsColumn<Terms> || ...)),
                   "dlog: a per-row column is mixed with an aggregate: wrap it in sum, min, max, "
                   "avg or count");
-    if constexpr ((is_total<Terms> || ...)) {
+    if constexpr ((kIsTotal<Terms> || ...)) {
         return query::Total<T>{std::move(sql)};
     } else {
         return query::Column<T>{std::move(sql)};

@@ -36,7 +36,7 @@ struct TextCall {
 
     template <class... Terms>
     [[nodiscard]] auto operator()(const Terms&... terms) const {
-        static_assert(((family<typename Terms::Value> == Family::kText) && ...),
+        static_assert(((kFamilyOf<typename Terms::Value> == Family::kText) && ...),
                       "dlog: this function takes string arguments");
         return Call<Value>{name}(terms...);
     }
@@ -49,8 +49,8 @@ struct Gather {
     template <class T>
     [[nodiscard]] auto operator()(const T& term) const {
         using Value = PresentType<typename T::Value>;
-        constexpr bool kIsNumber = family<Value> == Family::kNumber;
-        static_assert(!is_total<T>, "dlog: an aggregate or a grouping key cannot be aggregated");
+        constexpr bool kIsNumber = kFamilyOf<Value> == Family::kNumber;
+        static_assert(!kIsTotal<T>, "dlog: an aggregate or a grouping key cannot be aggregated");
         static_assert(kIsNumber || (kind != Aggregate::kSum && kind != Aggregate::kMean),
                       "dlog: sum and avg take a numeric argument");
         if constexpr (kind == Aggregate::kCount) {
@@ -94,7 +94,7 @@ struct ValueOr {
         check_comparable<T, Other>();
         using Value = PresentType<typename T::Value>;
         using Kept =
-            std::conditional_t<is_optional<typename Other::Value>, std::optional<Value>, Value>;
+            std::conditional_t<kIsOptional<typename Other::Value>, std::optional<Value>, Value>;
         return result<Kept, T, Other>("coalesce(" + term.sql + ", " + other.sql + ")");
     }
 };
@@ -125,7 +125,7 @@ struct Descending {
     Term term;
 };
 template <class Term>
-inline constexpr bool is_part<Descending<Term>> = true;
+inline constexpr bool kIsPart<Descending<Term>> = true;
 struct MakeDescending {
     template <class T>
     [[nodiscard]] auto operator()(const T& term) const {

@@ -15,8 +15,8 @@ namespace dlog::sdk {
 
 template <class A, class B>
 constexpr void check_comparable() {
-    constexpr Family kA = family<typename A::Value>;
-    constexpr Family kB = family<typename B::Value>;
+    constexpr Family kA = kFamilyOf<typename A::Value>;
+    constexpr Family kB = kFamilyOf<typename B::Value>;
     constexpr bool kHasText = kA == Family::kText || kB == Family::kText;
     constexpr bool kHasNumber = kA == Family::kNumber || kB == Family::kNumber;
     static_assert(kA == kB || !kHasText || !kHasNumber,
@@ -40,8 +40,8 @@ struct Logic {
 
     template <class A, class B>
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
-        static_assert(family<typename A::Value> == Family::kBool &&
-                          family<typename B::Value> == Family::kBool,
+        static_assert(kFamilyOf<typename A::Value> == Family::kBool &&
+                          kFamilyOf<typename B::Value> == Family::kBool,
                       "dlog: && and || take conditions, such as u.age > 25");
         return result<Carried<bool, A, B>, A, B>("(" + a.sql + std::string(word) + b.sql + ")");
     }
@@ -50,7 +50,7 @@ struct Logic {
 struct Negate {
     template <class A>
     [[nodiscard]] auto operator()(const A& a) const {
-        static_assert(family<typename A::Value> == Family::kBool,
+        static_assert(kFamilyOf<typename A::Value> == Family::kBool,
                       "dlog: ! negates a condition, such as u.age > 25");
         return result<typename A::Value, A>("(NOT " + a.sql + ")");
     }
@@ -76,8 +76,8 @@ struct Calculate {
 
     template <class A, class B>
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
-        static_assert(family<typename A::Value> == Family::kNumber &&
-                          family<typename B::Value> == Family::kNumber,
+        static_assert(kFamilyOf<typename A::Value> == Family::kNumber &&
+                          kFamilyOf<typename B::Value> == Family::kNumber,
                       "dlog: arithmetic operators take numbers");
         using Value = SumType<typename A::Value, typename B::Value>;
         return result<Carried<Value, A, B>, A, B>("(" + a.sql + " " + sign + " " + b.sql + ")");
@@ -87,8 +87,8 @@ struct Calculate {
 struct Add {
     template <class A, class B>
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
-        if constexpr (family<typename A::Value> == Family::kText &&
-                      family<typename B::Value> == Family::kText) {
+        if constexpr (kFamilyOf<typename A::Value> == Family::kText &&
+                      kFamilyOf<typename B::Value> == Family::kText) {
             return result<Carried<std::string, A, B>, A, B>("(" + a.sql + " || " + b.sql + ")");
         } else {
             return Calculate{'+'}(a, b);
@@ -104,9 +104,9 @@ struct Divide {
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
         using Value = SumType<typename A::Value, typename B::Value>;
         using Quotient = std::conditional_t<std::is_arithmetic_v<Value>, Value, double>;
-        using Safe = std::conditional_t<is_constant<B>, Quotient, std::optional<Quotient>>;
-        static_assert(family<typename A::Value> == Family::kNumber &&
-                          family<typename B::Value> == Family::kNumber,
+        using Safe = std::conditional_t<kIsConstant<B>, Quotient, std::optional<Quotient>>;
+        static_assert(kFamilyOf<typename A::Value> == Family::kNumber &&
+                          kFamilyOf<typename B::Value> == Family::kNumber,
                       "dlog: arithmetic operators take numbers");
         const std::string sign = wants_rest ? " % " : std::integral<Value> ? " // " : " / ";
         return result<Carried<Safe, A, B>, A, B>("(" + a.sql + sign + b.sql + ")");

@@ -36,7 +36,7 @@ namespace dlog::sdk {
 template <class T>
 constexpr Field field_of(std::string_view name) {
     using Value = PresentType<T>;
-    constexpr Family kFamily = family<Value>;
+    constexpr Family kFamily = kFamilyOf<Value>;
     if constexpr (kFamily == Family::kList) {
         Field field = field_of<typename Value::value_type>(name);
         field.is_list = true;
@@ -223,9 +223,9 @@ using Joined =
 /// Converts a function's result to a row. Constants and aggregates become columns.
 template <class T>
 [[nodiscard]] auto as_row(const T& made) {
-    if constexpr (is_total<T> || is_constant<T>) {
+    if constexpr (kIsTotal<T> || kIsConstant<T>) {
         return query::Column<typename T::Value>{made.sql};
-    } else if constexpr (is_column<T> || is_part<T>) {
+    } else if constexpr (kIsColumn<T> || kIsPart<T>) {
         return made;
     } else {
         return as_row(constant(made));
@@ -258,18 +258,18 @@ template <class Row>
     return columns_of(present(row_of<Row>(columns)));
 }
 
-/// Whether a function's result contains per-row columns (`has_columns`) or aggregates.
+/// Whether a function's result contains per-row columns (`kHasColumns`) or aggregates.
 template <class T>
-inline constexpr bool has_columns = is_column<T> || is_part<T>;
+inline constexpr bool kHasColumns = kIsColumn<T> || kIsPart<T>;
 template <template <template <class> class> class Struct>
-inline constexpr bool has_columns<Struct<query::Total>> = false;
+inline constexpr bool kHasColumns<Struct<query::Total>> = false;
 template <class... Parts>
-inline constexpr bool has_columns<std::tuple<Parts...>> = (has_columns<Parts> || ...);
+inline constexpr bool kHasColumns<std::tuple<Parts...>> = (kHasColumns<Parts> || ...);
 template <class T>
-inline constexpr bool has_totals = is_total<T>;
+inline constexpr bool kHasTotals = kIsTotal<T>;
 template <template <template <class> class> class Struct>
-inline constexpr bool has_totals<Struct<query::Total>> = true;
+inline constexpr bool kHasTotals<Struct<query::Total>> = true;
 template <class... Parts>
-inline constexpr bool has_totals<std::tuple<Parts...>> = (has_totals<Parts> || ...);
+inline constexpr bool kHasTotals<std::tuple<Parts...>> = (kHasTotals<Parts> || ...);
 
 }  // namespace dlog::sdk

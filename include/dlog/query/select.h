@@ -162,7 +162,7 @@ class RowReader {
     [[nodiscard]] T read() {
         const std::optional<std::string_view> text = rows_.text(column_++);
         T value{};
-        if constexpr (is_optional<T>) {
+        if constexpr (kIsOptional<T>) {
             if (text && !convert(*text, value.emplace())) reject(kMisfit);
         } else if (!text) {
             reject("is NULL: make its field a std::optional, or use value_or in the query");
@@ -188,10 +188,10 @@ class RowReader {
 
 template <class T>
 bool RowReader::convert(std::string_view text, T& value) {
-    if constexpr (family<T> == Family::kList) {
+    if constexpr (kFamilyOf<T> == Family::kList) {
         for (const std::optional<std::string>& item : list_items(text)) {
             typename T::value_type element{};
-            if constexpr (is_optional<typename T::value_type>) {
+            if constexpr (kIsOptional<typename T::value_type>) {
                 if (item && !convert(*item, element.emplace())) return false;
             } else {
                 if (!item || !convert(*item, element)) return false;

@@ -35,6 +35,7 @@ template <class Key, class Row, class Apply>
 }
 
 /// The grouping key, or the first of several. Use it in a `select` that follows `group_by`.
+// NOLINTNEXTLINE(readability-identifier-naming): it stands among functions such as sum
 inline constexpr Later group_key{
     [](const auto& first, const auto&... /*others*/) { return first; }};
 

@@ -21,7 +21,7 @@ auto Groups<Key, Row>::map(Make make) const {
     const auto made = sdk::call_with(
         make, std::tuple_cat(keys, sdk::parts_of(sdk::row_of<Row>(select_.columns()))));
     static_assert(
-        !sdk::has_columns<std::remove_const_t<decltype(made)>>,
+        !sdk::kHasColumns<std::remove_const_t<decltype(made)>>,
         "dlog: this column is not a grouping key: wrap it in sum, min, max, avg or count");
     const auto row = sdk::as_row(made);
     sdk::Select select = select_;
@@ -44,7 +44,7 @@ auto Query<Row>::map(Make make) const {
     sdk::Select select = select_;
     select.open_columns();
     const auto made = sdk::call_on<Row>(make, select);
-    static_assert(!sdk::has_totals<std::remove_const_t<decltype(made)>>,
+    static_assert(!sdk::kHasTotals<std::remove_const_t<decltype(made)>>,
                   "dlog: aggregate functions need aggregate or group_by");
     const auto row = sdk::as_row(made);
     select.set_columns(sdk::columns_of(row));

@@ -4,6 +4,8 @@
 
 #include "base/result.h"
 #include "client/coordinator.h"
+#include "client/outcome.h"
+#include "client/partition_text.h"
 #include "protocol/messages/alter_share_group_offsets.h"
 
 namespace dlog::client {

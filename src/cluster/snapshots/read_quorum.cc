@@ -222,11 +222,11 @@ Task<std::optional<Buffer>> serve_ends_call(node::Core& core, Buffer request) {
                 const auto replica = find_replica(owner, one.topic_id, PartitionId(one.partition));
                 // Positions from different sides of an unclean recovery are not comparable.
                 if (!replica || replica->group().rescue().value != one.recovery_id) continue;
-                if (const auto end = end_of_replica(owner.config.node_id, replica->group())) {
-                    reply.ends[i] = {.term = end->position.term.value,
-                                     .end = end->position.end.value,
-                                     .is_leader = end->is_leader};
-                }
+                const auto end = end_of_replica(owner.config.node_id, replica->group());
+                if (!end) continue;
+                reply.ends[i] = {.term = end->position.term.value,
+                                 .end = end->position.end.value,
+                                 .is_leader = end->is_leader};
             }
         });
     }

@@ -63,9 +63,8 @@ class StickyAssignor {
         for (const Task& task : stateful) {
             for (Holders* const holders : {&had_standby_, &had_active_}) {
                 for (const std::size_t member : (*holders)[task]) {
-                    if (is_short(task) && load_of(member) < quota && !is_hosted(task, member)) {
+                    if (is_short(task) && load_of(member) < quota && !is_hosted(task, member))
                         give(task, member, &TaskAssignment::standby);
-                    }
                 }
             }
         }

@@ -218,9 +218,8 @@ void compare_internal_topics(const Topology& topology, const PartitionCounts& pa
                 const auto required = layout.internal_partitions.find(topic.name);
                 if (required == layout.internal_partitions.end()) continue;
                 const std::int32_t actual = partitions_of(topic.name);
-                if (actual == 0 && missing.insert(topic.name).second) {
+                if (actual == 0 && missing.insert(topic.name).second)
                     layout.missing_topics.emplace_back(topic).partitions = required->second;
-                }
                 if (actual == 0 || actual == required->second) continue;
                 layout.missing_topics.clear();
                 layout.status = {StatusCode::kIncorrectlyPartitionedTopics,

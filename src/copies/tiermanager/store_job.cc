@@ -250,20 +250,21 @@ TieredPartition::Step TieredPartition::check_list() {
     while (from < list_->end) {
         DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, list_->end));
         if (segments.empty()) break;
-        for (const tier::RemoteSegment& segment : segments) {
-            const auto matches = co_await matches_log(segment, segment.end);
-            if (!matches) {
-                if (is_stale) DLOG_CO_TRY(check_may_cut("the end of the remote segment list"));
-                DLOG_CO_TRY(
-                    co_await check_replaceable(&context_, log_, list_, segment, matches.error()));
-                co_return co_await rewrite(segment.start());
-            }
-            from = segment.end;
-            if (*matches) continue;
-            DLOG_CO_TRY(co_await cut_list(segment));
-            from = list_->end;
+        auto segment = segments.begin();
+        auto matches = co_await matches_log(*segment, segment->end);
+        while (matches.value_or(false) && ++segment != segments.end())
+            matches = co_await matches_log(*segment, segment->end);
+        if (!matches) {
+            if (is_stale) DLOG_CO_TRY(check_may_cut("the end of the remote segment list"));
+            DLOG_CO_TRY(
+                co_await check_replaceable(&context_, log_, list_, *segment, matches.error()));
+            co_return co_await rewrite(segment->start());
+        }
+        if (!*matches) {
+            DLOG_CO_TRY(co_await cut_list(*segment));
             break;
         }
+        from = segments.back().end;
     }
     is_checked_ = claim_.has_value();
     co_return adopt(list_);

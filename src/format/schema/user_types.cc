@@ -19,8 +19,9 @@ std::string as_literal(std::string_view text) {
 
 bool take_literal(SqlReader& reader, std::string& to) {
     auto text = take_string(reader);
-    if (text) to = *std::move(text);
-    return text.has_value();
+    if (!text) return false;
+    to = *std::move(text);
+    return true;
 }
 
 /// Parses `'low', 'high'`, which may be empty. The labels must be distinct.

@@ -141,25 +141,22 @@ Result<std::vector<Quad>> Parser::read_quads(const Node& default_graph, Blank bl
         }
         return {};
     };
-    const auto read_all = [&]() -> Result<void> {
-        DLOG_TRY(expect_sign("{"));
-        while (!take_sign("}")) {
-            if (!take_word("GRAPH")) {
-                if (!begins_triples()) return fail("expected triples, GRAPH or }");
-                DLOG_TRY(read_triples(default_graph));
-                continue;
-            }
-            DLOG_TRY_ASSIGN(const Node graph, read_variable_or_iri());
-            DLOG_TRY(expect_sign("{"));
-            if (!is_sign("}")) DLOG_TRY(read_triples(graph));
-            DLOG_TRY(expect_sign("}"));
-            static_cast<void>(take_sign("."));
+    const auto read_block = [&]() -> Result<void> {
+        if (!take_word("GRAPH")) {
+            if (!begins_triples()) return fail("expected triples, GRAPH or }");
+            return read_triples(default_graph);
         }
+        DLOG_TRY_ASSIGN(const Node graph, read_variable_or_iri());
+        DLOG_TRY(expect_sign("{"));
+        if (!is_sign("}")) DLOG_TRY(read_triples(graph));
+        DLOG_TRY(expect_sign("}"));
+        static_cast<void>(take_sign("."));
         return {};
     };
     blank_ = blank;
     has_paths_ = false;
-    const auto read = read_all();
+    Result<void> read = expect_sign("{");
+    while (read && !take_sign("}")) read = read_block();
     blank_ = Blank::kVariable;
     has_paths_ = true;
     if (!read) return std::unexpected(read.error());

@@ -75,6 +75,14 @@ struct CompactOutcome {
     bool has_stopped = false;
 };
 
+/// Lets a DirtyScan or a GroupCleaner process the bytes that it has asked for.
+void feed_all(auto& reader, ByteView view) {
+    const Bytes bytes(view.begin(), view.end());  // exact size, so that ASan detects overreads
+    reader.feed(bytes);
+    while (reader.step()) {
+    }
+}
+
 /// Runs one round. Rewritten files get their final names immediately.
 inline CompactOutcome compact(TestPartition& partition, const CompactOptions& options = {}) {
     Log& log = partition.log();
@@ -90,21 +98,12 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
     const std::vector<Segment> segments(sealed.begin(), sealed.end());
     const auto dirty =
         std::ranges::upper_bound(segments, cleanable.dirty_from, {}, &Segment::end_offset);
-    const auto read = [&](const NeedBytes& need) {
-        const ByteView view = partition.dir.read(need);
-        return Bytes(view.begin(), view.end());  // exact size, so that ASan detects overreads
-    };
     const auto keys_max =
         static_cast<std::uint64_t>(cleanable.dirty_to.since(cleanable.dirty_from));
     OffsetMap map(options.map_bytes, keys_max, {1, 2}, cleanable.dirty_from, log.config().strategy);
     const auto aborted = std::make_shared<const AbortedRecords>(log.transactions().aborted());
     DirtyScan scan({dirty, segments.end()}, cleanable.dirty_from, aborted, map);
-    while (const auto need = scan.need()) {
-        const Bytes bytes = read(*need);
-        scan.feed(bytes);
-        while (scan.step()) {
-        }
-    }
+    while (const auto need = scan.need()) feed_all(scan, partition.dir.read(*need));
     outcome.corruption = scan.corruption();
     if (outcome.corruption) return outcome;
     CleaningRules rules{.map_end = scan.end(),
@@ -121,10 +120,7 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
         GroupCleaner cleaner({group.begin(), group.end()}, rules, map);
         Bytes file;
         while (const auto need = cleaner.need()) {
-            const Bytes bytes = read(*need);
-            cleaner.feed(bytes);
-            while (cleaner.step()) {
-            }
+            feed_all(cleaner, partition.dir.read(*need));
             const Bytes output = cleaner.take_output();
             file.insert(file.end(), output.begin(), output.end());
         }

@@ -93,14 +93,14 @@ std::string fetched_from(Cluster& cluster, const std::string& name, std::int64_t
 
 template <class Request>
 Task<void> store_response(Wire& wire, std::int16_t version, Request request,
-                          typename Request::Response& response) {
-    response = (co_await call(wire, version, std::move(request))).message;
+                          typename Request::Response* response) {
+    *response = (co_await call(wire, version, std::move(request))).message;
 }
 
 template <class Request>
 typename Request::Response response_to(Cluster& cluster, std::int16_t version, Request request) {
     typename Request::Response response;
-    cluster.run([&](Wire& wire) { return store_response(wire, version, request, response); });
+    cluster.run([&](Wire& wire) { return store_response(wire, version, request, &response); });
     return response;
 }
 

@@ -106,7 +106,7 @@ class FarLog {
     contract::Log& operator*() { return *log_; }
     contract::Log* operator->() { return &*log_; }
     void set_interrupted(bool is_interrupted) {
-        run([&](port::Ports&) -> port::Task<void> {
+        run([&](port::Ports& /*ports*/) -> port::Task<void> {
             calls_->set_interrupted(is_interrupted);
             co_return;
         });
@@ -128,7 +128,8 @@ class FarLog {
         self->calls_.emplace(
             *self->node_.node->cores()[self->core_], self->node_.access,
             Privileges(*self->node_.node->cores()[self->core_], {.principal = {.name = "ann"}}),
-            *self->node_.committers[self->core_], *self->near_, self->memory_, 1);
+            *self->node_.committers[self->core_],
+            LogCalls::Session{*self->near_, self->memory_, 1});
         ports->spawn.spawn(answer(self));
     }
     static port::Task<void> answer(FarLog* self) {
@@ -365,7 +366,7 @@ TEST_CASE("a write to a sequence raises the clocks of all cores") {
     REQUIRE(writer->add({{.topic = log->find("ids").value(), .key = "1", .value = "{}"}}));
     REQUIRE(writer->commit());
     for (node::Core* const core : node.node->cores()) {
-        node.reactor.run_and_wait(core->id(), [&](port::Ports&) -> port::Task<void> {
+        node.reactor.run_and_wait(core->id(), [&](port::Ports& /*ports*/) -> port::Task<void> {
             CHECK(core->shard.hybrid_clock().last() >= node.observed.latest());
             co_return;
         });

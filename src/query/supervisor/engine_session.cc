@@ -70,8 +70,8 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
       is_postgres_(client != nullptr),
       has_cancel_key_(is_postgres_ && client->cancel_key.process != 0),
       log_(lane_->core(), lane_->access(), std::move(privileges),
-           lane_->services().committer(lane_->core().id()), lane_->questions(), lane_->records(),
-           number),
+           lane_->services().committer(lane_->core().id()),
+           {lane_->questions(), lane_->records(), number}),
       info_{.process = has_cancel_key_ ? client->cancel_key.process
                                        : lane_->services().take_process_number(),
             .user = caller().principal.name,

@@ -10,6 +10,7 @@
 
 #include "backupplan/plan.h"
 #include "broker/testing_nodes.h"
+#include "node/core.h"
 #include "port/pipe.h"
 
 namespace dlog::backuprunner {

@@ -98,6 +98,14 @@ arrow::Result<std::shared_ptr<fs::FileSystem>> connect_gcs(const Fields& at) {
     return fs::GcsFileSystem::Make(options);
 }
 
+Status configure_credential(fs::AzureOptions& options) {
+    if (const std::string key = variable("AZURE_STORAGE_KEY"); !key.empty())
+        return options.ConfigureAccountKeyCredential(key);
+    if (const std::string token = variable("AZURE_STORAGE_SAS_TOKEN"); !token.empty())
+        return options.ConfigureSASCredential(token[0] == '?' ? token : '?' + token);
+    return Status::OK();
+}
+
 arrow::Result<std::shared_ptr<fs::FileSystem>> connect_azure(const Fields& at) {
     fs::AzureOptions options;
     options.account_name = at[kCloudAccount];
@@ -114,11 +122,7 @@ arrow::Result<std::shared_ptr<fs::FileSystem>> connect_azure(const Fields& at) {
         options.dfs_storage_authority = host;
     }
     options.background_writes = false;
-    if (const std::string key = variable("AZURE_STORAGE_KEY"); !key.empty()) {
-        ARROW_RETURN_NOT_OK(options.ConfigureAccountKeyCredential(key));
-    } else if (const std::string token = variable("AZURE_STORAGE_SAS_TOKEN"); !token.empty()) {
-        ARROW_RETURN_NOT_OK(options.ConfigureSASCredential(token[0] == '?' ? token : '?' + token));
-    }
+    ARROW_RETURN_NOT_OK(configure_credential(options));
     return fs::AzureFileSystem::Make(options);
 }
 

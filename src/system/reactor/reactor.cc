@@ -29,16 +29,23 @@ namespace dlog::reactor {
 
 namespace {
 
+/// The threads to which all cores hand their blocking work.
+struct Workers {
+    std::shared_ptr<WorkerPool> io;
+    std::shared_ptr<WorkerPool> background;
+    WorkerPool& compute;
+    Syncer& syncer;
+};
+
 /// All state of one core except its thread.
 struct Core {
     Core(CoreId id, LogSink& log, DrainBoard& board, const std::vector<Loop*>& loops,
-         std::shared_ptr<WorkerPool> io_pool, std::shared_ptr<WorkerPool> background_pool,
-         WorkerPool& compute_pool, Syncer& syncer, ListenRegistry& registry)
-        : loop(id, log, *io_pool, board),
-          disk(loop, io_pool, syncer, /*is_background=*/false),
-          background_disk(loop, background_pool, syncer, /*is_background=*/true),
-          net(loop, compute_pool, registry),
-          spawn(id, loops, compute_pool),
+         const Workers& workers, ListenRegistry& registry)
+        : loop(id, log, *workers.io, board),
+          disk(loop, workers.io, workers.syncer, /*is_background=*/false),
+          background_disk(loop, workers.background, workers.syncer, /*is_background=*/true),
+          net(loop, workers.compute, registry),
+          spawn(id, loops, workers.compute),
           ports{loop.clock(), disk, net, spawn, entropy, log},
           background_ports{loop.clock(), background_disk, net, spawn, entropy, log} {}
 
@@ -188,10 +195,10 @@ class Reactor::Body {
             ::pthread_sigmask(SIG_BLOCK, &signals, &signals_before_);
         }
         LogSink& log = options_.log != nullptr ? *options_.log : null_log();
+        const Workers workers{io_pool_, background_pool_, compute_pool_, syncer_};
         for (std::uint32_t i = 0; i < options_.core_count; ++i) {
-            cores_.push_back(std::make_unique<Core>(CoreId(i), log, quiet_, loops_, io_pool_,
-                                                    background_pool_, compute_pool_, syncer_,
-                                                    registry_));
+            cores_.push_back(
+                std::make_unique<Core>(CoreId(i), log, quiet_, loops_, workers, registry_));
             loops_.push_back(&cores_.back()->loop);
         }
         for (const auto& core : cores_) threads_.emplace_back(&Body::run_core, core.get());

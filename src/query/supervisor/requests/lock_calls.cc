@@ -70,7 +70,7 @@ port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
     self->link_.release(size);
     if (!response) response.error() = self->log_.with_table_names(response.error());
     (void)self->link_.send(request.address,
-                           response ? *std::move(response) : ipc::to_message(response.error()));
+                           response ? *response : ipc::to_message(response.error()));
 }
 
 contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks& request) const {

@@ -104,14 +104,13 @@ bool lacks_packs(const node::Core& core) {
 }  // namespace
 
 LogCalls::LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
-                   Committer& committer, EngineLink& link, RecordMemory& records,
-                   std::int64_t session)
+                   Committer& committer, Session session)
     : core_(core),
       access_(access),
       committer_(committer),
-      link_(link),
-      records_(records),
-      session_(session),
+      link_(session.link),
+      records_(session.records),
+      session_(session.id),
       log_(core, access, std::move(privileges)) {}
 
 bool LogCalls::ask(FromEngine question) {

@@ -37,8 +37,15 @@ class LogCalls {
     /// `partition` is negative if all partitions were requested.
     using RangeListener = std::function<void(const std::string& topic, std::int32_t partition)>;
 
+    /// The engine's session that sends the requests.
+    struct Session {
+        EngineLink& link;
+        RecordMemory& records;
+        std::int64_t id = 0;
+    };
+
     LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
-             Committer& committer, EngineLink& link, RecordMemory& records, std::int64_t session);
+             Committer& committer, Session session);
     LogCalls(const LogCalls&) = delete;
     LogCalls& operator=(const LogCalls&) = delete;
 

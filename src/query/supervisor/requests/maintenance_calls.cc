@@ -36,9 +36,9 @@ void MaintenanceCalls::read_as(const Privileges& privileges) {
     node::Core& core = lane_.core();
     close();
     last_lost_cursor_ = last_cursor_;
-    calls_ = std::make_unique<LogCalls>(core, lane_.access(), privileges,
-                                        lane_.services().committer(core.id()), lane_.questions(),
-                                        lane_.records(), ipc::kMaintenanceSession);
+    calls_ = std::make_unique<LogCalls>(
+        core, lane_.access(), privileges, lane_.services().committer(core.id()),
+        LogCalls::Session{lane_.questions(), lane_.records(), ipc::kMaintenanceSession});
     calls_->on_ranges([this](const std::string& topic, std::int32_t partition) {
         lane_.show_range(topic, partition);
     });

@@ -370,7 +370,7 @@ Task<std::expected<SharedRecords, ErrorCode>> ShareLeader::fetch(ShareRead read)
     }
     is_reading_ = false;
     if (batches && !is_stopped_) {
-        shared.batches = *std::move(batches);
+        shared.batches = std::move(*batches);
         acquire(read, *from, aborted, shared);
     }
     // A fetch that only skipped records continues at once.
