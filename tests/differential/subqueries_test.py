@@ -40,3 +40,25 @@ def test_correlated_subqueries_select_the_same_rows(topics, sqlite, form):
         if topics.execute(query).fetchall() != sqlite.execute(query).fetchall():
             wrong.append(query)
     assert wrong == []
+
+
+AGGREGATES = ("sum(i.c)", "count(i.c)", "regr_count(i.b, i.c)", "approx_count_distinct(i.c)", "entropy(i.c * 0)")
+AROUND_AGGREGATE = (
+    "SELECT {value} {rows}",
+    "SELECT 1 {rows} HAVING coalesce({value}, 0) < 3",
+    "SELECT 1 FROM (SELECT {value} AS v {rows}) s WHERE v IS NULL OR v = 0",
+    "SELECT max(1) FROM (SELECT {value} {rows} UNION ALL SELECT 1 WHERE false) s",
+    "SELECT count(*) OVER () FROM (SELECT {value} {rows}) s",
+    "SELECT (SELECT 1 {rows} AND i.id >= m.id HAVING coalesce({value}, 0) < 3) FROM t m WHERE m.id = 0",
+)
+
+
+@pytest.mark.usefixtures("sqlite")
+@pytest.mark.parametrize("form", AROUND_AGGREGATE)
+def test_a_correlated_aggregate_equals_the_same_query_with_a_constant(topics, form):
+    keys = (1, 9)  # No row has a = 9.
+    for value in AGGREGATES:
+        subquery = form.format(value=value, rows="FROM t i WHERE i.a = o.id")
+        expected = [topics.execute(f"SELECT ({subquery.replace('o.id', str(key))})").fetchone() for key in keys]
+        for select in (f"({subquery}) FROM t o", f"l.* FROM t o LEFT JOIN LATERAL ({subquery}) l ON true"):
+            assert topics.execute(f"SELECT {select} WHERE o.id IN {keys} ORDER BY o.id").fetchall() == expected, select

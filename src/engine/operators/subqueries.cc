@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include <duckdb/planner/expression/bound_cast_expression.hpp>
-#include <duckdb/planner/expression/bound_unnest_expression.hpp>
+#include <duckdb/planner/expression/list.hpp>
+#include <duckdb/planner/operator/logical_aggregate.hpp>
 #include <duckdb/planner/operator/logical_dependent_join.hpp>
 #include <duckdb/planner/operator/logical_unnest.hpp>
 
@@ -69,11 +69,44 @@ void compare_interval_keys(duckdb::ClientContext& context, duckdb::LogicalCompar
     }
 }
 
+/// Makes each reference to `column` in `plan` return 0 instead of NULL.
+void read_null_as_zero(duckdb::LogicalOperator& plan, duckdb::ColumnBinding column) {
+    std::vector<BoundPtr*> references;
+    for_each_expression(plan, [&](BoundPtr& part) {
+        if (part->GetExpressionClass() == duckdb::ExpressionClass::BOUND_COLUMN_REF &&
+            part->Cast<duckdb::BoundColumnRefExpression>().binding == column)
+            references.push_back(&part);
+    });
+    for (BoundPtr* const reference : references) {
+        const LogicalType type = (*reference)->return_type;
+        auto coalesce = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
+            duckdb::ExpressionType::OPERATOR_COALESCE, type);
+        coalesce->children.push_back(std::move(*reference));
+        coalesce->children.push_back(
+            duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::Numeric(type, 0)));
+        *reference = std::move(coalesce);
+    }
+}
+
+/// An aggregate without GROUP BY has a row even if its input is empty (the "COUNT bug": Ganski and
+/// Wong, 1987). DuckDB always restores that row only for ANY, and its 0 only for `count`.
+void keep_empty_aggregate(const duckdb::LogicalAggregate& aggregate, const DependentJoins& joins) {
+    for (duckdb::LogicalDependentJoin* const join : joins) join->any_join = true;
+    for (duckdb::idx_t i = 0; i < aggregate.expressions.size(); ++i) {
+        const std::string_view name = plain_name(
+            aggregate.expressions[i]->Cast<duckdb::BoundAggregateExpression>().function.name);
+        if (name == "regr_count" || name == "approx_count_distinct" || name == "entropy")
+            read_null_as_zero(*joins.back()->children[1], {aggregate.aggregate_index, i});
+    }
+}
+
 void visit_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
                       DependentJoins& joins) {
     if (plan.type == Operator::LOGICAL_EXECUTE) return;  // corrected when it was bound
     if (plan.type == Operator::LOGICAL_COMPARISON_JOIN)
         compare_interval_keys(binder.context, plan.Cast<duckdb::LogicalComparisonJoin>());
+    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY && !joins.empty())
+        keep_empty_aggregate(plan.Cast<duckdb::LogicalAggregate>(), joins);
     if (plan.type != Operator::LOGICAL_DEPENDENT_JOIN) {
         for (const auto& child : plan.children) visit_subqueries(binder, *child, joins);
         return;

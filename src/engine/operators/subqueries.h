@@ -1,4 +1,4 @@
-/// Workarounds for subqueries on intervals and floating-point numbers in DuckDB 1.5.
+/// Workarounds for subqueries in DuckDB 1.5.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -6,7 +6,8 @@
 namespace dlog::duck {
 
 /// Keeps a correlated subquery from reusing its result for an equal but different outer value, and
-/// makes inequalities with ANY and ALL work on intervals. Runs before decorrelation.
+/// from losing the aggregate of an empty input. Also makes inequalities with ANY and ALL work on
+/// intervals. Runs before decorrelation.
 void correct_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck
