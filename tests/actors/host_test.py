@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 import threading
+import time
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
@@ -152,11 +153,15 @@ def test_output_that_the_broker_rejects_fails_only_its_message(client, name, fau
 
 
 @pytest.mark.full
-def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client, name):
-    release = threading.Event()
+def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client, name, monkeypatch):
+    # The test moves the host's clock, so that a stall of the machine makes no handler time out.
+    now_ms = time.time_ns() // 1_000_000
+    monkeypatch.setattr("dlog.actors._runner.now_ms", lambda: now_ms)
+    release, started = threading.Event(), set()
 
     class Stuck(Actor, supervision=Supervision(attempts=1, timeout=3)):
         def on_message(self, type, body):
+            started.add(type)
             if type == "Block":
                 release.wait()
             if type == "Ask":
@@ -164,17 +169,14 @@ def test_a_handler_that_never_returns_or_asks_fails_while_others_continue(client
             while type == "Spin":
                 pass
 
-    def error_in_time(key, message):
-        """A stall of the machine can make any handler time out, so such a request is repeated."""
-        request = client.actor(name, key).request
-        return eventually(lambda: str(request(message).exception()), until=lambda text: timed_out not in text)
-
-    timed_out = "did not return within 3 s"
     with client.host(Stuck, name, partitions=1, session_timeout=120):
         stuck = [client.actor(name, kind).request({kind: {}}) for kind in ("Block", "Spin")]
-        assert "a handler cannot call ActorRef.ask" in error_in_time("ann", {"Ask": {}})
-        assert all(timed_out in str(each.exception()) for each in stuck)
-        assert error_in_time("Block", GET) == "None"
+        eventually(lambda: started, equals={"Block", "Spin"})
+        assert "a handler cannot call ActorRef.ask" in error_of(client.actor(name, "ann"), {"Ask": {}})[1]
+        assert not any(each.done() for each in stuck)
+        now_ms += 3000
+        assert all("did not return within 3 s" in str(each.exception()) for each in stuck)
+        assert client.actor(name, "Block").ask(GET) is None
     release.set()
 
 

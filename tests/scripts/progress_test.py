@@ -3,12 +3,14 @@
 import os
 import pty
 import re
+import select
 import signal
 import subprocess
+import time
 
 import pytest
 from node import ROOT
-from waiting import PATIENCE_S, eventually
+from waiting import PATIENCE_S
 
 PROGRESS = f"set -euo pipefail; source {ROOT}/tools/progress.sh; "
 
@@ -18,27 +20,32 @@ def bash(script: str, **more) -> subprocess.CompletedProcess:
     return subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, **more)
 
 
-def on_a_terminal(script: str) -> str:
-    """What a terminal gets that the script runs on."""
+def on_a_terminal(script: str, updates: int) -> str:
+    """What a terminal gets that the script runs on. Enter is pressed once a line was written `updates` times."""
     ours, its = pty.openpty()
-    command = ["bash", "-c", PROGRESS + script]
-    subprocess.run(command, stdin=its, stdout=its, stderr=its, env={**os.environ, "TERM": "xterm"}, timeout=PATIENCE_S)
+    command = ["bash", "-c", f"{PROGRESS}stty -echo; {script}"]
+    process = subprocess.Popen(command, stdin=its, stdout=its, stderr=its, env={**os.environ, "TERM": "xterm"})
     os.close(its)
-    shown = b""
-    while True:
-        try:
-            shown += os.read(ours, 4096)
-        except OSError:  # all of it was read, and nobody is at the other end
-            os.close(ours)
-            return shown.decode()
+    shown, deadline = b"", time.monotonic() + PATIENCE_S
+    with process, open(ours, "r+b", buffering=0) as terminal:
+        while time.monotonic() < deadline and select.select([terminal], [], [], PATIENCE_S)[0]:
+            try:
+                shown += terminal.read(4096)
+            except OSError:  # all of it was read, and nobody is at the other end
+                return shown.decode()
+            if shown.count(b"\r\x1b[K") >= updates:
+                terminal.write(b"\n")
+        pytest.fail(f"the script has not ended: {shown!r}")
 
 
 def test_a_log_file_gets_a_line_for_a_step_and_not_what_it_prints():
-    # A stall can cost the line, or add a second one.
-    script = "step fetching sh -c 'echo noise; sleep 1'"
-    ran = eventually(lambda: bash(script), until=lambda ran: ran.stderr.count("fetching") == 1)
-    assert (ran.returncode, ran.stdout) == (0, "")
-    assert re.fullmatch(r"fetching(, \d+ s)?\n", ran.stderr)
+    command = ["bash", "-c", PROGRESS + "step fetching sh -c 'echo noise; read line <&3' 3<&0"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as process:
+        assert select.select([process.stderr], [], [], PATIENCE_S)[0], "the step shows nothing"
+        output, errors = process.communicate("\n", PATIENCE_S)
+    assert (process.returncode, output) == (0, "")
+    assert re.fullmatch(r"fetching(, \d+ s)?\n", errors)
 
 
 def test_a_step_that_has_ended_at_once_shows_nothing():
@@ -47,7 +54,7 @@ def test_a_step_that_has_ended_at_once_shows_nothing():
 
 
 def test_a_terminal_has_one_line_for_a_step_that_is_written_anew():
-    shown = eventually(lambda: on_a_terminal("step fetching sh -c 'echo noise; sleep 1.6'"))
+    shown = on_a_terminal("step fetching sh -c 'echo noise; read line <&3' 3<&0", updates=2)
     assert shown.count("\r\x1b[Kfetching") >= 2 and "noise" not in shown
     assert shown.count("\n") == 1 and shown.endswith("\n")
 

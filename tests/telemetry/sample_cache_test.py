@@ -367,24 +367,27 @@ def test_a_request_sees_all_or_none_of_a_transaction_that_truncates(nocache):
     with Node() as node, connect(node) as sql, concurrent.futures.ThreadPoolExecutor() as pool:
         create(sql)
 
-        def replace(first: int, end: int) -> None:
-            for value in range(first, end):
-                rows = f"(to_timestamp({NOW}), 'a', {value}), (to_timestamp({NOW}), 'b', -{value})"
-                sql.execute(f"TRUNCATE dlog_metrics; INSERT INTO dlog_metrics (timestamp, name, value) VALUES {rows}")
+        def replace(value: int) -> None:
+            rows = f"(to_timestamp({NOW}), 'a', {value}), (to_timestamp({NOW}), 'b', -{value})"
+            sql.execute(f"TRUNCATE dlog_metrics; INSERT INTO dlog_metrics (timestamp, name, value) VALUES {rows}")
 
-        def results_beside_writer() -> set[tuple[str, ...]]:
-            writer, results = pool.submit(replace, 2, 100), set()
-            while not writer.done():
-                answer = client.ask("/api/v1/query", query)
-                # Each attempt of a request may meet another TRUNCATE.
-                if answer.status != 422:
-                    results.add(tuple(series["value"][1] for series in json.loads(answer.text)["data"]["result"]))
-            writer.result()
-            return results
+        def write() -> None:
+            value, deadline = 2, time.monotonic() + PATIENCE_S
+            while value < 100 or not results:
+                assert results or time.monotonic() < deadline, "no request has succeeded beside the writer"
+                replace(value)
+                value += 1
 
-        replace(1, 2)
-        client = Client(node.http_port)
-        assert eventually(results_beside_writer, "a request succeeds beside the writer") == {("0",)}
+        replace(1)
+        client, results = Client(node.http_port), set()
+        writer = pool.submit(write)
+        while not writer.done():
+            answer = client.ask("/api/v1/query", query)
+            # Each attempt of a request may meet another TRUNCATE.
+            if answer.status != 422:
+                results.add(tuple(series["value"][1] for series in json.loads(answer.text)["data"]["result"]))
+        writer.result()
+        assert results == {("0",)}
         assert client.get("/api/v1/query", query)["data"]["result"][0]["value"][1] == "0"
 
 
