@@ -294,18 +294,6 @@ def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree)
     assert "crc32.cc:2" in naming and "second.cc:1" in include
 
 
-def test_clang_tidy_repeats_a_failure_but_a_pass_only_after_a_change(tidy_tree, monkeypatch):
-    compiled(tidy_tree, "src/upper/log/user.cc", '#include "base/word.h"\n')
-    write(tidy_tree, "src/base/word.h", "int word();\n")
-    assert tidy.check(tidy_tree) == []
-    with monkeypatch.context() as patched:
-        patched.delattr(tidy, "subprocess")
-        assert tidy.check(tidy_tree) == []
-    write(tidy_tree, "src/base/word.h", TIDY_BREACHES["readability-identifier-naming"])
-    for _ in range(2):
-        only(tidy.check(tidy_tree), "src/base/word.h:1")
-
-
 def test_clang_tidy_fails_if_the_build_does_not_know_a_file(tidy_tree):
     compiled(tidy_tree, "src/upper/log/good.cc", "int word();\n")
     write(tidy_tree, "src/upper/log/new.cc", "int other();\n")

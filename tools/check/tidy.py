@@ -4,15 +4,11 @@ Most of its time goes into headers. If several files of one unit (cmake/units.cm
 runs once on the unit. Two things find missing includes: clang-tidy has no precompiled headers, and each file is also
 parsed alone, as ./dev compiles it once it is edited.
 
-The whole tree takes hours. A command that has passed is recorded in the build directory, and runs again only if its
-files, their headers (`coverage`) or the rules change.
-
 Tests may write coroutines as capturing lambdas, because the code that runs them keeps them alive to the end.
 """
 
 import collections
 import concurrent.futures
-import hashlib
 import json
 import os
 import pathlib
@@ -53,7 +49,7 @@ def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, di
     by_directory = {pathlib.Path(file).parent: entry for file, entry in entries.items()}
     for fuzzer in (root / "src").rglob("*_fuzz.cc"):
         add(str(fuzzer), by_directory[fuzzer.parent])
-    (build / "tidy/passed").mkdir(parents=True, exist_ok=True)
+    (build / "tidy").mkdir(exist_ok=True)
     (build / "tidy/compile_commands.json").write_text(PRECOMPILED.sub("", json.dumps(list(entries.values()))))
     return entries, units
 
@@ -69,20 +65,13 @@ def is_excused(finding: str) -> bool:
     return BORROWED.match(text[int(column) - 1 :]) is not None
 
 
-def findings_of(command: list[str], inputs: list[pathlib.Path], build: pathlib.Path) -> list[str]:
-    """Runs the command, unless it has passed with the same contents of `inputs`."""
-    key = repr((command, [file.read_bytes() for file in inputs]))
-    passed = build / "tidy/passed" / hashlib.sha256(key.encode()).hexdigest()
-    if passed.exists():
-        return []
+def findings_of(command: list[str], build: pathlib.Path) -> list[str]:
     ran = subprocess.run(command, cwd=build, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                          env=os.environ | {"GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"})  # as in tools/compile.sh
     found = FINDING.findall(ran.stdout)
     if ran.returncode not in ((0, 1) if found else (0,)):
         return [f"{command[-1]}: {command[0]} failed: {ran.stdout.strip()[:400]}"]
-    if not (found := [line for line in found if not is_excused(line)]):
-        passed.touch()
-    return found
+    return [line for line in found if not is_excused(line)]
 
 
 def coverage(root: pathlib.Path, sources: set[pathlib.Path]) -> dict[pathlib.Path, list[pathlib.Path]]:
@@ -128,15 +117,11 @@ def check(root: pathlib.Path, since: str | None = None, shard: tuple[int, int] =
         raise tree.NothingToCheck(f"no C++ file has changed since {since}" if since else "there is no C++ file")
 
     tidy = ["clang-tidy-22", "-p", str(build / "tidy"), "--quiet", f"--config-file={root}/.clang-tidy"]
-    jobs = []
-    for unit, files in by_unit.items():
-        inputs = [root / ".clang-tidy", *(root / name for file in files for name in covered[file])]
-        jobs.append(([*tidy, unit if len(files) > 1 else str(root / files[0])], inputs))
+    jobs = [[*tidy, unit if len(files) > 1 else str(root / files[0])] for unit, files in by_unit.items()]
     for file in (file for files in by_unit.values() if len(files) > 1 for file in files):
         compiler, *arguments = shlex.split(entries[str(root / file)]["command"])
-        inputs = [root / name for name in covered[file]]
-        jobs.append(([compiler, "-fsyntax-only", "-Qunused-arguments", *arguments], inputs))
+        jobs.append([compiler, "-fsyntax-only", "-Qunused-arguments", *arguments])
     print(f"clang-tidy checks {sum(map(len, by_unit.values()))} files in {len(by_unit)} units", flush=True)
     with concurrent.futures.ThreadPoolExecutor(min(8, len(os.sched_getaffinity(0)))) as pool:
-        results = pool.map(lambda job: findings_of(*job, build), jobs)
+        results = pool.map(lambda job: findings_of(job, build), jobs)
         return sorted({line.replace(f"{root}/", "") for found in results for line in found})
