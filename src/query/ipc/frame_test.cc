@@ -119,8 +119,12 @@ TEST_CASE("the engine's command line says what the node has set") {
     REQUIRE(parsed.has_value());
     CHECK(to_arguments(*parsed) == text);
     for (const char* const bad : {"threads", "threads=x", "threads=-1", "color=red"}) {
-        CHECK_FALSE(parse_arguments(std::span(&bad, 1)).has_value());
+        CHECK_FALSE(parse_arguments(std::vector{arguments.front(), bad}).has_value());
     }
+    arguments.front() = "format=0";
+    const auto other_format = parse_arguments(arguments);
+    REQUIRE_FALSE(other_format.has_value());
+    CHECK(other_format.error().contains("restart it"));
 }
 
 }  // namespace

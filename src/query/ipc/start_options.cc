@@ -3,11 +3,16 @@
 #include <concepts>
 #include <string_view>
 
+#include "base/format_version.h"
 #include "base/parse_number.h"
 
 namespace dlog::ipc {
 
 namespace {
+
+std::string format_argument() {
+    return "format=" + std::to_string(kFormatVersion);
+}
 
 /// Calls `visit` with each option's name and a reference to its value.
 template <class Options, class Visit>
@@ -49,7 +54,7 @@ bool read(std::string_view text, std::integral auto& to) {
 }  // namespace
 
 std::vector<std::string> to_arguments(const StartOptions& options) {
-    std::vector<std::string> arguments;
+    std::vector<std::string> arguments{format_argument()};
     visit_all(options, [&](std::string_view name, const auto& value) {
         std::string argument = std::string(name) + "=";
         if constexpr (std::integral<std::decay_t<decltype(value)>>) {
@@ -63,8 +68,13 @@ std::vector<std::string> to_arguments(const StartOptions& options) {
 }
 
 std::expected<StartOptions, std::string> parse_arguments(std::span<const char* const> arguments) {
+    // A running node starts whichever engine an upgrade or a build has put beside it.
+    if (arguments.empty() || arguments.front() != format_argument()) {
+        return std::unexpected("the node must have " + format_argument() +
+                               ": restart it if this program was replaced");
+    }
     StartOptions options;
-    for (const std::string_view argument : arguments) {
+    for (const std::string_view argument : arguments.subspan(1)) {
         const std::size_t sign = argument.find('=');
         bool is_known = false;
         visit_all(options, [&](std::string_view name, auto& value) {

@@ -33,7 +33,8 @@ struct StartOptions {
 };
 
 [[nodiscard]] std::vector<std::string> to_arguments(const StartOptions& options);
-/// Omitted options keep their defaults. The error is a human-readable message.
+/// Rejects a node of another `kFormatVersion`. Omitted options keep their defaults. The error is a
+/// human-readable message.
 [[nodiscard]] std::expected<StartOptions, std::string> parse_arguments(
     std::span<const char* const> arguments);
 
