@@ -8,7 +8,7 @@
 namespace dlog {
 
 /// Nanoseconds since the Unix epoch, raised where necessary to preserve causal order. The value 0
-/// is the timestamp of everything that was written before the cluster assigned timestamps.
+/// precedes every timestamp, and also stands for none.
 using HybridTime = StrongId<struct HybridTimeTag, std::int64_t>;
 
 /// Greater than any timestamp (the year 2255), and small enough that adding a margin is safe.

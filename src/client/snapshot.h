@@ -17,7 +17,6 @@
 namespace dlog::client {
 
 struct Snapshot {
-    /// 0 if the cluster assigns no timestamps yet.
     HybridTime time;
     /// The nodes whose clocks `time` does not include. Empty for time travel.
     std::vector<std::int32_t> unpolled_nodes = {};

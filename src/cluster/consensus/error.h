@@ -8,7 +8,7 @@ namespace dlog::consensus {
 
 enum class Error : std::uint8_t {
     kMalformed,           ///< The input is truncated or inconsistent.
-    kUnsupportedVersion,  ///< Written by a newer version of DLog.
+    kUnsupportedVersion,  ///< Written in another format.
     kCorrupt,             ///< The file is corrupt on disk.
 };
 

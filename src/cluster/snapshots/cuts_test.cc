@@ -231,7 +231,7 @@ TEST_CASE("a client's timestamp in the future raises no clock") {
     request.topics.push_back({.name = "t", .partitions = {{.partition_index = 0}}});
     const std::int64_t soon = milliseconds(cluster.client.ports().clock.wall_now().ms + 5000).ns;
     cluster.run(cluster.follower, [&](Wire& wire) -> Task<void> {
-        const auto reply = co_await call(wire, 3, request);
+        const auto reply = co_await call(wire, 0, request);
         CHECK(reply.message.snapshot_time > 0);
         CHECK(reply.message.snapshot_time < soon);
         CHECK(reply.message.topics.at(0).partitions.at(0).end == 1);

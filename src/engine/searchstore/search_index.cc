@@ -29,7 +29,7 @@ std::optional<std::string> describe_search_method(const schema::Index& index,
     if (!options || !type.starts_with("VECTOR") || !type.ends_with(')')) return std::nullopt;
     std::string text;
     for (const std::uint32_t number :
-         {hnsw::kFormatVersion, static_cast<std::uint32_t>(options->metric), options->m,
+         {hnsw::kGraphVersion, static_cast<std::uint32_t>(options->metric), options->m,
           options->ef_construction})
         text += std::to_string(number) + '\t';
     return text;

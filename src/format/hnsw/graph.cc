@@ -38,7 +38,7 @@ using Links = usearch::index_gt<float, Slot, Slot, NothrowAllocator<usearch::byt
 
 /// Starts the serialized graph. README.md describes what follows it.
 struct Header {
-    std::uint32_t version = kFormatVersion;
+    std::uint32_t version = kGraphVersion;
     std::uint32_t metric = 0;
     std::uint32_t dimensions = 0;
     std::uint32_t nodes = 0;
@@ -304,7 +304,7 @@ std::expected<std::unique_ptr<Graph>, std::string> Graph::open(ByteView bytes) {
     std::unique_ptr<Graph> graph(new Graph);
     State& state = *graph->state_;
     const Header header = state.header = load_little_endian<Header>(bytes.data());
-    if (header.version != kFormatVersion ||
+    if (header.version != kGraphVersion ||
         header.metric >= std::size(schema::kVectorOperatorClasses) || header.dimensions == 0 ||
         header.dimensions > schema::kHnswDimensionsMax)
         return std::unexpected("the graph's header is not valid");

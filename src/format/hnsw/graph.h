@@ -17,7 +17,7 @@
 namespace dlog::hnsw {
 
 /// Changes whenever the serialized form does.
-inline constexpr std::uint32_t kFormatVersion = 1;
+inline constexpr std::uint32_t kGraphVersion = 1;
 
 /// Builds a graph on one thread. Its functions throw `std::bad_alloc`.
 class Builder {

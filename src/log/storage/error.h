@@ -18,7 +18,7 @@ enum class Error : std::uint8_t {
     kBatchTooLarge,            ///< larger than segment.bytes: RECORD_LIST_TOO_LARGE
     kBadBatch,                 ///< not one whole record batch: CORRUPT_MESSAGE
     kBadMagic,                 ///< the file has the wrong magic number
-    kBadVersion,               ///< a file from a newer version
+    kBadVersion,               ///< a file of another format
     kBadChecksum,              ///< the file's checksum does not match
     kBadLength,                ///< the file is truncated or too long
     kBadContent,               ///< a file whose fields contradict each other

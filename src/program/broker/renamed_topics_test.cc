@@ -458,7 +458,7 @@ protocol::ListRangesResponse cut_of_t(Cluster& cluster, std::int64_t time) {
     request.snapshot_time = time;
     request.timeout_ms = 5'000;
     request.topics.push_back({.name = "t", .partitions = {{.partition_index = 0}}});
-    return response_to(cluster, 3, request);
+    return response_to(cluster, 0, request);
 }
 
 TEST_CASE("TRUNCATE moves the log start, except for earlier cuts until the history expires") {

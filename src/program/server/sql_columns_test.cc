@@ -337,9 +337,9 @@ TEST_CASE("a node tells a topic's column files without an engine") {
     const int starts = node.starts;
     protocol::ListRangesRequest request;
     request.topics.push_back({.name = "t", .partitions = {{}}});
-    CHECK(node.call(2, request).topics.at(0).partitions.at(0).column_files == 0);
+    CHECK(node.call(0, request).topics.at(0).partitions.at(0).column_files == 0);
     request.wants_columns = true;
-    const client::RangeResponse answer = node.call(2, request).topics.at(0).partitions.at(0);
+    const client::RangeResponse answer = node.call(0, request).topics.at(0).partitions.at(0);
     CHECK(answer.column_files == 2);
     CHECK(answer.column_bytes == 10);
     CHECK(answer.column_offsets == 3);

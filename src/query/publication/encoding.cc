@@ -13,7 +13,7 @@
 namespace dlog::publication {
 namespace {
 
-constexpr std::int64_t kFormatVersion = 1;
+constexpr std::int64_t kEncodingVersion = 1;
 
 template <class T, class Wanted>
 concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
@@ -94,14 +94,14 @@ void take_value(tier::FieldReader& in, T& value) {
 std::string encoded(const auto& value) {
     std::string bytes;
     tier::FieldWriter out(bytes);
-    out.number(kFormatVersion);
+    out.number(kEncodingVersion);
     put_value(out, value);
     return bytes;
 }
 
 bool decode_into(ByteView bytes, auto& value) {
     tier::FieldReader in(bytes);
-    in.require(in.number() == kFormatVersion);
+    in.require(in.number() == kEncodingVersion);
     take_value(in, value);
     return in.result() && bytes.empty();
 }

@@ -185,7 +185,7 @@ TEST_CASE("a topic that is made again has none of the old one's offsets, whoever
     const TopicId next{3, 3};
     commit(old, 7, 0);
     commit(old, 8, 1);
-    commit(TopicId{}, 9, 2);  // as written before offsets had topic ids
+    commit(TopicId{}, 9, 2);  // Kafka's format allows an offset without a topic id.
     world.topics.topics[0].id = next;
     world.restart();
     CHECK(world.committed("orders", 0) == -1);

@@ -88,9 +88,7 @@ port::Task<void> poll_markers(CommitContext* context, NodeId leader, Unmarked un
         auto& [destination, span] = *unmarked[i];
         for (const client::RangeResponse& range : response->message.topics[i].partitions) {
             if (range.error_code != protocol::ErrorCode::kNone) continue;
-            if (range.topic_id.is_zero() || range.topic_id == destination.topic) {
-                take_marker(range, producer, span);
-            }
+            if (range.topic_id == destination.topic) take_marker(range, producer, span);
         }
     }
 }
