@@ -57,6 +57,7 @@ export async function refusalIn(response: Response): Promise<Refusal> {
 
 /// Sends a request without time travel. Throws a Refusal, or the abort reason.
 export async function call(path: string, init: RequestInit = {}): Promise<Response> {
+  // At an address that the browser does not trust, only this header shows the node that its own page is asking.
   const headers = { 'X-Requested-With': 'console', ...init.headers };
   // Without a referrer, some browsers omit the origin, and the node rejects the request.
   const response = await fetch(path, { ...init, headers, referrerPolicy: 'same-origin' }).catch((error) => {

@@ -45,7 +45,8 @@ def cells(window, table: str):
 
 def test_a_subscription_shows_its_rows_as_they_change_and_ends_with_its_page(visit, node):
     sql(node, "CREATE TABLE fruit (name TEXT PRIMARY KEY, n INT); INSERT INTO fruit VALUES ('quince', 1)")
-    window = visit(node, "sql")
+    # The browser does not trust this form of the address, and sends it neither Origin nor Sec-Fetch-Site with a GET.
+    window = visit(node, "sql", host=f"[::ffff:{node.host}]")
     window.run("SUBSCRIBE fruit")
     expect(cells(window, "Rows")).to_have_text(["quince", "1"])
     sql(node, "INSERT INTO fruit VALUES ('fig', 5); UPDATE fruit SET n = 9 WHERE name = 'quince'")

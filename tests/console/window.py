@@ -17,10 +17,10 @@ IS_TOO_WIDE = "[...document.querySelectorAll('html, main')].some((one) => one.sc
 
 
 class Window:
-    """A browser's profile of its own, with one page. `user` is signed in."""
+    """A browser's profile of its own, with one page. `user` is signed in. `host` is another name of the node."""
 
-    def __init__(self, browser: Browser, node: Node, address: str = "", user: str = ""):
-        self.base = f"http://{node.host}:{node.http_port}/"
+    def __init__(self, browser: Browser, node: Node, address: str = "", user: str = "", host: str = ""):
+        self.base = f"http://{host or node.host}:{node.http_port}/"
         self.context = browser.new_context(viewport={"width": 1360, "height": 850})
         self.context.set_default_timeout(PATIENCE_MS)
         if user:

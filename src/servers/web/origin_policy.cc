@@ -21,11 +21,6 @@ bool contains(const std::vector<std::string>& names, std::string_view name) {
     return std::ranges::find(names, name) != names.end();
 }
 
-/// A page cannot change this header without a preflight request, which has an origin.
-bool is_browser(const http::RequestHead& head) {
-    const std::string* const agent = head.header("user-agent");
-    return agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/");
-}
 }  // namespace
 
 std::optional<std::string> host_of(std::string_view authority) {
@@ -83,7 +78,7 @@ std::optional<std::string> Site::reject(const http::RequestHead& head) const {
     // A browser sends neither header with a GET to a URL that it does not trust, such as
     // http://0.0.0.0. Another site can forge the referrer, with a style sheet from its service
     // worker, but cannot add a header without a preflight request.
-    if (origin == nullptr && relation == nullptr && is_browser(head)) {
+    if (origin == nullptr && relation == nullptr && head.is_from_browser()) {
         // Android's WebView adds this header to every request, with the name of its app.
         const std::string* const sender = head.header("x-requested-with");
         if (sender != nullptr && *sender == "console") return std::nullopt;

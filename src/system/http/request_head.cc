@@ -103,6 +103,13 @@ const std::string* RequestHead::parameter(std::string_view name) const {
     return find(query, name);
 }
 
+bool RequestHead::is_from_browser() const {
+    if (header("origin") != nullptr || header("sec-fetch-site") != nullptr) return true;
+    // A page cannot change this header without a preflight request, which has an origin.
+    const std::string* const agent = header("user-agent");
+    return agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/");
+}
+
 std::optional<std::vector<std::pair<std::string, std::string>>> parse_parameters(
     std::string_view text) {
     std::vector<std::pair<std::string, std::string>> parameters;

@@ -68,7 +68,7 @@ class TestHandler final : public Handler {
   public:
     explicit TestHandler(Pages& pages) : pages_(pages) {}
     port::Task<std::optional<Response>> reject(const RequestHead* head) override {
-        if (head->path != "/closed") co_return std::nullopt;
+        if (head->path != "/closed") co_return co_await Handler::reject(head);
         co_return rejection(403);
     }
     port::Task<Response> answer(Request request) override {
@@ -216,6 +216,20 @@ TEST_CASE("a request that is refused by its head sends no body, and is not taken
     const std::string both = answer_to({"GET /closed HTTP/1.1\r\n\r\n" + get("/page")});
     CHECK(both.find("403 Forbidden") != std::string::npos);
     CHECK(both.ends_with("hello\n"));
+}
+
+TEST_CASE("by default a handler gets no request that a web page may have sent") {
+    const auto status_with = [](const std::string& headers) {
+        const std::string head = "GET /page HTTP/1.1\r\n" + headers + "\r\n" + std::string(kClose);
+        return answer_to({head}).substr(9, 3);
+    };
+    const std::string browser = "User-Agent: Mozilla/5.0";
+    CHECK(status_with("User-Agent: curl/8.5.0") == "200");
+    CHECK(status_with(browser + "\r\nSec-Fetch-Site: none") == "200");
+    CHECK(status_with(browser) == "403");
+    CHECK(status_with("Origin: null") == "403");
+    // After DNS rebinding, another site's page has the same origin.
+    CHECK(status_with("Sec-Fetch-Site: same-origin") == "403");
 }
 
 TEST_CASE("a client that says nothing is let go after a while") {
