@@ -1,5 +1,5 @@
 // consume BOOTSTRAP TOPIC SECONDS: prints the records written to the topic in the last SECONDS, and
-// exits when no record has arrived for a second.
+// exits when no record has arrived for five seconds.
 
 #include <dlog/client.h>
 
@@ -39,7 +39,7 @@ int main(int argc, char** argv) {
     if (!assigned) return fail(assigned.error());
 
     for (;;) {
-        const dlog::Result<dlog::Records> records = consumer->poll(1s);
+        const dlog::Result<dlog::Records> records = consumer->poll(5s);
         if (!records) return fail(records.error());
         if (records->empty()) return 0;
         for (const dlog::Record& record : *records) {

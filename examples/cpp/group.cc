@@ -1,5 +1,5 @@
 // group BOOTSTRAP TOPIC GROUP: reads the topic as a consumer group member, prints its assignments
-// and record counts, and exits when no record has arrived for five seconds.
+// and record counts, and exits when it has been a member for five seconds without a record.
 
 #include <dlog/client.h>
 
@@ -17,8 +17,13 @@ int fail(const dlog::Error& error) {
 
 class Observer final : public dlog::RebalanceObserver {
   public:
-    void assigned(dlog::PartitionList partitions) override { tell("assigned", partitions); }
+    void assigned(dlog::PartitionList partitions) override {
+        has_joined = true;
+        tell("assigned", partitions);
+    }
     void revoked(dlog::PartitionList partitions) override { tell("revoked", partitions); }
+
+    bool has_joined = false;
 
   private:
     static void tell(const char* what, dlog::PartitionList partitions) {
@@ -49,9 +54,11 @@ int main(int argc, char** argv) {
     if (!subscribed) return fail(subscribed.error());
 
     for (;;) {
-        const auto records = consumer->poll(5s);
+        const bool is_member = observer.has_joined;
+        const auto records = consumer->poll(is_member ? 5s : 100ms);
         if (!records) return fail(records.error());
-        if (records->empty()) break;
+        if (records->empty() && is_member) break;
+        if (records->empty()) continue;
         std::printf("%zu records\n", records->size());
         const auto committed = consumer->commit_sync();
         if (!committed) return fail(committed.error());

@@ -15,7 +15,7 @@ import pytest
 from confluent_kafka.admin import AdminClient, ScramCredentialInfo, ScramMechanism, UserScramCredentialUpsertion
 from node import BINARY, Node, free_port
 from selection import one_by_default
-from waiting import PATIENCE_S
+from waiting import EXPIRING_TIMEOUT_MS, PATIENCE_S
 from wire import SASL_AUTHENTICATE, SASL_HANDSHAKE, Connection, sized, text
 
 PASSWORD = "ses ame,="
@@ -207,13 +207,8 @@ def test_the_command_signs_in_by_its_profile(asking, tmp_path):
     secret.write_text("wrong")
     refused = dlog("topic", "list", "--profile", "ann", **own)
     assert refused.returncode == 1 and "rejected the user name or the password" in refused.stderr
-
-    def is_told_why(timeout_ms: int) -> bool:
-        """The command tries again for so long. A busy machine may take that long for the first try."""
-        anonymous = dlog("topic", "list", "--timeout-ms", str(timeout_ms), **own)
-        return "this happens if the broker requires authentication" in anonymous.stderr
-
-    assert any(map(is_told_why, (500, 5_000, 30_000)))
+    anonymous = dlog("topic", "list", "--timeout-ms", str(EXPIRING_TIMEOUT_MS), **own)
+    assert "this happens if the broker requires authentication" in anonymous.stderr
 
 
 def test_who_may_not_see_the_rules_is_told_what_they_allow(tmp_path):

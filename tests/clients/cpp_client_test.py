@@ -254,9 +254,7 @@ def test_a_bounded_read_merges_the_committed_records_by_time(client, either, top
 
 def test_the_example_builds_against_the_package_and_runs(example, either, topic):
     assert run([example("produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
-    # The example exits after an idle second, which a busy machine can spend on a fetch.
-    consume = [example("consume"), either.bootstrap, topic, "3600"]
-    printed = eventually(lambda: run(consume).splitlines(), "all orders", until=lambda found: len(found) >= 25)
+    printed = run([example("consume"), either.bootstrap, topic, "3600"]).splitlines()
     assert sorted(line.split(" ", 1)[1] for line in printed) == sorted(
         f"customer-{i % 10}: order {i} origin=example" for i in range(25)
     )
@@ -394,19 +392,11 @@ def test_a_static_member_comes_back_to_its_partitions(client, either, topic):
 def test_the_example_reads_as_a_member_of_a_group(example, client, either, topic):
     make(client, either, topic, 3)
     assert run([example("produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
-    counts = []
-
-    def has_joined() -> bool:
-        """The example exits after five idle seconds, which a busy machine can spend on joining or fetching."""
+    for unread in (25, 0):
         printed = run([example("group"), either.bootstrap, topic, "example"]).splitlines()
-        counts.extend(int(line.split()[0]) for line in printed if line.endswith(" records"))
         changes = sorted(line for line in printed if " partition " in line)
-        assert changes in ([], [f"{what} partition {i}" for what in ("assigned", "revoked") for i in range(3)])
-        return bool(changes)
-
-    eventually(lambda: has_joined() and sum(counts) >= 25, "the group has read all orders")
-    eventually(has_joined, "the next member has joined")
-    assert sum(counts) == 25
+        assert changes == [f"{what} partition {i}" for what in ("assigned", "revoked") for i in range(3)]
+        assert sum(int(line.split()[0]) for line in printed if line.endswith(" records")) == unread
 
 
 def committed(client: Cpp, broker, topic: str) -> list[str]:

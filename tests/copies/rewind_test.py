@@ -12,7 +12,7 @@ import time
 import confluent_kafka
 import pytest
 from node import BINARY, Node
-from waiting import PATIENCE_S, eventually
+from waiting import EXPIRING_TIMEOUT_MS, PATIENCE_S, eventually
 
 COMPACTED = ("-c", "cleanup.policy=compact")
 
@@ -157,10 +157,8 @@ def test_aborted_records_and_forgotten_values_do_not_come_back(node):
     producer.flush(PATIENCE_S)
     then = moment()
     write(node, "private", "bob:Riga")
-    # On a busy machine the time may be over before the first answer.
-    wait = ("private", "--to", then, "--dry-run", "--timeout-ms", 500)
-    eventually(lambda: b"a transaction is open" in subprocess.run(
-        command(node, "topic", "rewind", *wait), capture_output=True, timeout=PATIENCE_S).stderr, "the rewind refuses")
+    wait = ("private", "--to", then, "--dry-run", "--timeout-ms", EXPIRING_TIMEOUT_MS)
+    assert "a transaction is open" in dlog(node, "topic", "rewind", *wait, code=1)
     producer.abort_transaction(PATIENCE_S)
     dlog(node, "forget", "private", "--key", "ann")
     rewind(node, "private", "--to", then, "--yes")

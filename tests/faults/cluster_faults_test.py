@@ -148,7 +148,6 @@ def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic
     print(f"{FAULTS} faults, {count} records, longest gap between acknowledgements {gap_ms:.0f} ms")
 
 
-@pytest.mark.full
 def test_nothing_acknowledged_is_lost_whatever_becomes_of_the_leaders(tmp_path):
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:
         hurt_leaders(cluster, [kill, freeze, restart], random.Random("processes"))

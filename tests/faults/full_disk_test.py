@@ -12,7 +12,7 @@ import pytest
 from disks import mount_small, unmount
 from node import BINARY, Node
 from sql_clients import connect
-from waiting import PATIENCE_S, eventually
+from waiting import EXPIRING_TIMEOUT_MS, PATIENCE_S, eventually
 
 SIZE_MB = 48
 
@@ -35,12 +35,11 @@ def test_a_node_on_a_full_disk_starts_and_goes_on_when_there_is_room(node):
         return subprocess.run(command, input=lines, capture_output=True, text=True, timeout=PATIENCE_S)
 
     def produce(topic: str, lines: str) -> subprocess.CompletedProcess:
-        return dlog("produce", topic, "--timeout-ms", "2000", lines=lines)
+        return dlog("produce", topic, "--timeout-ms", str(EXPIRING_TIMEOUT_MS), lines=lines)
 
     def expect_full(topic: str, lines: str) -> None:
-        """On a busy machine the client can time out before the node has responded."""
-        ran = eventually(lambda: produce(topic, lines), until=lambda r: r.returncode == 0 or "disk is full" in r.stderr)
-        assert ran.returncode != 0
+        ran = produce(topic, lines)
+        assert ran.returncode != 0 and "disk is full" in ran.stderr, ran.stderr
 
     for topic in ("kept", "large"):
         assert dlog("topic", "create", topic).returncode == 0

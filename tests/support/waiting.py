@@ -8,6 +8,8 @@ from typing import TypeVar
 # The deadline for anything that is expected to happen. It is long enough for an overloaded machine, and only a
 # failing test waits that long. Use a shorter one only if the duration itself is under test.
 PATIENCE_S = int(os.environ.get("DLOG_PATIENCE_S", "240"))
+# A client timeout that a test waits out. It leaves a busy machine time for the responses that must precede it.
+EXPIRING_TIMEOUT_MS = 5000
 
 Value = TypeVar("Value")
 UNSET = object()

@@ -161,7 +161,7 @@ GROUPS = {
                         end_to_end("governance"), Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
     **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
-    "seeds": Group("the other 900 fixed seeds of the simulator", 7, other_seeds, Tier.CI, EVERYTHING),
+    "seeds": Group("the other fixed seeds of the simulator and of Raft", 7, other_seeds, Tier.CI, EVERYTHING),
     "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
 
     "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
@@ -170,7 +170,8 @@ GROUPS = {
     **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
     "tsan": unit_slice("event loops, the C++ client, a node of two cores and what threads share, under TSan", 9, "tsan",
                        *THREADED),
-    "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds, build=EVERYTHING),
+    "new_seeds": Group("1,000 seeds of the simulator, and 30 of Raft, that no earlier commit has run", 8, new_seeds,
+                       build=EVERYTHING),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
     "autopilot": unit_slice("the autopilot on 50 simulated nodes", 5, "release", "autopilot",

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -520,13 +521,17 @@ TEST_CASE("a transaction ends although min.insync.replicas exceeds the replica c
     *commit.is_interrupted = true;
     CHECK(cluster.finish(commit) == "57014");
     cluster.nodes.world.run_for(seconds(30));
+    std::set<std::string> states;
     for (std::int32_t node = 1; node <= 3; ++node) {
-        cluster.nodes.run(node, [](nodes_testing::Wire& wire) -> port::Task<void> {
+        cluster.nodes.run(node, [&](nodes_testing::Wire& wire) -> port::Task<void> {
             const auto reply = co_await call(wire, 0, protocol::ListTransactionsRequest());
+            CHECK(reply.message.error_code == protocol::ErrorCode::kNone);
             for (const auto& one : reply.message.transaction_states)
-                CHECK(one.transaction_state != "PrepareAbort");
+                states.emplace(one.transaction_state);
         });
     }
+    CHECK(!states.empty());
+    CHECK(!states.contains("PrepareAbort"));
 }
 
 TEST_CASE("an idle committer writes nothing, and outlives the expiry of its transactional ids") {
