@@ -83,11 +83,15 @@ std::optional<std::string> Site::reject(const http::RequestHead& head) const {
         const std::string* const sender = head.header("x-requested-with");
         if (sender != nullptr && *sender == "console") return std::nullopt;
         return "Cross-origin requests are not allowed, and the browser does not say which page "
-               "sent this one. Use HTTPS, localhost, the console, or a client such as curl.";
+               "sent this one. Use the console, or a client such as curl.";
+    }
+    // "none" stands for a typed URL, but also for another site's prefetch or redirect.
+    if (relation != nullptr && *relation == "none") {
+        return "A browser may send this request only from the node's own pages. Use the console, "
+               "or a client such as curl.";
     }
     const bool is_own_page = (origin == nullptr || has_page(*origin, host)) &&
-                             (relation == nullptr || *relation == "same-origin" ||
-                              *relation == "none");  // typed by the user
+                             (relation == nullptr || *relation == "same-origin");
     if (is_own_page) return std::nullopt;
     return "Cross-origin requests are not allowed. If the node is behind a proxy, add the proxy's "
            "host to the setting http.allowed.hosts.";

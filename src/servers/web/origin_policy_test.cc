@@ -47,7 +47,6 @@ TEST_CASE("the node's own pages ask it, also through a proxy") {
         is_let_in({{"host", "box"}, {"origin", "https://Box"}, {"sec-fetch-site", "same-origin"}}));
     CHECK(is_let_in({{"host", "127.0.0.1:9644"}, {"origin", "https://db.example.org"}}));
     CHECK(is_let_in({{"host", "127.0.0.1:9644"}, {"origin", "https://intern:8443"}}));
-    CHECK(is_let_in({{"host", "localhost:9644"}, {"sec-fetch-site", "none"}}));
 }
 
 TEST_CASE("pages of other sites do not, also those of other ports of the same machine") {
@@ -58,7 +57,7 @@ TEST_CASE("pages of other sites do not, also those of other ports of the same ma
         CAPTURE(origin);
         CHECK_FALSE(is_let_in({{"host", "127.0.0.1:9644"}, {"origin", origin}}));
     }
-    for (const char* const relation : {"cross-site", "same-site", ""}) {
+    for (const char* const relation : {"cross-site", "same-site", "none", ""}) {
         CAPTURE(relation);
         CHECK_FALSE(is_let_in({{"host", "127.0.0.1:9644"}, {"sec-fetch-site", relation}}));
     }

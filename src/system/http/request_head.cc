@@ -105,7 +105,7 @@ const std::string* RequestHead::parameter(std::string_view name) const {
 
 bool RequestHead::is_from_browser() const {
     if (header("origin") != nullptr || header("sec-fetch-site") != nullptr) return true;
-    // A page cannot change this header without a preflight request, which has an origin.
+    // A page of another origin can change this header only after a preflight request.
     const std::string* const agent = header("user-agent");
     return agent != nullptr && agent->starts_with("Mozilla/") && !agent->contains("PowerShell/");
 }

@@ -39,7 +39,7 @@ struct RequestHead {
     /// Return the first value with this name, or null. A header `name` must be lowercase.
     [[nodiscard]] const std::string* header(std::string_view name) const;
     [[nodiscard]] const std::string* parameter(std::string_view name) const;
-    /// True for every request that a web page can cause, and for few other clients.
+    /// True for every cross-origin request of a web page, and for few other clients.
     [[nodiscard]] bool is_from_browser() const;
 };
 

@@ -83,10 +83,8 @@ std::string host_of(const port::Connection& connection) {
 }  // namespace
 
 port::Task<std::optional<Response>> Handler::reject(const RequestHead* head) {
-    const std::string* const relation = head->header("sec-fetch-site");
-    const bool is_typed_by_user = relation != nullptr && *relation == "none";
-    if (!head->is_from_browser() || is_typed_by_user) co_return std::nullopt;
-    co_return say(403, "Requests from web pages are not allowed. Use a client such as curl.");
+    if (!head->is_from_browser()) co_return std::nullopt;
+    co_return say(403, "Requests from browsers are not allowed. Use a client such as curl.");
 }
 
 void Server::serve(port::ConnectionPtr connection, std::unique_ptr<Handler> handler) {

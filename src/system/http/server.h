@@ -33,8 +33,8 @@ class Handler {
   public:
     virtual ~Handler() = default;
     /// Called after the request head arrives and before the body is read. Returns a response to
-    /// reject the request, or nullopt to admit it. The default rejects every request that a web
-    /// page may have sent, because any page can reach the addresses of its browser's network.
+    /// reject the request, or nullopt to admit it. The default rejects browsers, because any web
+    /// page can make one send requests to the addresses of its network.
     [[nodiscard]] virtual port::Task<std::optional<Response>> reject(const RequestHead* head);
     /// A HEAD request is passed as GET, and the server omits the response body.
     [[nodiscard]] virtual port::Task<Response> answer(Request request) = 0;

@@ -223,10 +223,9 @@ TEST_CASE("by default a handler gets no request that a web page may have sent") 
         const std::string head = "GET /page HTTP/1.1\r\n" + headers + "\r\n" + std::string(kClose);
         return answer_to({head}).substr(9, 3);
     };
-    const std::string browser = "User-Agent: Mozilla/5.0";
     CHECK(status_with("User-Agent: curl/8.5.0") == "200");
-    CHECK(status_with(browser + "\r\nSec-Fetch-Site: none") == "200");
-    CHECK(status_with(browser) == "403");
+    CHECK(status_with("Sec-Fetch-Site: none") == "403");
+    CHECK(status_with("User-Agent: Mozilla/5.0") == "403");
     CHECK(status_with("Origin: null") == "403");
     // After DNS rebinding, another site's page has the same origin.
     CHECK(status_with("Sec-Fetch-Site: same-origin") == "403");
