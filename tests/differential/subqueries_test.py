@@ -4,6 +4,7 @@ import itertools
 import random
 import sqlite3
 
+import psycopg
 import pytest
 
 OPERATORS = ("=", "<>", "<", "<=", ">", ">=", "IS DISTINCT FROM", "IS NOT DISTINCT FROM")
@@ -62,3 +63,43 @@ def test_a_correlated_aggregate_equals_the_same_query_with_a_constant(topics, fo
         expected = [topics.execute(f"SELECT ({subquery.replace('o.id', str(key))})").fetchone() for key in keys]
         for select in (f"({subquery}) FROM t o", f"l.* FROM t o LEFT JOIN LATERAL ({subquery}) l ON true"):
             assert topics.execute(f"SELECT {select} WHERE o.id IN {keys} ORDER BY o.id").fetchall() == expected, select
+
+
+ROWS = (
+    "SELECT i.id FROM t i WHERE i.a = o.id ORDER BY 1 LIMIT ALL",
+    "SELECT i.id FROM t i WHERE i.a = o.id ORDER BY 1 LIMIT ALL OFFSET 1",
+    f"SELECT i.id FROM t i WHERE i.a = o.id ORDER BY 1 LIMIT {2**63 - 2} OFFSET 2",
+    "SELECT grouping(i.b) FROM t i WHERE i.a = o.id GROUP BY ROLLUP (i.b)",
+    "SELECT grouping(i.b, i.c) FROM t i WHERE i.a = o.id GROUP BY CUBE (i.b, i.c) HAVING grouping(i.c) = 1",
+    "SELECT generate_series(1, nullif(o.id, 9))",
+    "SELECT jsonb_array_elements(CASE WHEN o.id < 9 THEN '[1]'::jsonb END)",
+    "WITH w AS (SELECT id FROM t i WHERE i.a = o.id) SELECT x.id FROM w x JOIN w y ON x.id <= y.id",
+    "WITH w AS (SELECT id FROM t i WHERE i.a = o.id) SELECT id FROM w WHERE id < (SELECT max(id) FROM w)",
+    "WITH w AS (SELECT id FROM t) SELECT id FROM t i WHERE i.a = o.id AND EXISTS (SELECT 1 FROM w WHERE w.id = i.b)",
+)
+
+
+@pytest.mark.usefixtures("sqlite")
+@pytest.mark.parametrize("subquery", ROWS)
+def test_a_correlated_subquery_has_the_rows_of_the_same_query_with_a_constant(topics, subquery):
+    keys = (1, 2, 9)
+
+    def for_each_key(select: str) -> list:
+        return [value for (value,) in topics.execute(f"SELECT {select} FROM t o WHERE o.id IN {keys} ORDER BY o.id")]
+
+    expected = [sorted(v for (v,) in topics.execute(subquery.replace("o.id", str(key)))) for key in keys]
+    assert for_each_key(f"(SELECT count(*) FROM ({subquery}) s)") == list(map(len, expected))
+    assert for_each_key(f"EXISTS ({subquery})") == list(map(bool, expected))
+    assert for_each_key(f"'1' IN ({subquery})") == [1 in values for values in expected]
+
+
+@pytest.mark.usefixtures("sqlite")
+@pytest.mark.parametrize("rest", [
+    "SELECT count(*) FROM t c WHERE EXISTS (SELECT 1 FROM w WHERE w.id = c.id)",
+    "SELECT count(*) FROM t c WHERE c.id IN (SELECT id FROM w) OR c.b IN (SELECT id FROM w)",
+    ", v AS (SELECT id FROM w) SELECT count(*) FROM t c, LATERAL (SELECT 1 FROM v WHERE v.id = c.id) l",
+    "SELECT count(*) FROM w GROUP BY GROUPING SETS ((), ())",
+])
+def test_what_cannot_be_decorrelated_is_rejected(topics, rest):
+    with pytest.raises(psycopg.errors.FeatureNotSupported):
+        topics.execute(f"SELECT EXISTS (WITH w AS (SELECT id FROM t i WHERE i.a = o.id) {rest}) FROM t o")

@@ -1,14 +1,22 @@
 #include "operators/subqueries.h"
 
 #include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <duckdb/planner/expression/list.hpp>
 #include <duckdb/planner/operator/logical_aggregate.hpp>
+#include <duckdb/planner/operator/logical_cte.hpp>
+#include <duckdb/planner/operator/logical_cteref.hpp>
 #include <duckdb/planner/operator/logical_dependent_join.hpp>
+#include <duckdb/planner/operator/logical_limit.hpp>
 #include <duckdb/planner/operator/logical_unnest.hpp>
 
+#include "base/sqlstate.h"
+#include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "types/sort_key.h"
 
@@ -18,6 +26,8 @@ namespace {
 using duckdb::LogicalType;
 /// The joins whose subqueries contain an operator, outermost first.
 using DependentJoins = std::vector<duckdb::LogicalDependentJoin*>;
+
+constexpr std::int64_t kBigintMax = std::numeric_limits<std::int64_t>::max();
 
 /// Appends a column with the text of `column` to `rows`, and returns its binding.
 duckdb::ColumnBinding append_text_column(duckdb::Binder& binder,
@@ -69,8 +79,8 @@ void compare_interval_keys(duckdb::ClientContext& context, duckdb::LogicalCompar
     }
 }
 
-/// Makes each reference to `column` in `plan` return 0 instead of NULL.
-void read_null_as_zero(duckdb::LogicalOperator& plan, duckdb::ColumnBinding column) {
+/// Makes each reference to `column` in `plan` return `value` instead of NULL.
+void read_null_as(std::int64_t value, duckdb::LogicalOperator& plan, duckdb::ColumnBinding column) {
     std::vector<BoundPtr*> references;
     for_each_expression(plan, [&](BoundPtr& part) {
         if (part->GetExpressionClass() == duckdb::ExpressionClass::BOUND_COLUMN_REF &&
@@ -82,8 +92,8 @@ void read_null_as_zero(duckdb::LogicalOperator& plan, duckdb::ColumnBinding colu
         auto coalesce = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
             duckdb::ExpressionType::OPERATOR_COALESCE, type);
         coalesce->children.push_back(std::move(*reference));
-        coalesce->children.push_back(
-            duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::Numeric(type, 0)));
+        coalesce->children.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(
+            duckdb::Value::Numeric(type, value)));
         *reference = std::move(coalesce);
     }
 }
@@ -92,11 +102,87 @@ void read_null_as_zero(duckdb::LogicalOperator& plan, duckdb::ColumnBinding colu
 /// Wong, 1987). DuckDB always restores that row only for ANY, and its 0 only for `count`.
 void keep_empty_aggregate(const duckdb::LogicalAggregate& aggregate, const DependentJoins& joins) {
     for (duckdb::LogicalDependentJoin* const join : joins) join->any_join = true;
+    duckdb::LogicalOperator& subquery = *joins.back()->children[1];
     for (duckdb::idx_t i = 0; i < aggregate.expressions.size(); ++i) {
         const std::string_view name = plain_name(
             aggregate.expressions[i]->Cast<duckdb::BoundAggregateExpression>().function.name);
         if (name == "regr_count" || name == "approx_count_distinct" || name == "entropy")
-            read_null_as_zero(*joins.back()->children[1], {aggregate.aggregate_index, i});
+            read_null_as(0, subquery, {aggregate.aggregate_index, i});
+    }
+    // In the empty grouping set, GROUPING() has a 1 bit for each of its at most 63 arguments.
+    for (duckdb::idx_t i = 0; i < aggregate.grouping_functions.size(); ++i) {
+        const std::size_t bits = std::min<std::size_t>(aggregate.grouping_functions[i].size(), 63);
+        read_null_as(kBigintMax >> (63 - bits), subquery, {aggregate.groupings_index, i});
+    }
+    if (std::ranges::count_if(aggregate.grouping_sets, &duckdb::GroupingSet::empty) > 1)
+        raise(sqlstate::kFeatureNotSupported,
+              "a correlated subquery cannot have the empty grouping set more than once");
+}
+
+/// DuckDB adds a subquery's LIMIT to its OFFSET, which overflows with LIMIT ALL.
+void remove_endless_limit(duckdb::LogicalLimit& limit) {
+    using duckdb::LimitNodeType;
+    const LimitNodeType offset_type = limit.offset_val.Type();
+    if (limit.limit_val.Type() != LimitNodeType::CONSTANT_VALUE ||
+        (offset_type != LimitNodeType::CONSTANT_VALUE && offset_type != LimitNodeType::UNSET))
+        return;
+    const auto offset = static_cast<std::int64_t>(
+        offset_type == LimitNodeType::UNSET ? 0 : limit.offset_val.GetConstantValue());
+    if (std::cmp_less(limit.limit_val.GetConstantValue(), kBigintMax - offset)) return;
+    limit.limit_val = {};
+    limit.offset_val = duckdb::BoundLimitNode::ConstantValue(offset);
+}
+
+bool reads_outer_row(duckdb::LogicalOperator& plan, const DependentJoins& joins) {
+    bool is_found = false;
+    for_each_expression(plan, [&](const BoundPtr& part) {
+        if (part->GetExpressionClass() != duckdb::ExpressionClass::BOUND_COLUMN_REF) return;
+        const auto& binding = part->Cast<duckdb::BoundColumnRefExpression>().binding;
+        for (const duckdb::LogicalDependentJoin* const join : joins)
+            for (const duckdb::CorrelatedColumnInfo& column : join->correlated_columns)
+                is_found |= column.binding == binding;
+    });
+    return is_found;
+}
+
+/// DuckDB mixes the rows that a correlated WITH query has for different outer rows if a further
+/// subquery reads it, so that is rejected. Returns true if `plan` reads one of the `correlated`
+/// WITH queries, and adds those that do to them.
+bool check_cte_readers(const duckdb::LogicalOperator& plan, std::set<duckdb::idx_t>& correlated,
+                       bool is_nested) {
+    if (plan.type == Operator::LOGICAL_CTE_REF) {
+        const bool reads = correlated.contains(plan.Cast<duckdb::LogicalCTERef>().cte_index);
+        if (reads && is_nested)
+            raise({.sqlstate = sqlstate::kFeatureNotSupported,
+                   .message = "a nested subquery cannot read a WITH query that refers to an outer "
+                              "query",
+                   .hint = "Put the text of the WITH query in place of its name."});
+        return reads;
+    }
+    const bool has_subquery =
+        plan.type == Operator::LOGICAL_DEPENDENT_JOIN ||
+        (plan.type == Operator::LOGICAL_COMPARISON_JOIN &&
+         plan.Cast<duckdb::LogicalJoin>().join_type == duckdb::JoinType::MARK);
+    bool reads = false;
+    for (std::size_t i = 0; i < plan.children.size(); ++i) {
+        reads |=
+            check_cte_readers(*plan.children[i], correlated, is_nested || (has_subquery && i == 1));
+        if (reads && i == 0 && plan.type == Operator::LOGICAL_MATERIALIZED_CTE)
+            correlated.insert(plan.Cast<duckdb::LogicalCTE>().table_index);
+    }
+    return reads;
+}
+
+/// Corrects or rejects an operator that DuckDB would decorrelate wrongly.
+void correct_correlated(duckdb::LogicalOperator& plan, const DependentJoins& joins) {
+    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY) {
+        keep_empty_aggregate(plan.Cast<duckdb::LogicalAggregate>(), joins);
+    } else if (plan.type == Operator::LOGICAL_LIMIT) {
+        remove_endless_limit(plan.Cast<duckdb::LogicalLimit>());
+    } else if (plan.type == Operator::LOGICAL_MATERIALIZED_CTE &&
+               reads_outer_row(*plan.children[0], joins)) {
+        std::set correlated{plan.Cast<duckdb::LogicalCTE>().table_index};
+        check_cte_readers(*plan.children[1], correlated, false);
     }
 }
 
@@ -105,8 +191,7 @@ void visit_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
     if (plan.type == Operator::LOGICAL_EXECUTE) return;  // corrected when it was bound
     if (plan.type == Operator::LOGICAL_COMPARISON_JOIN)
         compare_interval_keys(binder.context, plan.Cast<duckdb::LogicalComparisonJoin>());
-    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY && !joins.empty())
-        keep_empty_aggregate(plan.Cast<duckdb::LogicalAggregate>(), joins);
+    if (!joins.empty()) correct_correlated(plan, joins);
     if (plan.type != Operator::LOGICAL_DEPENDENT_JOIN) {
         for (const auto& child : plan.children) visit_subqueries(binder, *child, joins);
         return;

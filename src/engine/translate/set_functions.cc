@@ -45,7 +45,11 @@ bool is_set(const FunctionExpression& call) {
 
 ParsedPtr unnested(ParsedPtr list) {
     list->ClearAlias();
-    return make_call("unnest", std::move(list));
+    const duckdb::optional_idx at = list->GetQueryLocation();
+    ParsedPtr call = make_call("unnest", std::move(list));
+    // `replace_null_array` takes a call without a location for DuckDB's rewrite of ANY (array).
+    call->SetQueryLocation(at.IsValid() ? at : duckdb::optional_idx(0));
+    return call;
 }
 
 void rename(FunctionExpression& call, const std::string& name) {
