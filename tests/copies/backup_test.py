@@ -551,12 +551,14 @@ def test_nodes_are_killed_during_a_backup_and_a_restore(node, tmp_path):
         # The socket of one node gives the secrets of partitions that other nodes lead.
         dlog(cluster, "topic", "create", "private", "--partitions", 3, "-c", "encryption=per-key")
         dlog(cluster, "produce", "private", "-K", ":", text="".join(f"{i}:{i}\n" for i in range(20)))
-        backup(owner(first), "create", saved, "private")
+        dlog(cluster, "sql", "-c", "CREATE TABLE named (id INT PRIMARY KEY); INSERT INTO named VALUES (1)")
+        dlog(cluster, "sql", "-c", "ALTER TABLE named RENAME TO renamed")
+        backup(owner(first), "create", saved, "private", "renamed")
         backup(owner(second), "restore", saved, "private", "--as", "private2")
         assert records(cluster, "private2") == records(cluster, "private")
-    # A smaller cluster takes the topic with fewer replicas.
-    backup(owner(node), "restore", saved, "private")
-    assert len(records(node, "private")) == 20
+    # A smaller cluster takes the topics with fewer replicas. A renamed one is first created hidden.
+    backup(owner(node), "restore", saved, "private", "renamed")
+    assert len(records(node, "private")) == 20 and len(records(node, "renamed")) == 1
 
 
 def test_damage_is_named_and_nothing_is_restored(node, tmp_path):

@@ -337,8 +337,9 @@ class CopyMaker {
         const auto serving = std::ssize(cluster_.known_brokers());
         const std::int16_t asked = wanted_.replication_factor;
         std::int16_t& factor = wanted_.replication_factor;
+        const Changes as_copy{{std::string(client::kMirrorSourceSetting), source_}};
         while (serving > 0 && factor > serving) {
-            const Result<void> tried = co_await try_out({}, true);
+            const Result<void> tried = co_await try_out(as_copy, true);
             if (tried || tried.error().code != ErrorCode::kInvalidReplicationFactor) break;
             // A cluster that responds has a majority of its nodes up, so it has at most twice as
             // many nodes as are serving.
