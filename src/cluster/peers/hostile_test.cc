@@ -96,6 +96,8 @@ TEST_CASE("a wrong greeting is refused, counted, and nobody is taken for a node 
         CHECK(metrics.refused == 1);
         CHECK(besieged.nodes.host(1).log().has("rejected an inter-node connection"));
         CHECK(besieged.nodes.on(1).changes.empty());
+        // From the response, a node of another format learns why it cannot join.
+        if (&words == &wrong.back()) CHECK(intrusion.answered > 0);
     }
 }
 

@@ -89,6 +89,9 @@ port::Task<std::optional<raft::Greeting>> hear_greeting(CoreState* core_state,
     if (core_state->stopping.is_raised()) co_return std::nullopt;
     if (!frame) {
         reject(*core_state, NodeId(-1), *connection, frame_fault_name(frame.error()));
+        // The peer sees this node's format in the head of any frame, and logs the cause too.
+        if (frame.error() == FrameFault::kUnsupportedVersion)
+            (void)co_await answer_greeting(core_state, connection, NodeId(-1), {}, CoreId(0));
         co_return std::nullopt;
     }
     const auto greeting = frame->head.kind == raft::FrameKind::kGreeting
