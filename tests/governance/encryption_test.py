@@ -15,6 +15,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 from dlog_command import dlog, dlog_at
 from node import BINARY, Node, NodeCluster, files_below
+from other_format import state_of, with_format_1
 from protected_nodes import MARKER, files_with_marker, files_without_key_id, new_key
 from sql_clients import connect
 from tiering import create_tiered, remote_segments, tier_settings, wait_until_remote_only
@@ -130,14 +131,33 @@ def test_spill_files_have_no_marker(tmp_path):
         assert files_with_marker(node.data) == []
 
 
+def first_data_key(directory, master_key_file) -> bytes:
+    fields = dict(line.split(" ", 1) for line in files_below(directory, "*.a")[0].read_text().splitlines())
+    salt, wrapped = fields["wrapped"].split(".")
+    master = hmac.digest(base64.b64decode(master_key_file.read_text()), salt.encode(), "sha256")
+    secret = AESGCM(master).decrypt(bytes(12), base64.b64decode(wrapped), None)
+    return AESGCM(secret).decrypt(bytes(12), base64.b64decode(fields["sealed"]), None)[12:44]
+
+
+def test_the_keys_of_a_backup_of_another_format_are_not_rotated(tmp_path):
+    saved, key = tmp_path / "saved", ("--encryption-key", new_key(tmp_path / "key"))
+    with Node() as node:
+        dlog(node, "backup", "create", saved, *key)
+    (manifest,) = saved.glob("backups/*.json")
+    name, stored = f"object {manifest.relative_to(saved)}", manifest.read_bytes()
+    cipher = AESGCM(hmac.digest(first_data_key(saved, tmp_path / "key"), name.encode(), "sha256"))
+    nonce, associated = stored[4:16], stored[:4] + bytes(8)
+    text = with_format_1(cipher.decrypt(nonce, stored[16:], associated).decode())
+    manifest.write_bytes(stored[:16] + cipher.encrypt(nonce, text.encode(), associated))
+    before = state_of(saved)
+    assert "Move data between formats" in dlog_at(None, "encryption", "rotate", saved, *key, code=1)
+    assert state_of(saved) == before
+
+
 def test_a_segment_decrypts_by_the_documented_format(tmp_path):
     with Node(tmp_path, {"encryption-key": new_key(tmp_path / "key")}) as node:
         dlog(node, "produce", "t", text=LINES)
-    fields = dict(line.split(" ", 1) for line in files_below(node.data, "*.a")[0].read_text().splitlines())
-    salt, wrapped = fields["wrapped"].split(".")
-    master = hmac.digest(base64.b64decode((tmp_path / "key").read_text()), salt.encode(), "sha256")
-    secret = AESGCM(master).decrypt(bytes(12), base64.b64decode(wrapped), None)
-    data_key = AESGCM(secret).decrypt(bytes(12), base64.b64decode(fields["sealed"]), None)[12:44]
+    data_key = first_data_key(node.data, tmp_path / "key")
     stored, plain = files_below(node.data / "topics/t", "*.log")[0].read_bytes(), b""
     for at in range(0, len(stored), 512):
         counter = stored[at + 4 : at + 16] + (len(plain) // 16).to_bytes(4, "big")

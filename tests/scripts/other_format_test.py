@@ -1,14 +1,10 @@
 """A data directory or a backup of another format is rejected with the remedy, and stays as it is."""
 
-import blake3
 import crc32c
 import pytest
 from dlog_command import dlog, dlog_at
 from node import FORMAT_VERSION, Node
-
-
-def state_of(directory) -> dict:
-    return {path: (path.stat().st_mtime_ns, path.read_bytes()) for path in directory.rglob("*") if path.is_file()}
+from other_format import state_of, with_format_1
 
 
 @pytest.mark.parametrize("other", [FORMAT_VERSION - 1, FORMAT_VERSION + 1])
@@ -35,8 +31,7 @@ def test_no_command_changes_a_backup_of_another_format(tmp_path):
         dlog(node, "topic", "create", "orders")
         dlog(node, "backup", "create", tmp_path)
         (manifest,) = [path for path in tmp_path.rglob("*.json") if '"dlog_backup"' in path.read_text()]
-        body = manifest.read_text().split("\n", 2)[2].replace(f'"dlog_backup": {FORMAT_VERSION}', '"dlog_backup": 1')
-        manifest.write_text(f'{{\n"blake3": "{blake3.blake3(body.encode()).hexdigest()}",\n{body}')
+        manifest.write_text(with_format_1(manifest.read_text()))
         before = state_of(tmp_path)
         assert "another destination" in dlog(node, "backup", "create", tmp_path, code=1)
         assert "Move data between formats" in dlog(node, "backup", "restore", tmp_path, code=1)

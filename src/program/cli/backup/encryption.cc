@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "backup/destination.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/result.h"
@@ -26,8 +27,25 @@ bool is_rotation(const Invocation& invocation) {
     return invocation.command->name == "encryption rotate";
 }
 
-port::Task<atrest::KeyStore::Keys> load_or_rotate(port::Ports ports, const Invocation* invocation,
-                                                  objects::CloudProcess* clouds) {
+/// Fails only if the location's newest backup has another format. Damage must not stop a rotation.
+port::Task<backup::Result<void>> check_backup_format(backup::Destination at) {
+    const auto all = co_await backup::list_backups(at);
+    if (!all || all->empty()) co_return {};
+    const auto newest = co_await backup::read_manifest(at, all->back());
+    if (!newest && newest.error().is_other_format) co_return std::unexpected(newest.error());
+    co_return {};
+}
+
+using KeysResult = backup::Result<envelope::DataKeysPtr>;
+
+port::Task<KeysResult> load_or_rotate(port::Ports ports, const Invocation* invocation,
+                                      objects::CloudProcess* clouds) {
+    if (is_rotation(*invocation)) {
+        const auto backups = co_await open_destination(
+            ports, invocation->arguments.front(), master_keys_of(*invocation), {.clouds = clouds});
+        backup::Observer silent;
+        if (backups) DLOG_CO_TRY(co_await check_backup_format({ports, **backups, silent}));
+    }
     DLOG_CO_TRY_ASSIGN(
         objects::StorePtr store,
         co_await objects::open_store(ports, invocation->arguments.front(),
@@ -39,8 +57,7 @@ port::Task<atrest::KeyStore::Keys> load_or_rotate(port::Ports ports, const Invoc
     co_return co_await keys->load(atrest::KeyStore::Mode::kRead);
 }
 
-port::Task<void> run_on_keys(port::Ports ports, const Invocation* invocation,
-                             atrest::KeyStore::Keys* keys) {
+port::Task<void> run_on_keys(port::Ports ports, const Invocation* invocation, KeysResult* keys) {
     objects::CloudProcess clouds(ports, server::cloud_launcher(ports));
     *keys = co_await load_or_rotate(ports, invocation, &clouds);
     co_await clouds.stop();
@@ -74,7 +91,7 @@ int encryption_keys(const Invocation& invocation) {
                 return tell(kFailed, known.error());
         }
     }
-    atrest::KeyStore::Keys keys;
+    KeysResult keys;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
     reactor.run_and_wait(
         CoreId(0), [&](port::Ports& ports) { return run_on_keys(ports, &invocation, &keys); });
