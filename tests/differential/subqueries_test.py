@@ -96,6 +96,7 @@ def test_a_correlated_subquery_has_the_rows_of_the_same_query_with_a_constant(to
 @pytest.mark.usefixtures("sqlite")
 @pytest.mark.parametrize("rest", [
     "SELECT count(*) FROM t c WHERE EXISTS (SELECT 1 FROM w WHERE w.id = c.id)",
+    "SELECT count(*) FROM t c WHERE c.c NOT IN (SELECT id FROM w)",
     "SELECT count(*) FROM t c WHERE c.id IN (SELECT id FROM w) OR c.b IN (SELECT id FROM w)",
     ", v AS (SELECT id FROM w) SELECT count(*) FROM t c, LATERAL (SELECT 1 FROM v WHERE v.id = c.id) l",
     "SELECT count(*) FROM w GROUP BY GROUPING SETS ((), ())",
@@ -103,3 +104,10 @@ def test_a_correlated_subquery_has_the_rows_of_the_same_query_with_a_constant(to
 def test_what_cannot_be_decorrelated_is_rejected(topics, rest):
     with pytest.raises(psycopg.errors.FeatureNotSupported):
         topics.execute(f"SELECT EXISTS (WITH w AS (SELECT id FROM t i WHERE i.a = o.id) {rest}) FROM t o")
+
+
+def test_in_a_function_too_a_null_array_has_no_rows_but_makes_any_null(topics):
+    tests = {"1 IN (SELECT unnest($1))": False, "1 IN (SELECT generate_series(1, $1[1]))": False, "1 = ANY ($1)": None}
+    for number, (test, expected) in enumerate(tests.items()):
+        topics.execute(f"CREATE FUNCTION has_{number}(int[]) RETURNS boolean LANGUAGE sql AS 'SELECT {test}'")
+        assert topics.execute(f"SELECT has_{number}(NULL), has_{number}('{{1}}')").fetchone() == (expected, True), test

@@ -148,15 +148,15 @@ bool reads_outer_row(duckdb::LogicalOperator& plan, const DependentJoins& joins)
 /// DuckDB mixes the rows that a correlated WITH query has for different outer rows if a further
 /// subquery reads it, so that is rejected. Returns true if `plan` reads one of the `correlated`
 /// WITH queries, and adds those that do to them.
-bool check_cte_readers(const duckdb::LogicalOperator& plan, std::set<duckdb::idx_t>& correlated,
-                       bool is_nested) {
+bool reject_nested_readers(const duckdb::LogicalOperator& plan, std::set<duckdb::idx_t>& correlated,
+                           bool is_nested) {
     if (plan.type == Operator::LOGICAL_CTE_REF) {
         const bool reads = correlated.contains(plan.Cast<duckdb::LogicalCTERef>().cte_index);
         if (reads && is_nested)
             raise({.sqlstate = sqlstate::kFeatureNotSupported,
                    .message = "a nested subquery cannot read a WITH query that refers to an outer "
                               "query",
-                   .hint = "Put the text of the WITH query in place of its name."});
+                   .hint = "Use a join, or move the WITH clause into that subquery."});
         return reads;
     }
     const bool has_subquery =
@@ -165,8 +165,8 @@ bool check_cte_readers(const duckdb::LogicalOperator& plan, std::set<duckdb::idx
          plan.Cast<duckdb::LogicalJoin>().join_type == duckdb::JoinType::MARK);
     bool reads = false;
     for (std::size_t i = 0; i < plan.children.size(); ++i) {
-        reads |=
-            check_cte_readers(*plan.children[i], correlated, is_nested || (has_subquery && i == 1));
+        reads |= reject_nested_readers(*plan.children[i], correlated,
+                                       is_nested || (has_subquery && i == 1));
         if (reads && i == 0 && plan.type == Operator::LOGICAL_MATERIALIZED_CTE)
             correlated.insert(plan.Cast<duckdb::LogicalCTE>().table_index);
     }
@@ -182,7 +182,7 @@ void correct_correlated(duckdb::LogicalOperator& plan, const DependentJoins& joi
     } else if (plan.type == Operator::LOGICAL_MATERIALIZED_CTE &&
                reads_outer_row(*plan.children[0], joins)) {
         std::set correlated{plan.Cast<duckdb::LogicalCTE>().table_index};
-        check_cte_readers(*plan.children[1], correlated, false);
+        reject_nested_readers(*plan.children[1], correlated, false);
     }
 }
 

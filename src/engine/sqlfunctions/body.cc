@@ -143,7 +143,14 @@ void number_parameters(duckdb::ClientContext& context, duckdb::SelectStatement& 
 /// hide them. Removes the positions, which errors would apply to the caller's text.
 void detach_from_caller(duckdb::SelectStatement& body) {
     StatementWalk walk;
-    walk.at_expression = [](const ExpressionTree& part) { part->SetQueryLocation({}); };
+    walk.at_expression = [](const ExpressionTree& part) {
+        // Without a position, `replace_null_array` would take an unnest() for that of ANY (array).
+        const bool needs_position =
+            part->GetQueryLocation().IsValid() &&
+            part->GetExpressionClass() == duckdb::ExpressionClass::FUNCTION &&
+            part->Cast<duckdb::FunctionExpression>().function_name == "unnest";
+        part->SetQueryLocation(needs_position ? duckdb::optional_idx(0) : duckdb::optional_idx());
+    };
     walk.at_table = [&](const TableTree& from) {
         from->query_location = {};
         if (from->type != duckdb::TableReferenceType::BASE_TABLE) return;

@@ -70,7 +70,7 @@ class Cursor {
 
 /// The point in time at which a transaction reads (docs/decisions/0041-snapshots.md).
 struct Snapshot {
-    /// The timestamp, in nanoseconds since 1970. 0 if the cluster assigns no timestamps yet.
+    /// The timestamp, in nanoseconds since 1970.
     std::int64_t time_ns = 0;
     /// The nodes whose clocks are not included. A partition that depends on them cannot be read.
     std::vector<std::int32_t> unpolled_nodes = {};
