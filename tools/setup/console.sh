@@ -30,7 +30,7 @@ if ! command -v npm >/dev/null; then
 fi
 wanted=(--include=dev)
 [ "$level" = test ] || wanted=(--omit=dev)
-"${npm[@]}" ci --loglevel=error --ignore-scripts --no-audit --no-fund "${wanted[@]}" >&2
+"${npm[@]}" ci --loglevel=error --ignore-scripts --no-audit --no-fund --cache "$work/downloads" "${wanted[@]}" >&2
 
 touch has-build "has-$level"
 rm -rf "$target"

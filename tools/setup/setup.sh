@@ -85,7 +85,7 @@ privileged() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive "$@" 8>&-; }
 
 apt_get() {
     privileged apt-get -qq -y --no-install-recommends -o DPkg::Lock::Timeout=600 \
-        -o APT::Keep-Downloaded-Packages=false "$@"
+        -o APT::Keep-Downloaded-Packages=false -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache= "$@"
 }
 
 unpack_packages() { # those of unpacked.txt; installing them would start their servers, now and at every boot
