@@ -195,19 +195,20 @@ class Translator {
 /// `\1` to `\9` are groups, and `\&` is the whole match.
 Done append_replacement(std::string& to, std::string_view replacement, const Regexp::Match& match,
                         FitsMemory has_room) {
-    for (std::size_t at = 0; at < replacement.size(); ++at) {
-        const bool is_escape = replacement[at] == '\\' && at + 1 < replacement.size();
-        const char next = is_escape ? replacement[at + 1] : '\0';
+    for (std::size_t at = 0; (at = replacement.find('\\')) != std::string_view::npos;) {
+        to += replacement.substr(0, at);
+        const char next = at + 1 < replacement.size() ? replacement[at + 1] : '\0';
         if (next == '&' || (next >= '1' && next <= '9')) {
             const auto group = static_cast<std::size_t>(next == '&' ? 0 : next - '0');
             if (group < match.size()) to += match[group];
             if (!has_room(to.size())) return too_long();
-            ++at;
+            replacement.remove_prefix(at + 2);
         } else {
-            to += replacement[at];
-            if (next == '\\') ++at;
+            to += '\\';
+            replacement.remove_prefix(next == '\\' ? at + 2 : at + 1);
         }
     }
+    to += replacement;
     if (!has_room(to.size())) return too_long();
     return {};
 }
