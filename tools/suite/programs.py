@@ -87,8 +87,8 @@ def execute(command: list, timeout_s: float, **environment: str) -> tuple[int, s
     return process.returncode, output
 
 
-def in_parallel(run: Callable[..., Outcome], jobs: Iterable) -> Outcome:
-    with concurrent.futures.ThreadPoolExecutor(WORKERS) as pool:
+def in_parallel(run: Callable[..., Outcome], jobs: Iterable, workers: int = WORKERS) -> Outcome:
+    with concurrent.futures.ThreadPoolExecutor(workers) as pool:
         return sum(pool.map(run, jobs), Outcome())
 
 
@@ -182,7 +182,8 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
         half = ",".join(f"*/{file.name}" for file in sorted(module_directories()["engine"].rglob("*_test.cc"))[::2])
         at = modules.index("engine")
         jobs[at : at + 1] = [("engine", f"--source-file={half}"), ("engine", f"--source-file-exclude={half}")]
-    return in_parallel(run, jobs)
+    # One more than there are cores, because some programs wait for timeouts and disks.
+    return in_parallel(run, jobs, WORKERS + 1 if preset == "release" else WORKERS)
 
 
 def pytest(*arguments: str, workers: int = 0, timeout_s: float = 3600, python: str = sys.executable,

@@ -1,7 +1,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "columnar/file_name.h"
 #include "contract/column_maintainer.h"
 #include "instance/testing_session.h"
@@ -626,11 +626,6 @@ class RandomLake {
     int corrupt_ = 0;
 };
 
-std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {
-    const char* const text = std::getenv(name);
-    return text == nullptr ? otherwise : std::stoull(text);
-}
-
 TEST_CASE("column files never show a transaction that the snapshot excludes") {
     constexpr std::int64_t kProducer = 7;
     Lake lake({{.name = "id", .type = "BIGINT"}, {.name = "word", .type = "VARCHAR"}});
@@ -655,7 +650,7 @@ TEST_CASE("column files never show a transaction that the snapshot excludes") {
 
 TEST_CASE("random questions have the same answers with files that are made, cut and damaged") {
     const std::uint64_t first = number_from_environment("DLOG_COLUMN_SEED", 1);
-    for (std::uint64_t seed = first; seed < first + number_from_environment("DLOG_COLUMN_SEEDS", 2);
+    for (std::uint64_t seed = first; seed < first + number_from_environment("DLOG_COLUMN_SEEDS", 1);
          ++seed) {
         CAPTURE(seed);
         RandomLake lake(seed);

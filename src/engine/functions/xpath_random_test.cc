@@ -1,12 +1,12 @@
 // Compares xpath() with pugixml's own evaluator, which DLog avoids because it cannot be cancelled.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <random>
 #include <string>
 
 #include <pugixml.hpp>
 
+#include "base/testing_environment.h"
 #include "instance/testing_session.h"
 
 namespace dlog::contract {
@@ -144,8 +144,7 @@ std::string expected(const std::string& document, const std::string& path) {
 }
 
 TEST_CASE("random XPath expressions select what pugixml selects") {
-    const char* const given = std::getenv("DLOG_SEED");
-    const std::uint64_t first = given == nullptr ? 1 : std::strtoull(given, nullptr, 10);
+    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
     TestingSession session(std::make_shared<TestingLog>());
     for (std::uint64_t seed = first; seed < first + 400; ++seed) {
         Maker maker(seed);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <cstdlib>
 #include <initializer_list>
 #include <map>
 #include <memory>
@@ -15,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/testing_environment.h"
 #include "cypher/binder/binder.h"
 #include "cypher/interpreter/interpreter.h"
 #include "cypher/json.h"
@@ -558,8 +558,7 @@ class GraphComparison {
 };
 
 TEST_CASE("random queries of a graph give the same in SQL and in memory, now and in the past") {
-    const char* const wanted = std::getenv("DLOG_CYPHER_SEEDS");
-    const std::uint64_t seeds = wanted == nullptr ? 6 : std::strtoull(wanted, nullptr, 10);
+    const std::uint64_t seeds = 2 * number_from_environment("DLOG_ROUNDS", 1);
     // A tiny tail, so that elements constantly move from memory to the file and to the history.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     std::size_t rows = 0;

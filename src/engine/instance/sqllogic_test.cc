@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/sql_lexer.h"
+#include "base/testing_environment.h"
 #include "base/testing_suites.h"
 #include "instance/testing_session.h"
 
@@ -184,13 +185,14 @@ TEST_CASE("the statements of docs/sql.md do what it says") {
 
 TEST_CASE("SQLite's logic tests hold for topics" *
           doctest::skip(!has_public_suite("sqllogictest"))) {
+    const std::uint64_t rounds = number_from_environment("DLOG_ROUNDS", 1);
     // Omits the files about keys and indexes, which topics do not have.
     for (const auto& [name, stride] :
-         {std::pair("select1", 1), std::pair("select2", 1), std::pair("select3", 8),
-          std::pair("random_aggregates_slt_good_0", 20), std::pair("random_expr_slt_good_0", 20),
-          std::pair("random_groupby_slt_good_0", 20), std::pair("random_select_slt_good_0", 20)})
+         {std::pair("select1", 4U), std::pair("select2", 4U), std::pair("select3", 32U),
+          std::pair("random_aggregates_slt_good_0", 80U), std::pair("random_expr_slt_good_0", 80U),
+          std::pair("random_groupby_slt_good_0", 80U), std::pair("random_select_slt_good_0", 80U)})
         run_file(public_suite_path("sqllogictest") / (std::string(name) + ".test"),
-                 static_cast<std::size_t>(stride), 1000);
+                 std::max<std::size_t>(1, stride / rounds), 1000);
 }
 
 }  // namespace

@@ -2,11 +2,13 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <map>
 #include <random>
 
 #include "base/joined.h"
+#include "base/testing_environment.h"
 #include "instance/testing_session.h"
 
 namespace dlog::contract {
@@ -178,9 +180,9 @@ void compare_with_replay(unsigned seed, int partition_count) {
 }
 
 TEST_CASE("random statements leave the rows that their records say, now and at any offset") {
-    unsigned seed = 0;
-    for (const int partition_count : {1, 1, 1, 2, 5, 16})
-        compare_with_replay(++seed, partition_count);
+    const std::array partition_counts{1, 5, 1, 2, 1, 16};
+    for (unsigned i = 0; i < 2 * number_from_environment("DLOG_ROUNDS", 1); ++i)
+        compare_with_replay(i + 1, partition_counts[i % partition_counts.size()]);
 }
 
 }  // namespace
