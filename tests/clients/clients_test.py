@@ -1,5 +1,6 @@
 """What real clients do, at their own default settings, without consumer groups."""
 
+import itertools
 import time
 
 import confluent_kafka
@@ -32,15 +33,16 @@ def test_a_client_reads_back_what_it_wrote(broker, topic, client, codec):
     assert client.consume(broker, topic, COUNT) == EXPECTED
 
 
-@pytest.mark.parametrize("client", CLIENTS.values(), ids=CLIENTS)
-def test_a_client_reads_what_another_wrote(broker, topic, client):
-    """All five codecs in one partition, each from another client. So every client writes and reads each day."""
+@pytest.mark.parametrize("first_codec", one_by_default(CODECS[0], CODECS))
+def test_every_client_reads_what_every_client_wrote(broker, topic, first_codec):
+    """All five codecs in one partition. The other parameters give each writer the other codecs."""
     make(broker, topic)
-    others = [other for other in CLIENTS.values() if other is not client]
-    for writer, codec in zip(others, CODECS, strict=True):
+    codecs = itertools.islice(itertools.cycle(CODECS), CODECS.index(first_codec), None)
+    for writer, codec in zip(CLIENTS.values(), codecs, strict=False):
         writer.produce(broker, topic, codec, 20)
-    got = client.consume(broker, topic, 100)
-    assert got == [(i, f"k{i % 20}", f"v{i % 20}") for i in range(100)]
+    expected = [(i, f"k{i % 20}", f"v{i % 20}") for i in range(20 * len(CLIENTS))]
+    for name, reader in CLIENTS.items():
+        assert reader.consume(broker, topic, len(expected)) == expected, name
 
 
 @each_admin

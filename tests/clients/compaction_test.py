@@ -135,7 +135,7 @@ def test_each_client_reads_the_latest_of_what_it_wrote(compacting, topic, client
 
 
 @pytest.mark.parametrize("client", one_by_default("confluent-kafka", CLIENTS))
-@pytest.mark.parametrize("codec", ["gzip", "snappy", "lz4", "zstd"])
+@pytest.mark.parametrize("codec", one_by_default("zstd", ["gzip", "snappy", "lz4", "zstd"]))
 def test_compressed_batches_are_compacted(compacting, topic, codec, client):
     make(compacting, topic, compression_type=codec)
     versions, keys = 20, 30
@@ -199,7 +199,7 @@ def mixed(seed: int, count: int = 600, keys: int = 40) -> list[tuple[str, str | 
     ]
 
 
-@pytest.mark.parametrize("codec", ["none", "lz4", "zstd"])
+@pytest.mark.parametrize("codec", one_by_default("lz4", ["none", "lz4", "zstd"]))
 def test_exactly_the_last_record_of_each_key_is_left_tombstones_too(compacting, topic, codec):
     make(compacting, topic, compression_type=codec if codec != "none" else "uncompressed")
     records = mixed(seed=len(codec))

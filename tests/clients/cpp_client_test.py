@@ -260,6 +260,7 @@ def test_the_example_builds_against_the_package_and_runs(example, either, topic)
     )
 
 
+@pytest.mark.full
 def test_the_example_hears_of_deliveries_in_every_way(example, client, either, topic):
     make(client, either, topic)
     printed = run([example("deliveries"), either.bootstrap, topic]).splitlines()
@@ -389,6 +390,7 @@ def test_a_static_member_comes_back_to_its_partitions(client, either, topic):
         one.leave()
 
 
+@pytest.mark.full
 def test_the_example_reads_as_a_member_of_a_group(example, client, either, topic):
     make(client, either, topic, 3)
     assert run([example("produce"), either.bootstrap, topic, "25"]) == "25 orders written\n"
@@ -523,6 +525,7 @@ def test_each_step_of_a_query_gives_its_rows(client, broker):
     assert run([str(folder / "typed"), broker.bootstrap]) == "every step gives its rows\n"
 
 
+@pytest.mark.full
 def test_the_example_writes_arrow(example, broker):
     def answer(statement: str) -> subprocess.CompletedProcess:
         return subprocess.run(
@@ -535,12 +538,14 @@ def test_the_example_writes_arrow(example, broker):
     assert failed.returncode == 1 and b"42P01" in failed.stderr and not failed.stdout
 
 
+@pytest.mark.full
 def test_the_example_takes_a_seat_once(example, broker):
     command = [example("seats"), broker.bootstrap]
     assert run([*command, "ann"]) == "the seat is yours\n7A: ann\n"
     assert run([*command, "bob"]) == "ann sits there\n7A: ann\n"
 
 
+@pytest.mark.full
 def test_the_example_holds_a_lock_and_restores_its_order(example):
     with Node(settings={"node-id": "7"}) as node:
         lines = run([example("coordination"), node.bootstrap]).splitlines()
@@ -548,6 +553,7 @@ def test_the_example_holds_a_lock_and_restores_its_order(example):
     assert lines == ["leader: host1:8080", "no second one", *invoices, "generator 7"]
 
 
+@pytest.mark.full
 def test_the_example_looks_up_in_a_file_that_outlives_its_keeper(example, tmp_path):
     def put(value: str) -> None:
         run([str(BINARY), "kv", "put", "users", "7", value, "--bootstrap", node.bootstrap])

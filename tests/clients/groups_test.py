@@ -140,7 +140,7 @@ NEW_PROTOCOL = {"group_protocol": "consumer"}
 
 
 @confluent_and_java
-@pytest.mark.parametrize("assignor", ["uniform", "range"])
+@pytest.mark.parametrize("assignor", one_by_default("uniform", ["uniform", "range"]))
 def test_members_of_the_new_protocol_share_inherit_and_go_on(broker, parted, client, assignor):
     """KIP-848: the broker assigns."""
     group, settings = f"g-{parted}", {**NEW_PROTOCOL, "group_remote_assignor": assignor}
@@ -325,12 +325,12 @@ def test_what_a_group_may_not_do_has_kafkas_errors(broker, parted):
         consumer.close()
 
 
-@pytest.mark.parametrize("strategy", ["range", pytest.param("cooperative-sticky", marks=pytest.mark.full)])
-def test_a_group_goes_over_to_the_new_protocol_and_back_with_its_members(broker, parted, strategy):
+@confluent_and_java
+@pytest.mark.parametrize("strategy", one_by_default("range", ["range", "cooperative-sticky"]))
+def test_a_group_goes_over_to_the_new_protocol_and_back_with_its_members(broker, parted, strategy, client):
     """KIP-848: members of both protocols share the partitions for as long as both are there."""
     group = f"g-{parted}"
     classic = {"partition_assignment_strategy": strategy, "heartbeat_interval_ms": "500"}
-    new = {"group_protocol": "consumer"}
     written = set()
 
     def produce_to(*members) -> None:
@@ -341,7 +341,7 @@ def test_a_group_goes_over_to_the_new_protocol_and_back_with_its_members(broker,
         everyone = [old]
         wait_for(lambda: share(old), "everything for the first", [old])
         produce_to(old)
-        with join("java", broker, parted, group, **new) as one:
+        with join(client, broker, parted, group, **NEW_PROTOCOL) as one:
             everyone.append(one)
             wait_for(lambda: share(old, one), "a share for each protocol", [old, one])
             produce_to(old, one)

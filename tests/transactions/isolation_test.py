@@ -7,18 +7,14 @@ import tempfile
 import pytest
 from isolation_specs import Server, parse
 from node import Node, NodeCluster
-from postgresql import PROGRAMS, PostgreSql
+from postgresql import PostgreSql
+from selection import one_by_default
 from sql_clients import connect
 
 SCENARIOS = [one for file in sorted(pathlib.Path(__file__).parent.glob("specs/*.spec")) for one in parse(file)]
 
 
-@pytest.fixture(scope="module", params=[
-    "node",
-    # The default set-up lacks the server, and CI allows no skipped test.
-    pytest.param("postgresql", marks=() if PROGRAMS else pytest.mark.full),
-    pytest.param("cluster", marks=pytest.mark.full),
-])
+@pytest.fixture(scope="module", params=one_by_default("node", ["node", "postgresql", "cluster"]))
 def server(request):
     with contextlib.ExitStack() as stack:
         # Not tmp_path, which PostgreSQL's user cannot enter.
