@@ -50,7 +50,8 @@ class Guarded:
 
 @pytest.fixture(scope="module")
 def guarded(tmp_path_factory):
-    made = Guarded(tmp_path_factory.mktemp("rights"))
+    # With this much, one merge writes all rows of `vault` to its file, although several engines share the memory.
+    made = Guarded(tmp_path_factory.mktemp("rights"), {"sql-memory-bytes": "2GiB"})
     with made.node:
         made.ask(
             "root", "CREATE TABLE open (n BIGINT)", "CREATE TABLE secret (id BIGINT PRIMARY KEY, pin VARCHAR)",

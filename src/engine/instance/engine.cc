@@ -24,6 +24,7 @@
 #include "duck/errors.h"
 #include "duck/function_limits.h"
 #include "duck/memory_limit.h"
+#include "duck/memory_shares.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
 #include "duck/spilled_sorts.h"
@@ -116,18 +117,6 @@ const StatementHandlers& statement_handlers() {
             },
         .syntax_hint = hint_for_streams};
     return handlers;
-}
-
-/// Returns DuckDB's part of the engine's memory. It does not track the program itself, nor the row
-/// stores' tails, the buffers of merges and the allocator's free blocks, which grow with the limit.
-std::size_t tracked_bytes_max(const contract::Options& options) {
-    constexpr std::size_t kProgramBytes = std::size_t{128} << 20;
-    // With less, ordinary statements would fail, so a small engine exceeds its limit instead.
-    constexpr std::size_t kTrackedBytesMin = std::size_t{112} << 20;
-    const std::size_t all = options.memory_bytes;
-    // A column builder has no row stores, and without files they must fit in DuckDB's part.
-    if (all <= kProgramBytes || options.is_builder || options.tables_dir.empty()) return all;
-    return std::max(kTrackedBytesMin, all - std::min(all, all / 4 + kProgramBytes));
 }
 
 class DuckEngine : public contract::Engine {
@@ -364,7 +353,7 @@ class DuckEngine : public contract::Engine {
         };
         // DuckDB counts the calling thread too.
         set("threads", duckdb::Value::BIGINT(std::int64_t{options.threads} + 1));
-        set("memory_limit", std::to_string(tracked_bytes_max(options)) + "B");
+        set("memory_limit", std::to_string(memory_shares(options).duckdb_bytes) + "B");
         set("temp_directory", options.spill_dir);
         // Planning time is cubic in the expression depth: about a second at this limit.
         set("max_expression_depth", duckdb::Value::UBIGINT(250));

@@ -11,6 +11,7 @@
 #include "base/sqlstate.h"
 #include "cdc/table_format.h"
 #include "duck/errors.h"
+#include "duck/memory_shares.h"
 #include "generation/generation.h"
 #include "rowstore/store_files.h"
 #include "types/json_fields.h"
@@ -20,8 +21,6 @@ namespace {
 
 /// Change this when the tables of a row store change. Older files are then rebuilt from the log.
 constexpr const char* kStoreFormat = "4";
-/// All tails together should use at most 1/kTailsPart of the engine's memory.
-constexpr std::size_t kTailsPart = 8;
 /// The tail record limit is divided among a table's partitions, but into at most this many shares.
 /// Smaller shares would cause many small merges.
 constexpr std::int32_t kTailSharesMax = 8;
@@ -75,7 +74,7 @@ bool have_same_rows(const contract::Topic& one, const contract::Topic& other) {
 RowStores::RowStores(const contract::Options& options)
     : dir_(options.tables_dir),
       tail_max_(options.table_tail_records),
-      tails_(std::make_shared<TailMemory>(options.memory_bytes / kTailsPart)) {
+      tails_(std::make_shared<TailMemory>(memory_shares(options).tail_bytes)) {
     if (!dir_.empty()) clean_dir(dir_);
 }
 
