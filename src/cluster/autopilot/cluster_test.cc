@@ -3,12 +3,12 @@
 #include <doctest/doctest.h>
 
 #include <cmath>
-#include <cstdlib>
 #include <map>
 #include <set>
 
 #include "autopilot/status.h"
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
 #include "node/core.h"
 #include "replicas/cluster.h"
@@ -171,8 +171,8 @@ class PilotedCluster {
 };
 
 TEST_CASE("the busiest node ends within 1.2 times the mean under skewed, shifting load") {
-    const char* const wanted = std::getenv("DLOG_AUTOPILOT_NODES");
-    const std::int32_t count = wanted == nullptr ? 6 : std::atoi(wanted);
+    const auto count =
+        static_cast<std::int32_t>(number_from_environment("DLOG_AUTOPILOT_NODES", 6));
     PilotedCluster cluster(count, 6 * count, 1, {{"autopilot.balance.min.bytes.per.second", "0"}});
     for (std::int32_t shift = 0; shift < 2; ++shift) {
         CAPTURE(shift);

@@ -2,14 +2,13 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
-#include "base/parse_number.h"
+#include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
 #include "client/coordination/requests.h"
 #include "node/core.h"
@@ -264,8 +263,7 @@ void inject_fault(Nodes& nodes, bool& may_replace_disk) {
 }
 
 TEST_CASE("ids are unique, timestamps increase and a lock has one valid holder during faults") {
-    const char* const wanted = std::getenv("DLOG_COORDINATION_SEEDS");
-    const auto seeds = parse_as<std::uint64_t>(wanted != nullptr ? wanted : "").value_or(4);
+    const std::uint64_t seeds = number_from_environment("DLOG_COORDINATION_SEEDS", 4);
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
         Deployment three({1, 2, 3}, seed);

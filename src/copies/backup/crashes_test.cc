@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <set>
@@ -17,6 +16,7 @@
 #include "backup/verify.h"
 #include "backup/written_ranges.h"
 #include "base/hybrid_conversions.h"
+#include "base/testing_environment.h"
 #include "base/time_text.h"
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
@@ -265,8 +265,7 @@ struct Site {
 
 /// DLOG_BACKUP_SEEDS=N runs more seeds. Each shifts the kills by one step.
 std::uint64_t seed_count() {
-    const char* const text = std::getenv("DLOG_BACKUP_SEEDS");
-    return text == nullptr ? 1 : std::stoull(text);
+    return number_from_environment("DLOG_BACKUP_SEEDS", 1);
 }
 
 TEST_CASE("a create that is killed again and again leaves only whole backups") {

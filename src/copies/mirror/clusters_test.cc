@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 
 #include "base/result.h"
 #include "broker/testing_nodes.h"
@@ -266,11 +265,6 @@ std::int64_t ClusterPair::committed(Site& site, std::string group) {
 
 bool ClusterPair::has_said(std::string_view part) const {
     return std::ranges::any_of(said, [&](const std::string& text) { return text.contains(part); });
-}
-
-std::uint64_t number_from(const char* variable, std::uint64_t otherwise) {
-    const char* const text = std::getenv(variable);
-    return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
 }
 
 }  // namespace dlog::mirror::testing

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "base/testing_environment.h"
 #include "client/copies.h"
 #include "client/producer/transactions.h"
 #include "mirror/failback.h"
@@ -187,7 +188,7 @@ void cause_fault(ClusterPair& two, const std::vector<sim::Host*>& victims) {
 }  // namespace
 
 TEST_CASE("a takeover that is killed at any step and run again loses nothing") {
-    const std::uint64_t stride = number_from("DLOG_MIRROR_STRIDE", 97);
+    const std::uint64_t stride = number_from_environment("DLOG_MIRROR_STRIDE", 97);
     bool was_killed = true;
     for (std::uint64_t calls = 1; was_killed; calls += stride) {
         CAPTURE(calls);
@@ -211,7 +212,7 @@ TEST_CASE("a takeover that is killed at any step and run again loses nothing") {
 }
 
 TEST_CASE("two mirrors and a takeover lose nothing while nodes and mirrors are killed") {
-    for (std::uint64_t seed = 1; seed <= number_from("DLOG_MIRROR_SEEDS", 1); ++seed) {
+    for (std::uint64_t seed = 1; seed <= number_from_environment("DLOG_MIRROR_SEEDS", 1); ++seed) {
         CAPTURE(seed);
         ClusterPair two(seed, 3);
         two.create(two.east, "t", 2);
@@ -302,7 +303,7 @@ TEST_CASE("an old site without records of its own follows from where it is") {
 }
 
 TEST_CASE("records that only the old site has are counted, and saved wherever a return is killed") {
-    const std::uint64_t stride = number_from("DLOG_MIRROR_STRIDE", 59);
+    const std::uint64_t stride = number_from_environment("DLOG_MIRROR_STRIDE", 59);
     bool was_killed = true;
     for (std::uint64_t calls = 1; was_killed; calls += stride) {
         CAPTURE(calls);

@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 
+#include "base/testing_environment.h"
 #include "client/admin/admin.h"
 #include "client/producer/transactions.h"
 #include "mirror/failover.h"
@@ -168,7 +169,7 @@ Buffer batch_at(std::int64_t offset, ByteView value) {
 }  // namespace
 
 TEST_CASE("a forced failover divides no transaction, wherever the mirror and it are killed") {
-    const std::uint64_t stride = number_from("DLOG_MIRROR_STRIDE", 13);
+    const std::uint64_t stride = number_from_environment("DLOG_MIRROR_STRIDE", 13);
     for (std::uint64_t calls = 1; calls < 260; calls += stride) {
         CAPTURE(calls);
         ClusterPair two(calls);
@@ -185,7 +186,7 @@ TEST_CASE("a forced failover divides no transaction, wherever the mirror and it 
 }
 
 TEST_CASE("a forced failover beside two mirrors divides no transaction after nodes have crashed") {
-    for (std::uint64_t seed = 1; seed <= number_from("DLOG_MIRROR_SEEDS", 1); ++seed) {
+    for (std::uint64_t seed = 1; seed <= number_from_environment("DLOG_MIRROR_SEEDS", 1); ++seed) {
         CAPTURE(seed);
         ClusterPair two(seed, 3);
         Transfers transfers(two);
@@ -259,7 +260,8 @@ TEST_CASE("a round that has reached only one of its tables is completed without 
 }
 
 TEST_CASE("tables are served at a whole round or are unavailable, wherever the mirror is killed") {
-    for (std::uint64_t calls = 1; calls < 400; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
+    for (std::uint64_t calls = 1; calls < 400;
+         calls += number_from_environment("DLOG_MIRROR_STRIDE", 13)) {
         CAPTURE(calls);
         ClusterPair two(calls);
         for (const char* const topic : {"a", "b"}) two.create(two.east, topic);

@@ -112,7 +112,4 @@ class ClusterPair {
     int process_count_ = 0;
 };
 
-/// A number from the environment, for longer runs.
-[[nodiscard]] std::uint64_t number_from(const char* variable, std::uint64_t otherwise);
-
 }  // namespace dlog::mirror::testing

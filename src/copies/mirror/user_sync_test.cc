@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <string>
 
+#include "base/testing_environment.h"
 #include "client/admin/access.h"
 #include "mirror/failback.h"
 #include "mirror/failover.h"
@@ -98,7 +99,8 @@ TEST_CASE("users follow planned failovers in both directions") {
 
 TEST_CASE("a failover back resumes the copying of users even if it is retried") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 59)) {
+    for (std::uint64_t calls = 1; !has_finished;
+         calls += number_from_environment("DLOG_MIRROR_STRIDE", 59)) {
         CAPTURE(calls);
         RolePair two;
         two.create(two.east, "t");
@@ -112,7 +114,8 @@ TEST_CASE("a failover back resumes the copying of users even if it is retried") 
 
 TEST_CASE("a deletion reaches the target, wherever the mirror that copied the item was killed") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
+    for (std::uint64_t calls = 1; !has_finished;
+         calls += number_from_environment("DLOG_MIRROR_STRIDE", 13)) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "copied");
@@ -125,7 +128,8 @@ TEST_CASE("a deletion reaches the target, wherever the mirror that copied the it
 
 TEST_CASE("the opposite direction keeps an item that a killed mirror has not copied") {
     bool has_finished = false;
-    for (std::uint64_t calls = 1; !has_finished; calls += number_from("DLOG_MIRROR_STRIDE", 13)) {
+    for (std::uint64_t calls = 1; !has_finished;
+         calls += number_from_environment("DLOG_MIRROR_STRIDE", 13)) {
         CAPTURE(calls);
         RolePair two;
         two.add(two.east, "new");

@@ -1,7 +1,6 @@
 // Copies from a single node to a cluster of three, with whole nodes in the simulator.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <span>
@@ -9,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/testing_environment.h"
 #include "broker/testing_node.h"
 #include "client/admin/admin.h"
 #include "client/admin/forget_keys.h"
@@ -44,8 +44,7 @@ const std::string kSource = "site a";
 
 /// DLOG_SEED gives the simulator another order of events.
 std::uint64_t seed() {
-    const char* const given = std::getenv("DLOG_SEED");
-    return given == nullptr ? 7 : std::strtoull(given, nullptr, 10);
+    return number_from_environment("DLOG_SEED", 7);
 }
 
 template <class T>

@@ -558,13 +558,14 @@ class GraphComparison {
 };
 
 TEST_CASE("random queries of a graph give the same in SQL and in memory, now and in the past") {
+    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
     const std::uint64_t seeds = 2 * number_from_environment("DLOG_ROUNDS", 1);
     // A tiny tail, so that elements constantly move from memory to the file and to the history.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     std::size_t rows = 0;
-    for (unsigned seed = 1; seed <= seeds; ++seed) {
+    for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
         CAPTURE(seed);
-        rows += GraphComparison(seed, *engine).run();
+        rows += GraphComparison(static_cast<unsigned>(seed), *engine).run();
     }
     // Guard against a vacuous test.
     CHECK(rows > seeds * 20);

@@ -3,13 +3,13 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <memory>
 #include <tuple>
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing_environment.h"
 
 namespace dlog::bft {
 
@@ -253,9 +253,9 @@ class AdversarialRun {
 };
 
 TEST_CASE("simulation: correct validators agree and terminate, whatever less than a third does") {
-    const char* const seeds = std::getenv("DLOG_SEEDS");
-    for (int seed = 0; seed < (seeds == nullptr ? 2000 : std::atoi(seeds)); ++seed) {
-        const std::string violation = AdversarialRun(static_cast<std::uint64_t>(seed)).run();
+    const std::uint64_t seeds = number_from_environment("DLOG_SEEDS", 2000);
+    for (std::uint64_t seed = 0; seed < seeds; ++seed) {
+        const std::string violation = AdversarialRun(seed).run();
         REQUIRE_MESSAGE(violation.empty(), "seed ", seed, " violates ", violation);
     }
 }

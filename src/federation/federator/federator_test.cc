@@ -5,12 +5,12 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <deque>
 #include <memory>
 #include <string>
 #include <vector>
 
+#include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
 #include "chain/testing_federation.h"
 #include "client/admin/admin.h"
@@ -159,10 +159,10 @@ void disturb(Firms& firms) {
 }
 
 TEST_CASE("records arrive once and in order while nodes and members lose power") {
-    const char* const seeds = std::getenv("DLOG_SEEDS");
-    for (int seed = 0; seed < (seeds == nullptr ? 3 : std::atoi(seeds)); ++seed) {
+    const std::uint64_t seeds = number_from_environment("DLOG_SEEDS", 3);
+    for (std::uint64_t seed = 0; seed < seeds; ++seed) {
         INFO("seed ", seed);
-        Firms firms(static_cast<std::uint64_t>(seed), {{"storage.interval.ms", "5000"}});
+        Firms firms(seed, {{"storage.interval.ms", "5000"}});
         for (int i = 0; i < 80; ++i) disturb(firms);
         firms.world.heal();
         firms.converge();

@@ -3,10 +3,10 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 
 #include "base/hex.h"
+#include "base/testing_environment.h"
 #include "chain/election.h"
 #include "chain/testing_federation.h"
 #include "member/report.h"
@@ -20,11 +20,6 @@ using chain::testing::key_of;
 using chain::testing::make_genesis;
 using cometbft::Vote;
 using cometbft::VoteType;
-
-int number_in(const char* variable, int otherwise) {
-    const char* const text = std::getenv(variable);
-    return text == nullptr ? otherwise : std::atoi(text);
-}
 
 bool has_warned(const Process& process, std::string_view text) {
     return std::ranges::any_of(process.warnings,
@@ -116,9 +111,10 @@ Hash simulate(std::uint64_t seed, const std::string& mechanism, Fault fault) {
 TEST_CASE(
     "simulation: each mechanism agrees and progresses with faulty members, crashes and "
     "partitions") {
-    const int first = number_in("DLOG_SEED", 0);
+    const auto first = static_cast<int>(number_from_environment("DLOG_SEED", 0));
+    const auto rounds = static_cast<int>(number_from_environment("DLOG_ROUNDS", 1));
     auto seed = static_cast<std::uint64_t>(first);
-    for (int round = 0; round < number_in("DLOG_ROUNDS", 1); ++round) {
+    for (int round = 0; round < rounds; ++round) {
         for (const std::string mechanism : {"tendermint", "pbft", "stake", "work"}) {
             for (const Fault fault : {Fault::kNone, Fault::kEquivocate, Fault::kWithhold,
                                       Fault::kReplay, Fault::kTwin}) {
@@ -446,7 +442,8 @@ TEST_CASE("many observers that know one address converge") {
     chain::Settings settings = {{"public", "true"}, {"block.idle.ms", "600000"}};
     Network network(1, make_genesis(4, settings));
     network.start_all();
-    for (int key = 4; key < 4 + number_in("DLOG_OBSERVERS", 150); ++key) {
+    const auto observers = static_cast<int>(number_from_environment("DLOG_OBSERVERS", 150));
+    for (int key = 4; key < 4 + observers; ++key) {
         network.start(network.add(key, {"m0:1"}));
         network.run_for(milliseconds(2));
     }

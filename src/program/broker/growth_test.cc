@@ -1,7 +1,6 @@
 /// A standalone node grows into a cluster with its data directory. DLOG_GROWTH_SEEDS runs more
 /// seeds.
-#include <cstdlib>
-
+#include "base/testing_environment.h"
 #include "broker/testing_disaster.h"
 #include "node/core.h"
 #include "protocol/messages/delete_records.h"
@@ -169,8 +168,7 @@ void check_growth_with_faults(std::uint64_t seed) {
 
 TEST_CASE(
     "a standalone node grows into a cluster that outlives it, in any order and with crashes") {
-    const char* const seeds = std::getenv("DLOG_GROWTH_SEEDS");
-    const std::uint64_t count = seeds != nullptr ? std::stoull(seeds) : 6;
+    const std::uint64_t count = number_from_environment("DLOG_GROWTH_SEEDS", 6);
     for (std::uint64_t seed = 1; seed <= count; ++seed) check_growth_with_faults(seed);
 }
 

@@ -1,10 +1,10 @@
 /// Tests unclean recovery of partitions and clusters that lost their quorum, and the return of the
 /// lost nodes. DLOG_RESCUE_SEEDS runs more seeds, starting at DLOG_SEED.
-#include <cstdlib>
 #include <map>
 #include <string>
 #include <vector>
 
+#include "base/testing_environment.h"
 #include "broker/testing_disaster.h"
 #include "control/controller_recovery.h"
 #include "proof/receipt.h"
@@ -356,14 +356,9 @@ TEST_CASE("two nodes that were each made the survivor say so, and one more rescu
 
 // Randomized tests.
 
-std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
-    const char* const text = std::getenv(name);
-    return text == nullptr ? otherwise : std::stoull(text);
-}
-
 void with_seeds(const std::function<void(std::uint64_t)>& test) {
-    const std::uint64_t first = number_from("DLOG_SEED", 1);
-    const std::uint64_t count = number_from("DLOG_RESCUE_SEEDS", 3);
+    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
+    const std::uint64_t count = number_from_environment("DLOG_RESCUE_SEEDS", 3);
     for (std::uint64_t seed = first; seed < first + count; ++seed) {
         CAPTURE(seed);
         test(seed);

@@ -10,6 +10,7 @@
 
 #include "base/key_partition.h"
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "hosting/testing_bank.h"
 
 namespace dlog::hosting {
@@ -302,7 +303,7 @@ sdk::Behavior family(Supervision policy = {}) {
 }  // namespace
 
 TEST_CASE("under faults each message has one effect, in order, and money is conserved") {
-    const std::uint64_t seeds = testing::seed_count("DLOG_SEEDS", 12);
+    const std::uint64_t seeds = number_from_environment("DLOG_SEEDS", 12);
     for (std::uint64_t seed = 0; seed < seeds; ++seed) run_model_bank(seed);
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <cstdlib>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -10,12 +9,6 @@
 #include "dlog/actor/definition.h"
 
 namespace dlog::hosting::testing {
-
-/// Returns the number of seeds to run, which the environment can change.
-inline std::uint64_t seed_count(const char* variable, std::uint64_t otherwise) {
-    const char* const text = std::getenv(variable);
-    return text == nullptr ? otherwise : std::stoull(text);
-}
 
 struct Receive {
     std::int64_t amount = 0;

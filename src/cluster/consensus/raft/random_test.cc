@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <functional>
 #include <string>
 
+#include "base/testing_environment.h"
 #include "consensus/raft/testing_cluster.h"
 
 namespace dlog::consensus::raft {
@@ -217,19 +217,14 @@ class Life {
     bool loses_disks_ = false;
 };
 
-std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
-    const char* text = std::getenv(name);
-    return text == nullptr ? otherwise : std::stoull(text);
-}
-
 /// `./test seeds` runs the next ones.
 constexpr std::uint64_t kFirstSeeds = 5;
 
 /// Runs `test` with each of DLOG_SEEDS seeds from DLOG_SEED on, by default `count` from 1 on.
 /// Returns how many there were.
 std::uint64_t with_seeds(std::uint64_t count, const std::function<void(std::uint64_t)>& test) {
-    const std::uint64_t first = number_from("DLOG_SEED", 1);
-    const std::uint64_t seeds = number_from("DLOG_SEEDS", count);
+    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
+    const std::uint64_t seeds = number_from_environment("DLOG_SEEDS", count);
     for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
         CAPTURE(seed);
         test(seed);

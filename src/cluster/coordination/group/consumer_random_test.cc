@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <map>
 #include <set>
 #include <string>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "coordination/group/consumer_harness.h"
 
 namespace dlog::coordination::test {
@@ -222,8 +222,7 @@ class ConsumerChaos {
 }  // namespace
 
 TEST_CASE("no partition is read by two members, and the group gets where it is led (KIP-848)") {
-    const char* const wanted = std::getenv("DLOG_GROUP_SEEDS");
-    const std::uint64_t seeds = wanted == nullptr ? 30 : std::strtoull(wanted, nullptr, 10);
+    const std::uint64_t seeds = number_from_environment("DLOG_GROUP_SEEDS", 30);
     std::uint64_t handed_over = 0;
     std::uint64_t fenced = 0;
     std::uint64_t committed = 0;

@@ -3,11 +3,11 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "coordination/group/classic_client.h"
 
 namespace dlog::coordination::test {
@@ -150,8 +150,7 @@ class MigrationChaos {
 }  // namespace
 
 TEST_CASE("a group that changes its protocol at any time gives every partition to one (KIP-848)") {
-    const char* const wanted = std::getenv("DLOG_GROUP_SEEDS");
-    const std::uint64_t seeds = wanted == nullptr ? 30 : std::strtoull(wanted, nullptr, 10);
+    const std::uint64_t seeds = number_from_environment("DLOG_GROUP_SEEDS", 30);
     std::uint64_t upgrades = 0;
     std::uint64_t downgrades = 0;
     std::uint64_t shared = 0;

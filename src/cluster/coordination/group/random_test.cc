@@ -2,12 +2,12 @@
 /// coordinator occasionally restarts from its log.
 #include <doctest/doctest.h>
 
-#include <cstdlib>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
+#include "base/testing_environment.h"
 #include "coordination/group/harness.h"
 
 namespace dlog::coordination::test {
@@ -208,8 +208,7 @@ class Chaos {
 };
 
 TEST_CASE("whatever members do, no partition has two owners and no commit is lost") {
-    const char* const wanted = std::getenv("DLOG_GROUP_SEEDS");
-    const std::uint64_t seeds = wanted == nullptr ? 40 : std::strtoull(wanted, nullptr, 10);
+    const std::uint64_t seeds = number_from_environment("DLOG_GROUP_SEEDS", 40);
     std::uint64_t assigned = 0;
     std::uint64_t committed = 0;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "base/result.h"
+#include "base/testing_environment.h"
 #include "client/outcome.h"
 #include "client/producer/transactions.h"
 #include "mirror/automatic/arming.h"
@@ -434,7 +435,7 @@ TEST_CASE("a failover halts if a topic of the source is not mirrored") {
 }
 
 TEST_CASE("a restarted mirror completes a failover that was killed at any step") {
-    const std::uint64_t stride = 4 * number_from("DLOG_MIRROR_STRIDE", 6);
+    const std::uint64_t stride = 4 * number_from_environment("DLOG_MIRROR_STRIDE", 6);
     for (std::uint64_t calls = 0;; calls += stride) {
         CAPTURE(calls);
         ThreeSites three;
@@ -514,7 +515,7 @@ void inject_site_fault(ThreeSites& three) {
 }
 
 TEST_CASE("under random cuts, crashes and clock drift, at most one site acknowledges writes") {
-    const std::uint64_t seeds = 2 + number_from("DLOG_MIRROR_SEEDS", 0) / 10;
+    const std::uint64_t seeds = 2 + number_from_environment("DLOG_MIRROR_SEEDS", 0) / 10;
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
         ThreeSites three(seed, 3);

@@ -9,6 +9,7 @@
 #include "actors/topics.h"
 #include "base/key_partition.h"
 #include "base/result.h"
+#include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
 #include "client/producer/producer.h"
@@ -261,7 +262,7 @@ struct SimulatedBank {
 }  // namespace
 
 TEST_CASE("hosts conserve money through kills, zombies and lost responses, deterministically") {
-    const std::uint64_t seeds = testing::seed_count("DLOG_ACTOR_SEEDS", 3);
+    const std::uint64_t seeds = number_from_environment("DLOG_ACTOR_SEEDS", 3);
     bool has_zombie = false;
     for (std::uint64_t seed = 1; seed <= seeds || !has_zombie; ++seed) {
         REQUIRE_MESSAGE(seed <= seeds + 20, "no zombie has tried to commit");
