@@ -139,6 +139,7 @@ def tidy_slice(number: int) -> Group:
 MODULES = programs.tested_modules()
 ENGINE = ("engine", "sandbox", "runner")
 CPP_CLIENT = "cpp_client_test or typed_query_test"
+LOADS = "keyed_loads_test or memory_limit_test"
 PROGRAM = ("server", "cli")
 
 GROUPS = {
@@ -178,9 +179,9 @@ GROUPS = {
                             files="*cluster_test*", DLOG_AUTOPILOT_NODES="50"),
     "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
-    "long_engine": unit_slice("four times as many of SQLite's logic tests, keyed statements and graph queries", 3,
+    "long_engine": unit_slice("more of SQLite's logic tests, and new keyed statements and graph queries", 3,
                               "release", "engine", files="*sqllogic_test*,*keyed_random_test*,*cypher_random_test*",
-                              DLOG_ROUNDS="4"),
+                              DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="4"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
                               files="*failover_test*,*user_sync*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
     "more_clients": python_slice("the other Kafka and PostgreSQL clients", 15,
@@ -190,7 +191,9 @@ GROUPS = {
     "more_faults": python_slice("the slow tests of faults, scripts and the documentation", 8,
                                 "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2, setup="test"),
     "more_transactions": python_slice("the shop under many faults, locks across nodes, and very many locks", 10,
-                                      "tests/transactions", "-m", "full"),
+                                      "tests/transactions", "-m", "full", "-k", f"not ({LOADS})"),
+    "large_loads": python_slice("bulk loads and tables that do not fit in memory, with kills", 10,
+                                "tests/transactions", "-m", "full", "-k", LOADS, setup="test"),
     "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
                                  "tests/console", "-m", "full"),
     "more_live": python_slice("live views with more seeds, and 30 failovers", 15, "tests/live", "-m", "full",
