@@ -178,7 +178,7 @@ GROUPS = {
     "autopilot": unit_slice("the autopilot on 50 simulated nodes", 5, "release", "autopilot",
                             files="*cluster_test*", DLOG_AUTOPILOT_NODES="50"),
     "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
-                               files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
+                               files="*column_files_test*", DLOG_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_engine": unit_slice("more of SQLite's logic tests, and new keyed statements and graph queries", 3,
                               "release", "engine", files="*sqllogic_test*,*keyed_random_test*,*cypher_random_test*",
                               DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="4"),

@@ -649,7 +649,7 @@ TEST_CASE("column files never show a transaction that the snapshot excludes") {
 }
 
 TEST_CASE("random questions have the same answers with files that are made, cut and damaged") {
-    const std::uint64_t first = number_from_environment("DLOG_COLUMN_SEED", 1);
+    const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
     for (std::uint64_t seed = first; seed < first + number_from_environment("DLOG_COLUMN_SEEDS", 1);
          ++seed) {
         CAPTURE(seed);

@@ -12,6 +12,7 @@ struct MemoryShares {
     /// DuckDB's memory limit, which covers neither the program nor the tails.
     std::size_t duckdb_bytes = 0;
     /// Tails are merged once they exceed this together. They can reach twice as much.
+    /// It also limits the overlays.
     std::size_t tail_bytes = 0;
 };
 
@@ -25,7 +26,8 @@ struct MemoryShares {
         return {.duckdb_bytes = all, .tail_bytes = all / 8};
     const auto all_but = [&](std::size_t bytes) { return all - std::min(all, bytes); };
     const std::size_t duckdb_bytes = std::max(kDuckdbBytesMin, all_but(kProgramBytes + all / 4));
-    // What DuckDB's minimum adds to its share comes out of the tails' share.
+    // DuckDB's minimum comes out of the tails' share, down to a sixteenth. Below 275 MiB the sum
+    // therefore exceeds the limit; memory_limit_test.py checks that the peak at 256 MiB does not.
     const std::size_t tail_bytes = std::max(all / 16, all_but(kProgramBytes + duckdb_bytes) / 2);
     return {.duckdb_bytes = duckdb_bytes, .tail_bytes = tail_bytes};
 }

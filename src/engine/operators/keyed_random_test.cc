@@ -183,7 +183,7 @@ TEST_CASE("random statements leave the rows that their records say, now and at a
     const std::array partition_counts{1, 5, 1, 2, 1, 16};
     const auto first = static_cast<unsigned>(number_from_environment("DLOG_SEED", 1));
     for (unsigned i = 0; i < 2 * number_from_environment("DLOG_ROUNDS", 1); ++i)
-        compare_with_replay(first + i, partition_counts[i % partition_counts.size()]);
+        compare_with_replay(first + i, partition_counts[(first + i - 1) % partition_counts.size()]);
 }
 
 }  // namespace
