@@ -246,4 +246,5 @@ nav:
           - decisions/0082-locks-and-sign-on.md
           - decisions/0083-tenants.md
           - decisions/0084-suspended-sessions.md
+          - decisions/0085-damaged-replicas.md
   - FAQ: faq.md

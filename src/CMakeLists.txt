@@ -8,7 +8,8 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/snapshots/push.cc log/storage/batches.cc
-        log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/partition/tiered_log.cc
+        log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/storage/recovery.cc
+        log/partition/hybrid_clock.cc log/partition/tiered_log.cc
         copies/tiermanager/store_job.cc federation/bft/machine.cc federation/bft/tally.cc
         federation/cometbft/validators.cc federation/member/member.cc system/reactor/net_test.cc)
     list(APPEND DLOG_SEPARATE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/${file})
@@ -268,7 +269,6 @@ dlog_mutant(unmet storage/latest_records.cc "if (is_met) continue;" "if (is_met 
 dlog_mutant(early coordinators/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
 dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))"
     "HybridTime(node == home->config.node_id ? reply->time : 0))")
-dlog_mutant(push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")
 dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")
 dlog_mutant(persisted consensus/raft/group_follower.cc "persisted_ = std::min(persisted_, keep)" "")
 dlog_mutant(unlisted tiermanager/store_job.cc "drop_limit_ = checked" "drop_limit_ = log_->high_watermark()")
@@ -278,22 +278,27 @@ dlog_mutant(stateless partition/tiered_log.cc "return storage::encode_checkpoint
 dlog_mutant(boundary partition/tiered_log.cc "aborted.marker_offset >= request.from" "aborted.first_offset >= request.from")
 dlog_mutant(undecided partition/tiered_log.cc "std::min(state_.last_stable_offset()," "std::min(state_.high_watermark,")
 dlog_mutant(skipped partition/tiered_log.cc ": Error::kRemoteFailed" ": Error::kOffsetOutOfRange")
+dlog_mutant(torn storage/recovery.cc "std::max(out_.integrity, integrity)"
+    "integrity == LogIntegrity::kSuspect ? out_.integrity : integrity")
+dlog_mutant(guessed storage/recovery.cc "is_checkpoint_corrupt_ || !listed_.empty()" "false")
+dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wall_now()")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>
         $<TARGET_OBJECTS:dlog_doctest_main>)
     target_link_libraries(test_consensus_${canary} PRIVATE mutant_${canary} dlog_consensus)
 endforeach()
 
-# dlog_federation_canary(MODULE NAME FILE OLD NEW): the program test_MODULE_NAME, which is test_MODULE with a mutant.
-function(dlog_federation_canary module name)
+# dlog_unit_canary(MODULE NAME FILE OLD NEW): the program test_MODULE_NAME, which is test_MODULE with a mutant.
+function(dlog_unit_canary module name)
     dlog_mutant(${module}_${name} "${ARGV2}" "${ARGV3}" "${ARGV4}")
     add_executable(test_${module}_${name} $<TARGET_OBJECTS:test_${module}> $<TARGET_OBJECTS:dlog_doctest_main>)
     get_target_property(libraries test_${module} LINK_LIBRARIES)
     target_link_libraries(test_${module}_${name} PRIVATE mutant_${module}_${name} ${libraries})
 endfunction()
-dlog_federation_canary(bft lock bft/machine.cc "locked_round_ <= proposal->valid_round" "true")
-dlog_federation_canary(bft restart bft/machine.cc "vote.round == round_) {" "false) {")
-dlog_federation_canary(bft certificate bft/tally.cc "!has_quorum_ && is_quorum_for" "false && is_quorum_for")
-dlog_federation_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power()" "2 * power >= total_power()")
-dlog_federation_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
-dlog_federation_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")
+dlog_unit_canary(bft lock bft/machine.cc "locked_round_ <= proposal->valid_round" "true")
+dlog_unit_canary(bft restart bft/machine.cc "vote.round == round_) {" "false) {")
+dlog_unit_canary(bft certificate bft/tally.cc "!has_quorum_ && is_quorum_for" "false && is_quorum_for")
+dlog_unit_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power()" "2 * power >= total_power()")
+dlog_unit_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
+dlog_unit_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")
+dlog_unit_canary(snapshots push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")

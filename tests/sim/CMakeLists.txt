@@ -26,8 +26,8 @@ sim_program(sim_seeds_tail sim_trusting_storage dlog_strip_debug)
 add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
-foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll push hasty
-        unlisted trimmed stateless boundary undecided skipped)
+foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll hasty
+        unlisted trimmed stateless boundary undecided skipped torn guessed clock)
     sim_program(sim_seeds_${canary} mutant_${canary})
     # Their failures are expected, so nobody reads their stack traces.
     target_link_options(sim_seeds_${canary} PRIVATE $<$<CONFIG:Release>:LINKER:--strip-all>)

@@ -1,11 +1,13 @@
 #include "disk_faults.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "encrypted_hosts.h"
+#include "partition/segment_marker.h"
 #include "record/batch.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
@@ -48,7 +50,88 @@ BatchAt on_page_of(std::uint64_t position, const std::vector<BatchAt>& batches,
     return all;
 }
 
+/// Returns the segment that the marker of the partition in `dir` names.
+std::optional<Offset> marked_segment(sim::Host& host, std::string_view dir) {
+    const std::string_view name = dir.substr(dir.rfind('/') + 1);
+    const std::string_view partition = name.substr(0, name.find('-'));
+    const std::string prefix =
+        "data/last-segments/" + std::string(name.substr(partition.size() + 1));
+    for (const std::string& path : host.disk().image.files_under("data/last-segments")) {
+        if (path.starts_with(prefix) && path.ends_with("-" + std::string(partition))) {
+            return partition::decode_segment_marker(host.disk().contents(path));
+        }
+    }
+    return std::nullopt;
+}
+
+/// Returns a position in a batch, often in one of the last. It is neither the batch's first byte
+/// nor in its leader epoch.
+std::optional<std::uint64_t> position_in_batch(const std::vector<std::uint8_t>& segment,
+                                               Random& random) {
+    const std::vector<BatchAt> batches = batches_of(segment);
+    if (batches.empty()) return std::nullopt;
+    const std::size_t among =
+        random.chance(1, 2) ? batches.size() : std::min<std::size_t>(batches.size(), 8);
+    const BatchAt& batch = batches[batches.size() - 1 - random.below(among)];
+    const std::uint64_t at = 1 + random.below(batch.size_bytes - 1);
+    const bool is_epoch = at >= record::kMagicAt - sizeof(LeaderEpoch) && at < record::kMagicAt;
+    return batch.position + (is_epoch ? record::kMagicAt : at);
+}
+
+void damage_file(sim::Host& host, Random& random, const std::string& path, Offset marked) {
+    sim::Image& image = host.disk().image;
+    const std::vector<std::uint8_t> bytes = host.disk().contents(path);
+    if (bytes.empty()) return;
+    const auto name = storage::parse_segment_file_name(path.substr(path.rfind('/') + 1));
+    const bool is_segment = name && name->kind == storage::FileKind::kLog;
+    const auto position =
+        is_segment ? position_in_batch(bytes, random) : random.below(bytes.size());
+    if (!position) return;
+    const std::uint64_t kind = random.below(3);
+    if (kind == 0 && (!is_segment || name->base_offset <= marked)) {
+        host.log().info("FAULT: a file is lost", {{"file", path}});
+        const bool was_removed = image.remove(path).has_value();
+        DLOG_ASSERT(was_removed, path);
+        image.sync_directory(image.find(port::parent_path(path)).value(), image.sequence());
+    } else if (kind == 1) {
+        host.log().info("FAULT: a file is truncated", {{"file", path}, {"position", *position}});
+        const sim::InodePtr file = image.find(path).value();
+        image.truncate(*file, *position);
+        sim::Image::sync_file(*file, image.sequence());
+    } else {
+        host.log().info("FAULT: a bit flips", {{"file", path}, {"position", *position}});
+        const bool was_flipped =
+            host.disk().flip_bit(path, *position, static_cast<unsigned>(random.below(8)));
+        DLOG_ASSERT(was_flipped, path, *position);
+    }
+}
+
+/// Prefers the files that crash recovery reads.
+void damage_log(sim::Host& host, Random& random, const std::string& dir) {
+    const std::optional<Offset> marked = marked_segment(host, dir);
+    if (!marked) return;
+    const std::vector<std::string> files = host.disk().image.files_under(dir);
+    std::set<std::string> chosen;
+    if (random.chance(1, 2)) {
+        chosen.insert(dir + "/" + storage::segment_file_name(*marked, storage::FileKind::kLog));
+    }
+    if (random.chance(1, 4)) chosen.insert(dir + "/" + std::string(storage::kCheckpointFileName));
+    while (chosen.empty() || random.chance(1, 3)) chosen.insert(files[random.below(files.size())]);
+    if (random.chance(1, 8)) chosen.insert(files.front());
+    for (const std::string& path : chosen) damage_file(host, random, path, *marked);
+}
+
 }  // namespace
+
+void damage_logs(sim::Host& host, Random& random) {
+    std::set<std::string> dirs;
+    for (const std::string& path : host.disk().image.files_under("data/topics")) {
+        dirs.insert(port::parent_path(path));
+    }
+    for (const std::string& dir : dirs) {
+        if (random.chance(1, 2)) damage_log(host, random, dir);
+    }
+}
 
 BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view dir, Rot rot) {
     const std::string checkpoint =

@@ -34,6 +34,10 @@ enum class Rot : std::uint8_t {
 [[nodiscard]] BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view dir,
                                             Rot rot);
 
+/// Flips bits in, truncates or removes a few files of about half of the partitions of `host`, which
+/// is down. It avoids the damage that no node can detect (README.md).
+void damage_logs(sim::Host& host, Random& random);
+
 /// A canary: takes a batch behind the recovery point out of the partition's newest segment, and
 /// moves what follows it to its place and offsets, so that the log looks whole. False when there
 /// are too few batches.

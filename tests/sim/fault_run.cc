@@ -158,6 +158,28 @@ void FaultRun::restart_after(sim::Host& node, Death death) {
     world_.restart(node);
 }
 
+void FaultRun::restart_damaged(sim::Host& victim) {
+    heal();
+    std::vector<sim::Host*> others = stage_.nodes;
+    std::erase(others, &victim);
+    shuffle(others, level_.random);
+    if (level_.random.chance(2, 3)) {
+        isolate(*others.back());
+        world_.run_for(milliseconds(level_.random.between(300, 2000)));
+    }
+    // These have what the victim loses, and return after it.
+    others.resize(level_.random.chance(2, 3) ? others.size() / 2 : 0);
+    const Death death = level_.random.chance(1, 3) ? Death::kPowerLoss : Death::kKill;
+    turn_off(victim, death);
+    for (sim::Host* node : others) turn_off(*node, death);
+    if (death == Death::kPowerLoss) lose_unsynced();
+    damage_logs(victim, level_.random);
+    world_.network().open_all_links();
+    world_.restart(victim);
+    world_.run_for(milliseconds(level_.random.between(0, 4000)));
+    for (sim::Host* node : others) world_.restart(*node);
+}
+
 /// Answers that are on their way still reach the clients; later, if their way is blocked.
 void FaultRun::lose_unsynced() {
     if (!stage_.others.empty()) world_.run_for(kInFlight);
@@ -254,7 +276,9 @@ void FaultRun::depose_in_turn() {
     // truncating.
     if (level_.random.chance(1, 2)) reset_now_and_then(*nodes.front());
     for (sim::Host* node : nodes) {
-        cut_off(*node);
+        isolate(*node);
+        // The disk is in trouble too, so that a part of the log's end is not synced or not written.
+        disturb_disk(*node);
         world_.run_for(milliseconds(level_.random.between(200, 1000)));
         tell(*node, "FAULT: the other nodes hear it again");
         world_.network().open_all_links();
@@ -262,14 +286,12 @@ void FaultRun::depose_in_turn() {
     }
 }
 
-/// The disk is in trouble too, so that a part of the log's end is not synced or not written.
-void FaultRun::cut_off(sim::Host& node) {
+void FaultRun::isolate(sim::Host& node) {
     for (sim::Host* other : stage_.nodes) {
         if (other == &node) continue;
         block(node, *other);
         block(*other, node);
     }
-    disturb_disk(node);
 }
 
 void FaultRun::heal() {

@@ -95,6 +95,8 @@ class FaultRun {
     enum class Death : std::uint8_t { kPowerLoss, kKill };
     void restart_after(sim::Host& node, Death death);
     void heal();
+    /// Restarts `victim` with damaged logs, often when only its vote can elect a lagging replica.
+    void restart_damaged(sim::Host& victim);
 
   private:
     [[nodiscard]] static NodeProgram& program(sim::Host& node) {
@@ -120,7 +122,7 @@ class FaultRun {
     void reset_now_and_then(sim::Host& node);
     void block(sim::Host& from, sim::Host& to);
     void depose_in_turn();
-    void cut_off(sim::Host& node);
+    void isolate(sim::Host& node);
 
     // The end
     void converge();

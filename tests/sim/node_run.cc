@@ -34,6 +34,9 @@ constexpr std::int64_t kFlushMsMax = 2000;
 constexpr std::int64_t kSkewMsMax = 3000;
 /// In parts in a thousand, many times that of real clocks.
 constexpr std::int64_t kDriftMax = 10;
+/// More than the default retention, and less than a jump that a node ignores by itself.
+constexpr std::int64_t kWrongDaysMin = 8;
+constexpr std::int64_t kWrongDaysMax = 14;
 /// More than any flush.ms, with what a slow disk adds.
 constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
 
@@ -157,7 +160,24 @@ class NodeLevel final : public Level {
                 return std::make_unique<BrokerProgram>(host, config, canary, std::move(watchers));
             });
         }
+        Random chooser(options.seed);
+        if (is_cluster() && options.seed % 3 == 2 && !options.is_encrypted) {
+            damaged_ = nodes_[chooser.below(nodes_.size())];
+        }
+        if (is_cluster() && options.seed % 5 == 3 && !times_) {
+            mistimed_ = nodes_[chooser.below(nodes_.size())];
+        }
         return {.nodes = nodes_, .others = {client_host_}};
+    }
+
+    sim::Host* prepare_fault(FaultRun& run) override {
+        if (mistimed_ != nullptr) {
+            const std::int64_t days = random.between(kWrongDaysMin, kWrongDaysMax);
+            mistimed_->log().info("FAULT: the clock is wrong");
+            mistimed_->set_wall_skew(seconds((random.chance(1, 2) ? days : -days) * 86'400));
+        }
+        if (damaged_ != nullptr && random.chance(1, 2)) run.restart_damaged(*damaged_);
+        return nullptr;
     }
 
     void start() override {
@@ -230,7 +250,7 @@ class NodeLevel final : public Level {
 
     std::pair<std::string, LogId> any_partition(sim::Host& node) override {
         // The other replicas have the damaged records only if none of them lost its disk.
-        if (targets_.empty() || has_new_disks_) return {};
+        if (targets_.empty() || has_new_disks_ || damaged_ != nullptr) return {};
         const Target& target = targets_[random.below(targets_.size())];
         // A loss of power may have left one copy of records that were acknowledged from memory.
         if (is_cluster() && history.is_cached(target.log)) return {};
@@ -251,6 +271,7 @@ class NodeLevel final : public Level {
     /// One disk at a time: what was acknowledged is on two nodes at least.
     std::optional<Duration> replace_disk(sim::Host& node) override {
         if (!is_cluster() || has_corruption_ || !random.chance(1, 3)) return std::nullopt;
+        if ((damaged_ != nullptr && damaged_ != &node) || mistimed_ == &node) return std::nullopt;
         Timestamp now = client_host_->ports().clock.wall_now();
         // A clock that jumps may be at its lowest when the node starts.
         now.ms += times_ ? -kSkewMsMax : skews_.at(&node).ms();
@@ -344,6 +365,9 @@ class NodeLevel final : public Level {
     /// Topics with replication.mode=record, and the only node on which their files are damaged.
     std::set<std::string> spread_topics_;
     sim::Host* corrupt_spread_ = nullptr;
+    /// In some runs, the only node whose files are damaged, and one whose clock stays wrong.
+    sim::Host* damaged_ = nullptr;
+    sim::Host* mistimed_ = nullptr;
     std::vector<sim::Host*> nodes_;
     std::map<sim::Host*, Duration> skews_;  ///< of their clocks from the clients'
     sim::Host* client_host_ = nullptr;

@@ -237,8 +237,8 @@ constexpr std::string_view kUsage =
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
-    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|push|hasty|"
-    "unlisted|trimmed|stateless|boundary|undecided|skipped]\n";
+    "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|hasty|"
+    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -270,7 +270,6 @@ constexpr NamedCanary kCanaries[] = {
     {"unmet", Canary::kNone, true},
     {"early", Canary::kNone, true},
     {"poll", Canary::kNone, true},
-    {"push", Canary::kNone, true},
     {"hasty", Canary::kNone, true},
     {"unlisted", Canary::kNone, true},
     {"trimmed", Canary::kNone, true},
@@ -278,6 +277,9 @@ constexpr NamedCanary kCanaries[] = {
     {"boundary", Canary::kNone, true},
     {"undecided", Canary::kNone, true},
     {"skipped", Canary::kNone, true},
+    {"torn", Canary::kNone, true},
+    {"guessed", Canary::kNone, true},
+    {"clock", Canary::kNone, true},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {

@@ -95,7 +95,8 @@ def other_seeds() -> Outcome:
 def other_canaries() -> Outcome:
     raft = programs.in_parallel(programs.raft_canary, ("terms", "fence", "quorum"))
     federation = programs.in_parallel(programs.federation_canary, FEDERATION_CANARIES)
-    return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), raft + federation)
+    units = raft + federation + programs.snapshot_canary()
+    return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), units)
 
 
 def new_seeds() -> Outcome:

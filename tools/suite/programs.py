@@ -240,13 +240,14 @@ def canary(name: str) -> Outcome:
     program = BUILD / "release/src/sim_seeds"
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
-              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "push", "hasty"],
+              "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "hasty",
+                          "torn", "guessed", "clock"],
               "tiers": ["unlisted", "trimmed", "stateless", "boundary", "undecided", "skipped"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
-    first, stride = (1, 4) if name in ("early", "poll", "push", "hasty") else (0, 1)
-    # About one seed in 600 catches "push". If a change of timing loses seed 1065, try others that leave 1 modulo 4.
-    first = 1065 if name == "push" else first
+    first, stride = (1, 4) if name in ("early", "poll", "hasty") else (0, 1)
+    # Every third seed damages logs, and every fifth has a wrong clock.
+    first, stride = {"torn": (2, 3), "guessed": (2, 3), "clock": (3, 5)}.get(name, (first, stride))
     words = ["--seeds", first, 100, "--stride", stride, "--level", level, "--canary", name, "--expect-failure"]
     code, output = execute([program, *words, "--jobs", WORKERS], 600)
     if code == 0 and "the canary was caught" in output:
@@ -274,6 +275,11 @@ def federation_canary(name: str) -> Outcome:
     """A planted bug in a federation's consensus must violate a property that its simulations check."""
     command = [BUILD / f"release/src/test_{name}", "--test-case=simulation*,*restored*", "--abort-after=1"]
     return unit_canary(f"the federation's canary '{name}'", command, "violates")
+
+
+def snapshot_canary() -> Outcome:
+    command = [BUILD / "release/src/test_snapshots_push", "--test-case=*lagging clock*"]
+    return unit_canary("the canary 'push'", command, "violates")
 
 
 def canaries() -> list[str]:

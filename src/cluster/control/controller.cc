@@ -217,13 +217,17 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         }
         voters = metadata::first_controllers(nodes);
     }
-    auto replica = co_await cluster->at(node::kControllerCore)
-                       .replicas()
-                       .open(std::move(key), metadata_log_config(core_.config),
-                             {.voters = consensus::make_configuration(voters),
-                              .refills_among = consensus::make_configuration(voters, voters.size()),
-                              .rescue = {.id = consensus::raft::RecoveryId(rescue.id),
-                                         .survivor = rescue.survivor}});
+    const replicas::GroupStart start{
+        .voters = consensus::make_configuration(voters),
+        .refills_among = consensus::make_configuration(voters, voters.size()),
+        .rescue = {.id = consensus::raft::RecoveryId(rescue.id), .survivor = rescue.survivor}};
+    replicas::Replicas& all = cluster->at(node::kControllerCore).replicas();
+    auto replica = co_await all.open(key, metadata_log_config(core_.config), start);
+    while (replica == std::unexpected(partition::Error::kDamaged) &&
+           co_await core_.stopping.pause_for(core_.ports.clock, kReadAgain)) {
+        core_.ports.log.info("waiting for a controller to replace the damaged metadata log");
+        replica = co_await all.open(key, metadata_log_config(core_.config), start);
+    }
     if (!replica) co_return failed(replica.error());
     log_ = (*replica)->partition();
     update_learners(core_, **replica);
@@ -458,7 +462,7 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     const std::int64_t snapshot_max = snapshot_bytes_max(core_.config);
     const Outcome could_decide = check_leadership();
     const auto log_bytes = could_decide ? static_cast<std::int64_t>(log_->status().size_bytes) : 0;
-    const Timestamp now = clock.wall_now();
+    const Timestamp now = core_.shard.wall_now();
     const Offset decided_at = folded_;
     std::expected<Buffer, Rejection> batch;
     const auto prepare = [&](const metadata::State& known) {
@@ -623,7 +627,7 @@ metadata::BrokerRules Controller::broker_rules() const {
             .at_start = core_.config.settings,
             .settings = node::broker_settings(),
             .is_clustered = core_.shared.cluster != nullptr,
-            .now = core_.ports.clock.wall_now()};
+            .now = core_.shard.wall_now()};
 }
 
 port::Task<metadata::AlterConfigsReply> Controller::change(metadata::AlterConfigs request) {

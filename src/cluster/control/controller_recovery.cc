@@ -21,7 +21,9 @@
 #include "port/spawn.h"
 #include "record/batch.h"
 #include "record/reader.h"
+#include "replicas/group_journal.h"
 #include "replicas/partition_owner.h"
+#include "replicas/replica_log.h"
 
 namespace dlog::control {
 
@@ -101,7 +103,7 @@ Task<RecoveryResult<void>> fold_metadata(partition::PartitionPtr log, metadata::
     co_return {};
 }
 
-Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
+Task<void> survey_topic(replicas::ReplicaLogs logs, const metadata::State* state,
                         metadata::TopicPtr topic, DirectorySurvey* survey) {
     const metadata::TopicConfig config = metadata::effective_topic_config(
         topic->configs, state->broker_configs(metadata::kEveryNode));
@@ -113,22 +115,25 @@ Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
             .replicas = metadata::recovery_candidates(topic->partitions[i])};
         if (std::ranges::find(line.replicas, survey->node) != line.replicas.end()) {
             const PartitionId number(line.number);
-            const auto log = co_await shard->open(
+            const auto log = co_await replicas::open_replica_log(
+                logs,
                 {.topic = topic->catalog.first_name, .topic_id = topic->id, .partition = number},
-                node::log_config_of(config), kNoEpoch);
+                node::log_config_of(config));
             if (log) line.end = (*log)->log_end_offset();
-            co_await shard->close(topic->id, number);
+            co_await logs.shard.close(topic->id, number);
         }
         survey->partitions.push_back(std::move(line));
     }
 }
 
-Task<RecoveryResult<void>> survey_logs(partition::Shard* shard, DirectorySurvey* survey) {
+Task<RecoveryResult<void>> survey_logs(replicas::ReplicaLogs logs, DirectorySurvey* survey) {
     const std::string unreadable = "This node's copy of the cluster metadata is unusable: ";
-    const auto log = co_await shard->open({.topic = std::string(metadata::kMetadataTopicName),
-                                           .topic_id = replicas::kMetadataGroup.topic,
-                                           .partition = PartitionId(0)},
-                                          {}, kNoEpoch);
+    const auto log =
+        co_await replicas::open_replica_log(logs,
+                                            {.topic = std::string(metadata::kMetadataTopicName),
+                                             .topic_id = replicas::kMetadataGroup.topic,
+                                             .partition = PartitionId(0)},
+                                            {});
     if (!log) co_return unexpected(unreadable + std::string(error_name(log.error())) + ".");
     metadata::LogReplayer fold;
     if (const auto folded = co_await fold_metadata(*log, &fold); !folded) {
@@ -139,7 +144,7 @@ Task<RecoveryResult<void>> survey_logs(partition::Shard* shard, DirectorySurvey*
     survey->metadata_epoch = (*log)->epoch_of(survey->metadata_end - 1);
     for (const auto& [id, node] : state.nodes()) survey->nodes.push_back(id);
     for (const auto& [name, topic] : state.topics()) {
-        co_await survey_topic(shard, &state, topic, survey);
+        co_await survey_topic(logs, &state, topic, survey);
     }
     co_return {};
 }
@@ -154,8 +159,14 @@ Task<RecoveryResult<DirectorySurvey>> survey_dir(port::Ports ports, std::string 
     DLOG_CO_TRY_ASSIGN(const auto clocks, co_await partition::read_clocks(&ports.disk, data_dir));
     partition::Shard shard(ports, {.data_dir = data_dir});
     shard.hybrid_clock().restore(clocks);
-    const RecoveryResult<void> surveyed = co_await survey_logs(&shard, &survey);
+    DLOG_CO_TRY_ASSIGN(auto journals,
+                       co_await replicas::open_group_journals(
+                           ports, data_dir, 1, [](const auto&) { return CoreId{0}; }));
+    replicas::GroupJournal journal(ports, shard.flusher(), std::move(journals.front()));
+    const RecoveryResult<void> surveyed =
+        co_await survey_logs({ports, shard, journal, survey.node}, &survey);
     co_await shard.stop();
+    co_await journal.stop();
     // The task that resumed this coroutine still holds a partition, which must not outlive the
     // shard.
     co_await port::yield(ports.spawn);

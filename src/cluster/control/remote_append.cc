@@ -36,7 +36,7 @@ Task<ErrorCode> append_to_own(node::Core& owner, AppendCall call, Buffer batch, 
     if (!log->leadership().accepts_appends) co_return ErrorCode::kNotLeaderOrFollower;
     const auto checked = record::validate_for_produce(batch.view(), {}, owner.scratch.decompressor);
     if (!checked) co_return node::error_code_of(checked.error());
-    const auto admitted = log->append(std::move(batch), owner.ports.clock.wall_now());
+    const auto admitted = log->append(std::move(batch), owner.shard.wall_now());
     if (!admitted) co_return node::error_code_of(admitted.error());
     const auto committed = co_await log->committed(*admitted, deadline);
     co_return committed ? ErrorCode::kNone : node::error_code_of(committed.error());

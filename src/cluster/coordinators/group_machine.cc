@@ -29,17 +29,15 @@ std::expected<void, std::string> GroupMachine::replay(const record::BatchHeader&
 
 coordination::Effects GroupMachine::begin() {
     const SnapshotTopics topics(*core_.view);
-    return coordinator_.begin({.instant = core_.ports.clock.now(),
-                               .wall = core_.ports.clock.wall_now(),
-                               .topics = topics});
+    return coordinator_.begin(
+        {.instant = core_.ports.clock.now(), .wall = core_.shard.wall_now(), .topics = topics});
 }
 
 coordination::Effects GroupMachine::step(const Input& input) {
     const SnapshotTopics topics(*core_.view);
-    return coordinator_.step({.instant = core_.ports.clock.now(),
-                              .wall = core_.ports.clock.wall_now(),
-                              .topics = topics},
-                             input);
+    return coordinator_.step(
+        {.instant = core_.ports.clock.now(), .wall = core_.shard.wall_now(), .topics = topics},
+        input);
 }
 
 coordination::Effects GroupMachine::topics_changed(

@@ -69,7 +69,7 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
         {.topic = one->topic, .partition = one->partition, .producer = one->marker.producer_id},
         one->marker.producer_epoch);
     if (topic->topic->name == kOffsetsTopicName) co_return co_await end_offsets(owner, one);
-    const Timestamp now = owner->ports.clock.wall_now();
+    const Timestamp now = owner->shard.wall_now();
     const record::EndMarker& marker = one->marker;
     const auto admitted =
         log->append(record::build_end_marker(marker, now), now, nullptr, marker.commit_time);

@@ -126,7 +126,7 @@ void TransactionMachine::written(Effects effects) {
 }
 
 coordination::transaction::Now TransactionMachine::now() const {
-    return {.instant = core_.ports.clock.now(), .wall = core_.ports.clock.wall_now()};
+    return {.instant = core_.ports.clock.now(), .wall = core_.shard.wall_now()};
 }
 
 }  // namespace dlog::coordinators

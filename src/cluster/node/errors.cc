@@ -16,6 +16,7 @@ ErrorCode error_code_of(partition::Error error) {
         case Error::kStorageFull:
         case Error::kOutOfReach:
         case Error::kFilesMissing:
+        case Error::kDamaged:
         case Error::kRemoteFailed:
         case Error::kReplaced:  // Handled inside the partition.
         case Error::kStorageFailed:

@@ -80,26 +80,17 @@ raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart&
     return state;
 }
 
-/// Returns true if the last segment is missing. It may have had records beyond its checkpoint.
-bool lacks_last_segment(const Partition& partition) {
-    return std::ranges::any_of(partition.damages(), [&](const storage::Corruption& corruption) {
-        return corruption.reason == storage::CorruptionReason::kMissingFile &&
-               corruption.next_offset == partition.log_end_offset();
-    });
-}
-
-/// Returns the group's journaled state, adjusted for log files missing from `partition`: a replica
-/// that lost its last segment cannot vote until it has caught up.
-raft::GroupState state_with_files(raft::GroupState state, const Partition& partition, NodeId self) {
-    if (lacks_last_segment(partition) && has_other_voters(state, self)) state.is_newcomer = true;
-    const bool lacks_start =
-        partition.log_end_offset() == Offset{0} && state.epochs.front().start > Offset{0};
-    if (state.is_newcomer && lacks_start) {
-        state.epochs = {{.term = kNoEpoch,
-                         .start = Offset{0},
-                         .configuration = state.epochs.back().configuration}};
-    }
-    return state;
+/// Prepares the state of a replica whose log may have lost its end.
+void suspect(const GroupServices& services, const partition::PartitionKey& key,
+             raft::GroupState& state) {
+    // The replica may have acknowledged epochs that are dropped with the records before them.
+    const LeaderEpoch last = state.epochs.back().term;
+    if (state.ballot.term < last) state.ballot = {.term = last, .vote = {}};
+    if (state.is_newcomer || !has_other_voters(state, services.self)) return;
+    services.ports.log.warn(
+        "a replica may have lost acknowledged records: until it has caught up, its vote counts "
+        "only if all replicas respond",
+        {{"topic", key.topic}, {"partition", key.partition}});
 }
 
 const raft::Append* as_append(const raft::Message& message) {
@@ -146,7 +137,9 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     const bool is_new = known == nullptr;
     const bool is_alone = start.voters.nodes() == std::vector{services.self};
     if (known != nullptr) {
-        state = state_with_files(*known, *partition, services.self);
+        state = *known;
+        DLOG_ASSERT(state.integrity != LogIntegrity::kDamaged, id.partition);
+        if (state.integrity == LogIntegrity::kSuspect) suspect(services, partition->key(), state);
     } else {
         DLOG_CO_TRY_ASSIGN(const auto epochs, co_await epochs_in_files(&services.ports, partition));
         state = first_state(epochs, start, services.self);
@@ -186,7 +179,6 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     const raft::LogPosition committed = history->first_position_at(
         std::max(partition->log_start_offset(), partition->first_offset()));
     const bool is_refilling = services.refilling_since && !is_alone;
-    const bool answers_from_memory = partition->config().write_caching;
     auto replica = std::make_shared<Replica>(
         services, std::move(partition),
         raft::Recovered{.ballot = state.ballot,
@@ -199,7 +191,7 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
                                                       : consensus::Configuration(),
                         .is_newcomer = state.is_newcomer,
                         .spreads_records = start.spreads_records,
-                        .answered_from_memory = answers_from_memory,
+                        .is_suspect = state.integrity == LogIntegrity::kSuspect,
                         .rescue = state.rescue});
     replica->partition_->join(*replica);
     replica->update_partition();
@@ -354,7 +346,12 @@ Task<void> Replica::propose(std::shared_ptr<Replica> self) {
 
 void Replica::stored() {
     if (closing_.is_raised()) return;
-    const raft::LogPosition position = applied_to(partition_->stored_offset());
+    // A power loss leaves no trace of unsynced records, so the journal must already warn the next
+    // process when the first of them is acknowledged.
+    acks_unsynced_ = acks_unsynced_ || partition_->stored_offset() > partition_->synced_offset();
+    update_integrity();
+    const raft::LogPosition position =
+        applied_to(is_noted_suspect_ ? partition_->stored_offset() : partition_->synced_offset());
     const Offset synced = synced_by(services_.self);
     if (position == stored_ && synced == told_synced_) return;
     stored_ = position;
@@ -467,6 +464,7 @@ void Replica::update_partition() {
     partition_->set_leadership(leadership);
     if (is_news) services_.listener.leadership_changed(partition_);
     follow_start();
+    update_integrity();
 }
 
 void Replica::set_alarm() {
@@ -476,6 +474,38 @@ void Replica::set_alarm() {
         services_.ports.clock.disarm(alarm_);
     }
     if (deadline != kNever) services_.ports.clock.arm(alarm_, deadline);
+}
+
+void Replica::update_integrity() {
+    if (is_noted_suspect_ == may_lose_records() || std::exchange(is_noting_, true)) return;
+    services_.ports.spawn.spawn(persist_integrity(shared_from_this()));
+}
+
+Task<void> Replica::persist_integrity(std::shared_ptr<Replica> self) {
+    const port::Gate::Hold hold = self->work_.enter();
+    while (!self->closing_.is_raised()) {
+        const bool is_suspect = self->may_lose_records();
+        self->is_noted_suspect_ = false;
+        const auto noted = co_await self->services_.journal.note(raft::IntegrityNote{
+            .group = self->id_,
+            .integrity = is_suspect ? LogIntegrity::kSuspect : LogIntegrity::kIntact});
+        self->is_noted_suspect_ = noted && is_suspect;
+        if (noted && is_suspect == self->may_lose_records()) break;
+        if (!noted)
+            (void)co_await self->closing_.pause_for(self->services_.ports.clock, kDiskRetry);
+    }
+    self->is_noting_ = false;
+    self->stored();
+}
+
+Task<void> Replica::note_clean_close() {
+    DLOG_ASSERT(closing_.is_raised() && partition_->is_closed());
+    const bool is_intact =
+        !group_.is_suspect() && group_.persisted().end <= partition_->synced_offset();
+    if (!is_intact || services_.journal.find(id_)->integrity != LogIntegrity::kSuspect) co_return;
+    // After a failure the log stays suspect, which is safe.
+    (void)co_await services_.journal.note(
+        raft::IntegrityNote{.group = id_, .integrity = LogIntegrity::kIntact});
 }
 
 Task<void> Replica::persist_ballot(std::shared_ptr<Replica> self, raft::Ballot ballot) {
@@ -661,6 +691,9 @@ Task<bool> Replica::make(raft::WriteLog write, Entries entries) {
         partition::HybridClock& clock = partition_->commit_times().clock();
         const auto stored = co_await clock.cover({.ceiling = clock.bound()});
         if (!stored || life != life_ || closing_.is_raised()) co_return false;
+        // A power loss would drop the new configuration with the unsynced records before it.
+        const auto synced = co_await partition_->sync();
+        if (!synced || life != life_ || closing_.is_raised()) co_return false;
     }
     if (is_journal_ahead_ || !write.epochs.empty()) {
         const auto noted = co_await services_.journal.note(
@@ -710,12 +743,11 @@ Task<bool> Replica::restart_empty(raft::Install install) {
     const raft::Epoch epoch{.term = install.start.term,
                             .start = install.start.end,
                             .configuration = install.configuration};
-    const auto noted = co_await services_.journal.note(
-        raft::GroupNote{.group = id_,
-                        .state = {.ballot = group_.ballot(),
-                                  .epochs = {epoch},
-                                  .is_newcomer = services_.journal.find(id_)->is_newcomer,
-                                  .rescue = group_.rescue()}});
+    raft::GroupState state = *services_.journal.find(id_);
+    state.ballot = group_.ballot();
+    state.epochs = {epoch};
+    const auto noted =
+        co_await services_.journal.note(raft::GroupNote{.group = id_, .state = std::move(state)});
     if (!noted || life != life_ || closing_.is_raised()) co_return false;
     is_journal_ahead_ = false;
     applied_ = raft::History(epoch);

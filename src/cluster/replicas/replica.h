@@ -17,7 +17,6 @@
 #include "consensus/raft/group.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/unclean_recovery.h"
-#include "partition/byte_rate.h"
 #include "partition/consensus.h"
 #include "partition/partition.h"
 #include "port/clock.h"
@@ -26,6 +25,7 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/run.h"
+#include "replicas/group_services.h"
 #include "replicas/term_times.h"
 
 namespace dlog::replicas {
@@ -33,42 +33,6 @@ namespace dlog::replicas {
 [[nodiscard]] inline consensus::raft::GroupId group_id_of(const partition::PartitionKey& key) {
     return {.topic = key.topic_id, .partition = key.partition};
 }
-
-class GroupJournal;
-
-/// Sends a group's messages to other nodes. Messages may be lost, but are never reordered.
-class Outbox {
-  public:
-    virtual ~Outbox() = default;
-    /// Sends `records` with the message and never blocks. A message that cannot be sent is dropped,
-    /// which `Replica::link_reset` reports.
-    virtual void send(NodeId to, const consensus::raft::GroupId& group,
-                      consensus::raft::Message message, std::vector<Buffer> records) = 0;
-};
-
-/// Shared by the replicas of one core. Must outlive them.
-struct GroupServices {
-    const port::Ports& ports;
-    NodeId self;
-    consensus::raft::GroupOptions options;
-    /// Until this time, a lease that the previous process granted to a leader may still be valid.
-    Instant silent_until;
-    /// Until this time, replicas give other candidates a head start in elections (see
-    /// raft::Recovered).
-    Instant yields_until;
-    Outbox& outbox;
-    const consensus::raft::Peers& peers;
-    GroupJournal& journal;
-    partition::LeadershipListener& listener;
-    /// Set while this node rebuilds its replicas on a new disk: the start counter of this process.
-    /// It exceeds every earlier leader epoch of a single-replica group.
-    std::optional<LeaderEpoch> refilling_since = {};
-    /// Throttles replication to out-of-sync followers. Null means no limit.
-    partition::ByteRate* catch_up = nullptr;
-    /// The node's data directory. Logs that an unclean recovery replaces are moved to a
-    /// subdirectory of it.
-    std::string data_dir = {};
-};
 
 /// Whether the latest configuration in the journal has a voter other than `self`.
 [[nodiscard]] bool has_other_voters(const consensus::raft::GroupState& state, NodeId self);
@@ -163,6 +127,9 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// Leader only: false if a provisional cut at `time` may have had fewer batches than one now.
     [[nodiscard]] bool repeats_provisional_cut(HybridTime time);
 
+    /// After `drain` and a clean close of the partition: tells the next process that the log has
+    /// every acknowledged record, if it has.
+    [[nodiscard]] port::Task<void> note_clean_close();
     /// Notifies the other voters that this replica lost records that it had acknowledged. The
     /// leader then probes for the end of its log.
     void announce_rebuild();
@@ -208,6 +175,9 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void set_alarm();
     static port::Task<void> propose(std::shared_ptr<Replica> self);
 
+    [[nodiscard]] bool may_lose_records() const { return group_.is_suspect() || acks_unsynced_; }
+    void update_integrity();
+    static port::Task<void> persist_integrity(std::shared_ptr<Replica> self);
     static port::Task<void> persist_ballot(std::shared_ptr<Replica> self,
                                            consensus::raft::Ballot ballot);
     /// Records to send to a follower.
@@ -292,6 +262,11 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     Offset expected_;
     TermTimes times_;
     bool is_granting_ = false;
+    /// Set once write.caching has left a record unsynced, until the replica closes.
+    bool acks_unsynced_ = false;
+    /// True while the journal durably says that the log is suspect.
+    bool is_noted_suspect_ = false;
+    bool is_noting_ = false;
     /// Incremented to invalidate the log changes that are in progress.
     std::uint64_t life_ = 0;
 };

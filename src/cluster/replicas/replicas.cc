@@ -8,7 +8,9 @@
 #include "base/result.h"
 #include "partition/shard.h"
 #include "port/disk.h"
+#include "port/spawn.h"
 #include "replicas/group_journal.h"
+#include "replicas/replica_log.h"
 
 namespace dlog::replicas {
 
@@ -24,6 +26,22 @@ namespace {
 /// The maximum number of unopened groups whose latest message is kept.
 constexpr std::size_t kEarlyMax = 100'000;
 
+LeaderEpoch latest_term(const raft::GroupState& state) {
+    return std::max(state.ballot.term, state.epochs.back().term);
+}
+
+/// Returns the state of a replica whose log has been removed. It has no vote until it has copied
+/// the log, because the configurations in that log are outdated.
+raft::GroupState without_log(raft::GroupState state) {
+    if (state.ballot.term < latest_term(state))
+        state.ballot = {.term = latest_term(state), .vote = {}};
+    state.epochs = {
+        {.term = kNoEpoch, .start = Offset{0}, .configuration = state.epochs.back().configuration}};
+    state.is_newcomer = true;
+    state.integrity = LogIntegrity::kSuspect;
+    return state;
+}
+
 }  // namespace
 
 Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig config,
@@ -31,7 +49,11 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     const raft::GroupId group{.topic = key.topic_id, .partition = key.partition};
     DLOG_ASSERT(!replicas_.contains(group));
     PartitionPtr partition = shard_.find(key.topic_id, key.partition);
-    if (partition == nullptr) {
+    if (partition == nullptr && !is_damaged(group, start.rescue.id)) {
+        DLOG_CO_TRY_ASSIGN(partition, co_await open_log(key, config));
+    }
+    if (is_damaged(group, start.rescue.id)) {
+        DLOG_CO_TRY(co_await discard_damaged(key));
         DLOG_CO_TRY_ASSIGN(partition, co_await open_log(std::move(key), config));
     }
     const raft::GroupState* const known = services_.journal.find(group);
@@ -48,23 +70,59 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
 }
 
 Task<Result<PartitionPtr>> Replicas::open_log(PartitionKey key, storage::LogConfig config) {
-    auto opened = co_await shard_.open(key, config, kNoEpoch);
+    return open_replica_log({services_.ports, shard_, services_.journal, services_.self},
+                            std::move(key), config);
+}
+
+bool Replicas::is_damaged(const raft::GroupId& group, raft::RecoveryId rescue) const {
+    const raft::GroupState* const state = services_.journal.find(group);
+    return state != nullptr && state->integrity == LogIntegrity::kDamaged &&
+           state->rescue == rescue;
+}
+
+/// Keeps the files until another replica leads, because an unclean recovery may need them.
+Task<Result<void>> Replicas::discard_damaged(PartitionKey key) {
     const raft::GroupId group = group_id_of(key);
-    const raft::GroupState* const known = services_.journal.find(group);
-    const bool is_recoverable = !opened && opened.error() == Error::kFilesMissing &&
-                                known != nullptr && has_other_voters(*known, services_.self);
-    if (!is_recoverable) co_return opened;
-    // Write the journal first. A replica that votes without its records could help elect a leader
-    // that also lacks them.
-    raft::GroupState state = *known;
-    state.is_newcomer = true;
-    const auto noted =
-        co_await services_.journal.note(raft::GroupNote{.group = group, .state = std::move(state)});
-    if (!noted) co_return unexpected(Error::kStorageFailed);
-    DLOG_CO_TRY(co_await shard_.release_files(key));
-    services_.ports.log.warn("a replica's files are missing; copying them from the leader",
+    co_await shard_.close(group.topic, group.partition);
+    if (!replaceable_.contains(group)) co_return unexpected(Error::kDamaged);
+    // The journal must durably say that the log is damaged for as long as a part of it exists.
+    const raft::IntegrityNote damaged{.group = group, .integrity = LogIntegrity::kDamaged};
+    if (!co_await services_.journal.note(damaged)) co_return unexpected(Error::kStorageFailed);
+    DLOG_CO_TRY(co_await shard_.remove_dir(key));
+    port::Disk& disk = services_.ports.disk;
+    std::vector<std::string> parents{
+        port::parent_path(partition::partition_dir(services_.data_dir, key))};
+    const auto synced = co_await disk.sync({}, std::move(parents));
+    if (!synced && synced.error() != port::DiskError::kNotFound)
+        co_return unexpected(Error::kStorageFailed);
+    replaceable_.erase(group);
+    services_.ports.log.warn("deleted a replica's damaged log; copying it from the leader",
                              {{"topic", key.topic}, {"partition", key.partition}});
-    co_return co_await shard_.open(std::move(key), config, kNoEpoch);
+    const auto noted = co_await services_.journal.note(
+        raft::GroupNote{.group = group, .state = without_log(*services_.journal.find(group))});
+    if (!noted) co_return unexpected(Error::kStorageFailed);
+    co_return {};
+}
+
+/// A damaged replica stays closed, so that nothing is derived from its log. It abstains from
+/// elections, and waits for a leader whose term shows that it knows all committed records.
+void Replicas::answer_for_damaged(NodeId from, const raft::GroupId& group,
+                                  const raft::Message& message) {
+    const LeaderEpoch term = latest_term(*services_.journal.find(group));
+    const raft::RecoveryId rescue = raft::rescue_of(message);
+    if (const auto* request = std::get_if<raft::VoteRequest>(&message)) {
+        raft::VoteReply reply = raft::abstention(*request, term);
+        reply.rescue = rescue;
+        return services_.outbox.send(from, group, reply, {});
+    }
+    if (!std::holds_alternative<raft::Append>(message) &&
+        !std::holds_alternative<raft::Install>(message))
+        return;
+    if (std::visit([](const auto& one) { return one.term; }, message) >= term) {
+        replaceable_.insert(group);
+    } else {
+        services_.outbox.send(from, group, raft::AppendReply{.term = term, .rescue = rescue}, {});
+    }
 }
 
 bool Replicas::are_refilling() const {
@@ -89,6 +147,7 @@ Task<void> Replicas::close(raft::GroupId group) {
 /// Deletes the group's Raft journal state. Call it only after the log is deleted, because a log
 /// must never exist without that state.
 Task<Result<void>> Replicas::forget_votes(raft::GroupId group) {
+    replaceable_.erase(group);
     if (services_.journal.find(group) == nullptr) co_return {};
     const auto noted = co_await services_.journal.note(raft::RemovedNote{.group = group});
     if (!noted) co_return unexpected(Error::kStorageFailed);
@@ -102,8 +161,15 @@ Task<Result<void>> Replicas::remove(raft::GroupId group) {
 }
 
 Task<void> Replicas::leave(raft::GroupId group) {
+    const ReplicaPtr replica = find(group);
     co_await close(group);
-    co_await shard_.close(group.topic, group.partition);
+    co_await (replica ? close_log(replica) : shard_.close(group.topic, group.partition));
+}
+
+Task<void> Replicas::close_log(ReplicaPtr replica, port::Gate::Hold /*hold*/) {
+    const PartitionKey& key = replica->partition()->key();
+    co_await shard_.close(key.topic_id, key.partition);
+    co_await replica->note_clean_close();
 }
 
 Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string dir, std::string aside) {
@@ -112,15 +178,8 @@ Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string dir, std:
     co_await leave(group);
     // Write the journal before removing the log. A replica that votes without its log could help
     // elect a leader that lacks the same records.
-    const raft::Epoch before_all{.term = kNoEpoch,
-                                 .start = Offset{0},
-                                 .configuration = replica->group().history().configuration()};
     const auto noted = co_await services_.journal.note(
-        raft::GroupNote{.group = group,
-                        .state = {.ballot = replica->group().ballot(),
-                                  .epochs = {before_all},
-                                  .is_newcomer = true,
-                                  .rescue = replica->group().rescue()}});
+        raft::GroupNote{.group = group, .state = without_log(*services_.journal.find(group))});
     if (!noted) co_return unexpected(Error::kStorageFailed);
     co_return co_await move_dir(key, std::move(dir), std::move(aside));
 }
@@ -151,14 +210,23 @@ Task<Result<void>> Replicas::forget(PartitionKey key) {
 Task<void> Replicas::stop() {
     for (const ReplicaPtr& replica : all()) replica->close();
     for (const ReplicaPtr& replica : all()) co_await replica->drain();
-    replicas_.clear();
+    // These logs must be synced before the journal may trust them again. Close them concurrently,
+    // so that the syncs are batched.
+    port::Gate closing;
+    for (const auto& [group, replica] : std::exchange(replicas_, {})) {
+        if (services_.journal.find(group)->integrity != LogIntegrity::kSuspect) continue;
+        services_.ports.spawn.spawn(close_log(replica, closing.enter()));
+    }
+    while (closing.held() > 0) co_await closing.left().wait();
 }
 
 void Replicas::received(NodeId from, const raft::GroupId& group, raft::Message message,
                         Buffer records) {
     if (const ReplicaPtr replica = find(group)) {
-        replica->received(from, std::move(message), std::move(records));
-    } else if (const auto* reply = std::get_if<raft::AppendReply>(&message)) {
+        return replica->received(from, std::move(message), std::move(records));
+    }
+    if (is_damaged(group, raft::rescue_of(message))) answer_for_damaged(from, group, message);
+    if (const auto* reply = std::get_if<raft::AppendReply>(&message)) {
         // The sender still considers this node the leader of a group that is not open here.
         services_.outbox.send(from, group,
                               raft::Resigned{.term = reply->term, .rescue = reply->rescue}, {});

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +41,7 @@ class Replicas {
     Replicas& operator=(const Replicas&) = delete;
 
     /// Opens the partition and starts participating in its group. May be retried after an error.
+    /// A damaged log fails with kDamaged until a leader has sent a message, and is then deleted.
     [[nodiscard]] port::Task<partition::Result<ReplicaPtr>> open(partition::PartitionKey key,
                                                                  storage::LogConfig config,
                                                                  GroupStart start);
@@ -90,10 +92,15 @@ class Replicas {
   private:
     [[nodiscard]] port::Task<void> close(consensus::raft::GroupId group);
     [[nodiscard]] port::Task<partition::Result<void>> forget_votes(consensus::raft::GroupId group);
-    /// Opens the partition's log. If its files have been deleted and the group has other voters,
-    /// the replica loses its vote until it has copied them from the leader.
+    [[nodiscard]] port::Task<void> close_log(ReplicaPtr replica, port::Gate::Hold hold = {});
     [[nodiscard]] port::Task<partition::Result<partition::PartitionPtr>> open_log(
         partition::PartitionKey key, storage::LogConfig config);
+    /// True if the log must be replaced by a leader's. An unclean recovery overrules that.
+    [[nodiscard]] bool is_damaged(const consensus::raft::GroupId& group,
+                                  consensus::raft::RecoveryId rescue) const;
+    [[nodiscard]] port::Task<partition::Result<void>> discard_damaged(partition::PartitionKey key);
+    void answer_for_damaged(NodeId from, const consensus::raft::GroupId& group,
+                            const consensus::raft::Message& message);
     /// Moves the directory of a closed partition, or deletes it if `aside` already exists.
     [[nodiscard]] port::Task<partition::Result<void>> move_dir(partition::PartitionKey key,
                                                                std::string dir, std::string aside);
@@ -104,6 +111,8 @@ class Replicas {
     GroupServices& services_;
     std::map<consensus::raft::GroupId, ReplicaPtr> replicas_;
     std::map<consensus::raft::GroupId, std::pair<NodeId, consensus::raft::Message>> early_;
+    /// The groups with a damaged log that are known to have a leader.
+    std::set<consensus::raft::GroupId> replaceable_;
     RecoveryLosses losses_;
 };
 

@@ -39,13 +39,17 @@ std::string lost_dir(const std::string& data_dir, const PartitionKey& key, raft:
         data_dir + "/lost/" + hex(static_cast<std::uint64_t>(name.value), 8), key);
 }
 
+/// Returns a history of `end` records, which is less up to date than any that a leader wrote.
+raft::History history_without_terms(const raft::GroupState& state, Offset end) {
+    raft::History history(
+        {.term = kNoEpoch, .start = Offset{0}, .configuration = state.epochs.back().configuration});
+    history.extend(end);
+    return history;
+}
+
 /// A crash after the log was moved aside leaves an empty log and a journal with extra epochs.
 std::optional<raft::History> history_of(const raft::GroupState& state, const Partition& partition) {
-    if (partition.log_end_offset() == Offset{0}) {
-        return raft::History({.term = kNoEpoch,
-                              .start = Offset{0},
-                              .configuration = state.epochs.back().configuration});
-    }
+    if (partition.log_end_offset() == Offset{0}) return history_without_terms(state, Offset{0});
     auto history =
         raft::recover_history(state, partition.first_offset(), partition.log_end_offset());
     return history ? std::optional(*std::move(history)) : std::nullopt;
@@ -124,12 +128,17 @@ Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
     // If the partition is open but has no replica, opening the replica failed.
     const bool is_closed = shard_.find(key.topic_id, key.partition) == nullptr;
     if (services_.journal.find(group) == nullptr || !is_closed) co_return std::nullopt;
-    const raft::GroupState state = *services_.journal.find(group);
-    const auto partition = co_await shard_.open(std::move(key), config, kNoEpoch);
+    const auto partition = co_await open_log(std::move(key), config);
     if (!partition) co_return std::nullopt;
+    const raft::GroupState state = *services_.journal.find(group);
     std::optional<raft::ReplicaReport> report;
-    if (const auto history = history_of(state, **partition)) {
+    if (auto history = history_of(state, **partition)) {
+        // The others would adopt a damaged log's guessed start, so any of theirs is a better
+        // choice.
+        if (state.integrity == LogIntegrity::kDamaged)
+            history = history_without_terms(state, history->end().end);
         report = raft::report_of(services_.self, state, *history);
+        report->term = std::max(report->term, state.epochs.back().term);
         report->open_transaction = first_open_transaction(**partition);
     }
     co_await shard_.close(group.topic, group.partition);
@@ -143,11 +152,13 @@ Task<Result<ReplicaPtr>> Replicas::open_after_recovery(PartitionPtr partition, G
     const Offset end = partition->log_end_offset();
     const storage::LogConfig config = partition->config();
     auto history = history_of(state, *partition);
-    if (!history) co_return unexpected(Error::kCorrupt);
+    if (!history && services_.self == start.rescue.survivor) co_return unexpected(Error::kCorrupt);
+    if (!history) history = history_without_terms(state, end);
     // A compacted log cannot be kept: the surviving replica compacted without waiting for this one,
     // and may have dropped tombstones.
+    const bool may_keep_log = !config.compacts && state.integrity != LogIntegrity::kDamaged;
     const raft::Adopter adopter{
-        .self = services_.self, .voters = start.voters, .may_keep_log = !config.compacts};
+        .self = services_.self, .voters = start.voters, .may_keep_log = may_keep_log};
     raft::Adoption adoption = raft::adopt(start.rescue, state, *std::move(history), adopter);
     const bool moves_log = !adoption.keeps_log && end > Offset{0};
     const std::string aside = lost_dir(services_.data_dir, key, state.rescue, start.rescue.id);

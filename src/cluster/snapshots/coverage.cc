@@ -37,7 +37,7 @@ bool has_polled_quorums(std::span<const consensus::raft::Epoch> epochs, Offset c
         std::erase_if(polled, [&](NodeId node) {
             return std::ranges::find(unpolled_nodes, node.value) != unpolled_nodes.end();
         });
-        if (consensus::tally(epochs[i].configuration, polled, {}) != consensus::Verdict::kWon) {
+        if (!consensus::is_election_quorum(epochs[i].configuration, polled)) {
             return false;
         }
     }

@@ -126,6 +126,23 @@ TEST_CASE("a cut passes an open transaction, and repeats after its commit") {
           before.cuts.at(0).excluded);
 }
 
+TEST_CASE("a transaction commits after a snapshot that passed it, even on a lagging clock") {
+    CutCluster cluster;
+    std::string id = "open";
+    while (cluster.coordinator_of(id) == cluster.leader) id += '+';
+    const Identity open = cluster.begin(id);
+    cluster.write("a");
+    const HybridTime ahead = cluster.cut(cluster.leader).value().snapshot.time + seconds(30).ns;
+    cluster.core(cluster.leader)->shard.hybrid_clock().observe(ahead);
+    const Cuts before = cluster.cut(cluster.leader).value();
+    REQUIRE(before.cuts.at(0).excluded.size() == 1);
+    cluster.commit(id, open);
+    cluster.world.run_for(seconds(1));
+    CHECK_MESSAGE(cluster.cut(cluster.leader, before.snapshot).value().cuts.at(0).excluded ==
+                      before.cuts.at(0).excluded,
+                  "the commit violates the snapshot");
+}
+
 TEST_CASE("a new leader finds the coordinator, and a dead node delays no snapshot") {
     CutCluster cluster;
     (void)cluster.begin("open");

@@ -141,7 +141,7 @@ Task<objects::Result<std::string>> register_node(node::Core* core, objects::Stor
     if (!*own) {
         // The time also puts this version after a write of an earlier process that arrives late.
         const std::int64_t next = std::min(newest.sequence, INT64_MAX - 1) + 1;
-        *own = {{}, std::max(next, core->ports.clock.wall_now().ms), core->ports.entropy.next()};
+        *own = {{}, std::max(next, core->shard.wall_now().ms), core->ports.entropy.next()};
     }
     if (std::erase(versions, **own) == 0) {
         DLOG_CO_TRY(co_await store->put(tier::manifest_name(prefix, **own), Buffer()));
@@ -168,7 +168,7 @@ Task<Result<void>> SegmentLists::sweep() {
     DLOG_CO_TRY(from_store(co_await check_no_conflict(store_, cluster_id)));
     const std::string prefix = purges_prefix(cluster_id);
     DLOG_CO_TRY_ASSIGN(const auto purges, from_store(co_await store_->list(prefix)));
-    const std::int64_t newest_ms = core_.ports.clock.wall_now().ms - settings().orphan_age.ms();
+    const std::int64_t newest_ms = core_.shard.expiry_now().ms - settings().orphan_age.ms();
     for (const objects::Entry& note : purges) {
         const std::string_view folder = folder_of(note.name);
         const auto purge = tier::parse_manifest_name(folder, note.name);

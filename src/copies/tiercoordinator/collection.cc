@@ -207,7 +207,7 @@ Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
     const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
     DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
     DLOG_CO_TRY(co_await check_history(list, list->start, listed));
-    tier::PartitionManifest manifest{.written = core_.ports.clock.wall_now(), .list = *list};
+    tier::PartitionManifest manifest{.written = core_.shard.wall_now(), .list = *list};
     manifest.list.unlisted.clear();
     manifest.list.table = {};
     const tier::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
@@ -246,7 +246,7 @@ Task<Result<void>> SegmentLists::write_topic_manifest(TopicId topic, tier::Claim
         manifest->written = newest.manifest->written;
         if (manifest == newest.manifest) co_return {};
     }
-    manifest->written = core_.ports.clock.wall_now();
+    manifest->written = core_.shard.wall_now();
     // The time also puts this version after an earlier write that failed and may still arrive.
     const std::int64_t last = listed.empty() ? 0 : std::min(listed.front().sequence, INT64_MAX - 1);
     const tier::ManifestVersion version{claim, std::max(last + 1, manifest->written.ms),
@@ -316,7 +316,7 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     if (!current->is_retired() || current->sequence != list->sequence) co_return {};
     DLOG_CO_TRY(co_await remove(std::move(names)));
     DLOG_CO_TRY(
-        from_store(co_await note_purge(store_, owner, list->claim, core_.ports.clock.wall_now())));
+        from_store(co_await note_purge(store_, owner, list->claim, core_.shard.wall_now())));
     if (list->state == tier::ListState::kDeleted) {
         for (const std::string& prefix : prefixes) {
             DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefix)));
@@ -348,7 +348,7 @@ Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is
         }
         DLOG_CO_TRY_ASSIGN(list, co_await write_manifest(list));
     }
-    const Timestamp now = core_.ports.clock.wall_now();
+    const Timestamp now = core_.shard.expiry_now();
     const auto is_due = [now](Timestamp time) { return time != kNoTimestamp && time <= now; };
     Deleted count;
     std::int64_t collected = 0;
@@ -399,7 +399,7 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
     DLOG_CO_TRY_ASSIGN(const ListPtr list, co_await get(key));
     if (list->state != tier::ListState::kActive || list->needs_manifest()) co_return 0;
     DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
-    const std::int64_t newest_ms = core_.ports.clock.wall_now().ms - settings().orphan_age.ms();
+    const std::int64_t newest_ms = core_.shard.expiry_now().ms - settings().orphan_age.ms();
     const std::set<std::string> pages = pages_in_use(owner, *list);
     std::vector<std::string> orphans;
     std::optional<tier::SegmentId> of_later_claim;

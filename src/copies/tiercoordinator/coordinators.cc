@@ -138,7 +138,7 @@ ListCoordinator::Effects ListCoordinator::step(const Input& input) {
     const auto list = tier::apply(
         decoded_list(before.view()).value(), *request,
         {.cluster_id = core_.view->state().cluster_id(),
-         .now = core_.ports.clock.wall_now(),
+         .now = core_.shard.wall_now(),
          .delete_delay = settings ? settings->delete_delay : node::TierSettings().delete_delay,
          .metadata_recoveries = core_.shared.dir.meta.rescue.count});
     if (!list) return {.replies = {{ticket, unexpected(list.error())}}};
@@ -156,7 +156,7 @@ ListCoordinator::Effects ListCoordinator::step(const Input& input) {
 }
 
 std::vector<Coordinators::Due> Coordinators::due(const node::Core& core) const {
-    const Timestamp now = core.ports.clock.wall_now();
+    const Timestamp now = core.shard.expiry_now();
     std::vector<Due> all_due;
     for (const auto& [partition, shard] : all()) {
         if (shard->serving() == nullptr) continue;

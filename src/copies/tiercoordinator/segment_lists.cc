@@ -238,7 +238,7 @@ Task<Result<ListPtr>> SegmentLists::write_pages(tier::ListRequest request, Entri
         const auto share = left.first(std::min(left.size(), page_entries));
         left = left.subspan(share.size());
         tier::ListPage page{.claim = request.claim,
-                            .created = core_.ports.clock.wall_now(),
+                            .created = core_.shard.wall_now(),
                             .random = core_.ports.entropy.next()};
         const Buffer contents = Buffer::copy_of(as_bytes(tier::encode_page(share, page)));
         const std::string name = tier::page_object_name(owner_of(request.key), page);

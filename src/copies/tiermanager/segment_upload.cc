@@ -96,7 +96,7 @@ class SegmentUpload {
             if (page->start < end && from >= end) latest = page->find(end - 1)->latest;
             builder_.add_commit_page(*std::move(page), end);
         }
-        last_append_ = context_.core.ports.clock.wall_now();
+        last_append_ = context_.core.shard.wall_now();
         if (latest > HybridTime{})
             last_append_.ms = std::min(last_append_.ms, Duration{latest.value}.ms() + 1);
         co_return Result<void>();

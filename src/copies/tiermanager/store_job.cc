@@ -380,7 +380,7 @@ TieredPartition::Step TieredPartition::upload_range(
     const tier::SegmentId id{.owner = context_.lists.owner_of(key()),
                              .start = from,
                              .claim = claim().id,
-                             .created = ports.clock.wall_now(),
+                             .created = context_.core.shard.wall_now(),
                              .random = ports.entropy.next()};
     auto segment = co_await upload_segment(
         &context_, log_,

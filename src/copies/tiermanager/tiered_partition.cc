@@ -83,7 +83,7 @@ tier::LocalLog TieredPartition::local() const {
             .segments = log_->tier().segments(),
             .log_start = log_->log_start_offset(),
             .local_start = log_->local_log_start_offset(),
-            .now = context_.core.ports.clock.wall_now()};
+            .now = context_.core.shard.expiry_now()};
 }
 
 tier::PartitionKey TieredPartition::key() const {

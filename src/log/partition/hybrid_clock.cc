@@ -36,6 +36,8 @@ constexpr Duration kClockOffsetLifetime = milliseconds(100);
 constexpr Duration kWatchGapMax{20'000};
 constexpr Duration kWatchMax = milliseconds(20);
 constexpr Duration kPeerClockWait = seconds(10);
+/// A wall clock this close to the median is preferred, which lags by the heartbeats' latency.
+constexpr Duration kWallClockSlack = seconds(1);
 constexpr Duration kWallClockErrorMax = seconds(60);
 /// Wall clocks are clamped to the year 2223, which leaves room below kHybridTimeMax.
 constexpr std::int64_t kWallMsMax = 8'000'000'000'000;
@@ -118,21 +120,37 @@ HybridTime HybridClock::physical() {
     if (now >= offset_expiry_) {
         std::vector<Duration> offsets = peers_ ? peers_() : std::vector<Duration>();
         if (offsets.empty() && now < awaits_peers_until_) return {};
+        // A node that has heard no peer must notice the first one at once: it may then lead.
+        const bool is_alone = offsets.empty() && awaits_peers_until_ != Instant{};
         offsets.push_back(offsets.empty() ? exact_wall_offset(ports_.clock, offset_)
                                           : least_wall_offset(ports_.clock));
-        offset_ = jumps_.filter(now, storage::median_clock_offset(std::move(offsets)), last_);
-        offset_expiry_ = now + kClockOffsetLifetime;
+        median_ = storage::median_clock_offset(offsets);
+        offset_ = jumps_.filter(now, median_, last_);
+        // Of two middle clocks the earlier is the safer one to expire data by. But it is wrong if
+        // it is far behind timestamps that exist already.
+        const bool is_behind = now.ns + median_.ns < last_.value - kWallClockErrorMax.ns;
+        if (is_behind && offsets.size() % 2 == 0) {
+            offsets.push_back(Duration{INT64_MAX});
+            median_ = storage::median_clock_offset(std::move(offsets));
+        }
+        offset_expiry_ = is_alone ? now : now + kClockOffsetLifetime;
     }
     return HybridTime(
         std::clamp<std::int64_t>(now.ns + offset_.ns, 0, milliseconds(kWallMsMax).ns));
 }
 
-Timestamp HybridClock::wall_now() {
+Timestamp HybridClock::wall_at(Duration offset) const {
     const Timestamp local = ports_.clock.wall_now();
-    const Timestamp trusted{Duration{physical().value}.ms()};
-    const bool is_ahead =
-        trusted.ms > 0 && local.ms - trusted.ms > storage::ClockJumpFilter::kJumpMax.ms();
-    return is_ahead ? trusted : local;
+    const Timestamp agreed{Duration{ports_.clock.now().ns + offset.ns}.ms()};
+    return std::abs(local.ms - agreed.ms) > kWallClockSlack.ms() ? agreed : local;
+}
+
+Timestamp HybridClock::wall_now() {
+    return physical() == HybridTime{} ? ports_.clock.wall_now() : wall_at(median_);
+}
+
+Timestamp HybridClock::expiry_now() {
+    return physical() == HybridTime{} ? ports_.clock.wall_now() : wall_at(offset_);
 }
 
 void HybridClock::check_wall_clock() {

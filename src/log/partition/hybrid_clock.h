@@ -56,9 +56,10 @@ class HybridClock {
     /// Returns the cluster's wall clock time, without implausible jumps. It is 0 while a starting
     /// node has not heard any peer's wall clock.
     [[nodiscard]] HybridTime physical();
-    /// Returns the local wall clock, or physical time if that is implausibly far behind it.
-    /// Retention and compaction use it, so that a wrong clock deletes nothing.
+    /// Returns the median of the nodes' wall clocks, or the local one while no peer has been heard.
     [[nodiscard]] Timestamp wall_now();
+    /// Like `wall_now`, but without implausible jumps. Use it to decide that data has expired.
+    [[nodiscard]] Timestamp expiry_now();
     /// True if the local wall clock was far from this clock at the last `housekeep`.
     [[nodiscard]] bool is_wall_clock_wrong() const { return is_wall_clock_wrong_; }
 
@@ -111,6 +112,7 @@ class HybridClock {
     [[nodiscard]] port::Task<void> stop();
 
   private:
+    [[nodiscard]] Timestamp wall_at(Duration offset) const;
     void check_wall_clock();
     [[nodiscard]] HybridTime earliest_unsaved() const;
     [[nodiscard]] bool contains(const storage::ClockWindow& needed) const;
@@ -134,6 +136,8 @@ class HybridClock {
     PeerOffsets peers_;
     /// Until this time, the local wall clock alone is not trusted.
     Instant awaits_peers_until_;
+    /// The median wall clock, and physical time, minus the monotonic clock.
+    Duration median_;
     Duration offset_;
     Instant offset_expiry_{INT64_MIN};
     storage::ClockJumpFilter jumps_;

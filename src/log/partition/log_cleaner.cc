@@ -107,7 +107,7 @@ Task<double> LogCleaner::urgency() {
     if (log_.swapping()) co_return kSwapping;
     if (!state_.config().compacts) co_return 0;
     const PartitionState::Work work = state_.begin_work();
-    const Timestamp now = times_.clock().wall_now();
+    const Timestamp now = times_.clock().expiry_now();
     if (auto rolled = log_.roll_for_compaction(now)) {
         std::vector<storage::WriteStep> steps;
         steps.emplace_back(*std::move(rolled));
@@ -172,7 +172,7 @@ Task<bool> LogCleaner::clean_once() {
     if (!state_.config().compacts) co_return false;
 
     const Offset end = co_await history_start();
-    const Timestamp now = times_.clock().wall_now();
+    const Timestamp now = times_.clock().expiry_now();
     const storage::Cleanable cleanable = find_cleanable(now, end);
     if (cleanable.is_empty()) co_return false;
     const auto sealed = committed_segments().first(cleanable.segment_count);

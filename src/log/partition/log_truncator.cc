@@ -127,7 +127,7 @@ Task<Result<storage::Truncation>> LogTruncator::find_cut(Offset end) {
             if (decoded) checkpoint = *std::move(decoded);
         }
         storage::TruncationScan scan(log_.segments(), checkpoint ? &*checkpoint : nullptr, end,
-                                     state_.config(), services_.ports.clock.wall_now());
+                                     state_.config(), services_.hybrid_clock.wall_now());
         while (const auto need = scan.need()) {
             const auto bytes =
                 co_await state_.dir.read_segment(need->segment, need->position, need->size_bytes);

@@ -162,6 +162,18 @@ void LogWriter::start_syncing() {
     services_.ports.spawn.spawn(sync_loop());
 }
 
+Task<Result<void>> LogWriter::sync_to(Offset end) {
+    const PartitionState::Work work = state_.begin_work();
+    const std::uint64_t generation = log_.generation();
+    while (log_.persisted_offset() < end) {
+        start_syncing();
+        co_await state_.progress.wait();
+        if (state_.is_closed) co_return unexpected(Error::kClosed);
+        if (generation != log_.generation()) co_return unexpected(Error::kStorageFailed);
+    }
+    co_return {};
+}
+
 Task<void> LogWriter::sync_loop() {
     const PartitionState::Work work = state_.begin_work();
     while (true) {
@@ -200,6 +212,8 @@ Task<void> LogWriter::sync_loop() {
         if (state_.config().write_caching) break;
     }
     is_syncing_ = false;
+    // A waiter that needs more than this sync covered could not start the next one until now.
+    if (state_.config().write_caching) state_.progress.notify_all();
 }
 
 Task<void> LogWriter::sync_later() {

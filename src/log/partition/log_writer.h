@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/ids.h"
+#include "partition/partition_types.h"
 #include "partition/segment_marker.h"
 #include "port/disk.h"
 #include "port/task.h"
@@ -27,6 +28,8 @@ class LogWriter {
     void start_writing();
     void start_syncing();
     void start_checkpoint();
+    /// Waits until the log is durable up to `end`. Fails if it is rolled back or closed meanwhile.
+    [[nodiscard]] port::Task<Result<void>> sync_to(Offset end);
 
     /// Checkpoints the current log state, after any checkpoint in progress. `is_clean` marks a
     /// clean shutdown: the log ends at this checkpoint.

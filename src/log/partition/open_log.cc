@@ -32,13 +32,21 @@ Error cannot_open(ShardServices& services, const PartitionDirectory& dir, DiskEr
     return error == DiskError::kNoSpace ? Error::kStorageFull : Error::kStorageFailed;
 }
 
-Error files_missing(ShardServices& services, const PartitionDirectory& dir,
-                    const SegmentMarker& marker, Offset segment) {
-    services.ports.log.error(
-        "a partition's last segment is missing: without another replica, put the files back, or "
-        "delete the marker to accept the loss",
-        {{"file", dir.file_path(segment, storage::FileKind::kLog)}, {"marker", marker.path()}});
-    return Error::kFilesMissing;
+/// Handles a log that ends before the `segment` that its marker names.
+Task<Result<void>> accept_missing(ShardServices& services, const PartitionDirectory& dir,
+                                  SegmentMarker* marker, Offset segment, DamageHandler on_damage) {
+    if (!on_damage) {
+        services.ports.log.error(
+            "a partition's last segment is missing: put the files back, or delete the marker to "
+            "accept the loss",
+            {{"file", dir.file_path(segment, storage::FileKind::kLog)},
+             {"marker", marker->path()}});
+        co_return unexpected(Error::kFilesMissing);
+    }
+    if (!co_await on_damage(LogIntegrity::kDamaged)) co_return unexpected(Error::kStorageFailed);
+    const auto removed = co_await marker->remove();
+    if (!removed) co_return unexpected(cannot_open(services, dir, removed.error()));
+    co_return {};
 }
 
 void report(ShardServices& services, const PartitionDirectory& dir,
@@ -128,14 +136,17 @@ Task<port::DiskResult<void>> repair(PartitionDirectory* dir, SegmentMarker* mark
 
 Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
                                                      PartitionDirectory& dir, SegmentMarker marker,
-                                                     storage::LogConfig config) {
+                                                     storage::LogConfig config,
+                                                     DamageHandler on_damage) {
     auto names = co_await dir.names();
     if (!names) co_return unexpected(cannot_open(services, dir, names.error()));
-    const auto marked = co_await marker.read();
+    auto marked = co_await marker.read();
     if (!marked) co_return unexpected(cannot_open(services, dir, marked.error()));
     const std::uint64_t seed = services.ports.entropy.next();
     if (!names->has_value()) {
-        if (*marked) co_return unexpected(files_missing(services, dir, marker, **marked));
+        if (*marked) {
+            DLOG_CO_TRY(co_await accept_missing(services, dir, &marker, **marked, on_damage));
+        }
         co_return std::make_unique<storage::Log>(config, storage::empty_image(),
                                                  storage::SegmentIndex(Offset{0}), false, seed);
     }
@@ -150,7 +161,7 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
         if (!names) co_return unexpected(cannot_open(services, dir, names.error()));
     }
 
-    storage::RecoveryInput input{.config = config, .now = services.ports.clock.wall_now()};
+    storage::RecoveryInput input{.config = config, .now = services.hybrid_clock.wall_now()};
     if (checkpoint->has_value()) input.checkpoint = (*checkpoint)->view();
     input.names = **std::move(names);
     port::DiskResult<Buffer> tiered;
@@ -170,7 +181,10 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     if (*marked && recovered.image.segments.back().end_offset <= **marked &&
         std::ranges::count(input.names,
                            storage::segment_file_name(**marked, storage::FileKind::kLog)) == 0) {
-        co_return unexpected(files_missing(services, dir, marker, **marked));
+        DLOG_CO_TRY(co_await accept_missing(services, dir, &marker, **marked, on_damage));
+        marked->reset();
+    } else if (on_damage && recovered.integrity != LogIntegrity::kIntact) {
+        if (!co_await on_damage(recovered.integrity)) co_return unexpected(Error::kStorageFailed);
     }
     const auto repaired = co_await repair(&dir, &marker, *marked, &recovered);
     if (!repaired) co_return unexpected(cannot_open(services, dir, repaired.error()));

@@ -123,6 +123,8 @@ std::string_view error_name(Error error) {
                    "topic, write to NAME.out";
         case Error::kFilesMissing:
             return "its directory or its last segment is missing";
+        case Error::kDamaged:
+            return "its log is damaged, and is rebuilt once another replica leads";
         case Error::kReplaced:
             return "the segment was rewritten";
         case Error::kRemoteFailed:
@@ -370,7 +372,7 @@ Result<Admitted> Partition::append_run(std::span<record::RunBatch> batches) {
         return unexpected(Error::kOffsetOutOfRange);
     }
     const Offset base = log_.log_end_offset();
-    const Timestamp now = services_.ports.clock.wall_now();
+    const Timestamp now = services_.hybrid_clock.wall_now();
     parts_->keys.forget();
     for (record::RunBatch& batch : batches) {
         record::set_leader_epoch(batch.bytes.mutable_view(), state_.leadership.epoch);
@@ -400,7 +402,7 @@ Result<Admitted> Partition::append_replicated(const Buffer& batch) {
     if (state_.is_closed) return unexpected(Error::kClosed);
     if (parts_->cutter.is_cutting()) return unexpected(Error::kStorageFailed);
     const std::size_t held_before = log_.tail_bytes_held();
-    const auto appended = log_.append_replicated(batch, services_.ports.clock.wall_now());
+    const auto appended = log_.append_replicated(batch, services_.hybrid_clock.wall_now());
     if (!appended) return unexpected(Error::kCorrupt);
     const auto header = record::read_batch_header(batch.view());
     if (header->is_placeholder()) parts_->reader.note_outline(appended->next_offset);
@@ -525,6 +527,11 @@ void Partition::set_leadership(const Leadership& leadership) {
 
 Offset Partition::synced_offset() const {
     return log_.persisted_offset();
+}
+
+Task<Result<void>> Partition::sync() {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    co_return co_await parts_->writer.sync_to(log_.log_end_offset());
 }
 
 Offset Partition::first_offset() const {

@@ -215,6 +215,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] Offset stored_offset() const { return state_.stored_offset(); }
     /// Returns the offset up to which the log is durable, even under write.caching.
     [[nodiscard]] Offset synced_offset() const;
+    /// Waits until the whole log is durable. Fails if a write or a sync fails.
+    [[nodiscard]] port::Task<Result<void>> sync();
     /// Returns the first segment's base offset. Unlike the log start, it is always a batch
     /// boundary.
     [[nodiscard]] Offset first_offset() const;

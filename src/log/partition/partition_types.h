@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,9 +12,11 @@
 
 #include "base/hybrid_time.h"
 #include "base/ids.h"
+#include "base/log_integrity.h"
 #include "base/time.h"
 #include "port/disk.h"
 #include "port/net.h"
+#include "port/task.h"
 #include "storage/aborted_transactions.h"
 
 namespace dlog::partition {
@@ -37,6 +40,7 @@ enum class Error : std::uint8_t {
     kOutOfReach,    ///< No replica with the records is reachable, or a repair is pending.
     kReadOnly,      ///< A produce to a mirror topic, or a mirror append to another topic.
     kFilesMissing,  ///< The last segment or the whole directory has been deleted.
+    kDamaged,       ///< The replica's log cannot be trusted, and no leader is known to copy.
     kReplaced,      ///< Internal: compaction replaced the segment, so plan the read again.
     kRemoteFailed,  ///< The records are only in tiered storage, which cannot be read now.
 };
@@ -46,6 +50,10 @@ enum class Error : std::uint8_t {
 
 template <class T>
 using Result = std::expected<T, Error>;
+
+/// Persists crash recovery's finding that a replicated log is not intact. Returns false if it
+/// cannot, and the log then stays unchanged and closed.
+using DamageHandler = std::function<port::Task<bool>(LogIntegrity)>;
 
 /// Identifies a partition and determines its directory.
 struct PartitionKey {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/result.h"
 #include "partition/log_writer.h"
 #include "partition/partition.h"
 #include "partition/partition_state.h"
@@ -24,7 +25,7 @@ Task<void> LogRetention::apply() {
     if (state_.is_closed) co_return;
     const PartitionState::Work work = state_.begin_work();
     co_await writer_.wait_for_write_gap();
-    const Timestamp now = services_.hybrid_clock.wall_now();
+    const Timestamp now = services_.hybrid_clock.expiry_now();
     (void)log_.expire_producers(now);
     storage::Retired retired;
     if (state_.owner.tier().is_managed() || log_.has_remote_range()) {
@@ -89,13 +90,7 @@ Task<Result<Offset>> LogRetention::delete_records(std::optional<Offset> before) 
     }
     // Under write.caching, committed records may be unsynced, but the log must be durable up to its
     // start offset.
-    const std::uint64_t generation = log_.generation();
-    while (log_.persisted_offset() < start) {
-        writer_.start_syncing();
-        co_await state_.progress.wait();
-        if (state_.is_closed) co_return unexpected(Error::kClosed);
-        if (generation != log_.generation()) co_return unexpected(Error::kStorageFailed);
-    }
+    DLOG_CO_TRY(co_await writer_.sync_to(start));
     co_await writer_.wait_for_write_gap();
     const storage::Retired retired = log_.delete_before(start);
     state_.notify_readers();

@@ -96,9 +96,11 @@ class Shard {
     /// Opens the partition and runs crash recovery. A partition without a directory is empty, and
     /// its first append creates the directory. New records get leader epoch `epoch`. A failed open
     /// is retried until it succeeds or the partition is removed. With kNoEpoch, there is no leader
-    /// until a Consensus sets one, and the caller must retry.
+    /// until a Consensus sets one, and the caller must retry. If other replicas can make up for
+    /// lost records, pass `on_damage`.
     [[nodiscard]] port::Task<Result<PartitionPtr>> open(PartitionKey key, storage::LogConfig config,
-                                                        LeaderEpoch epoch);
+                                                        LeaderEpoch epoch,
+                                                        DamageHandler on_damage = {});
     /// Returns nullptr if the partition is not open on this core.
     [[nodiscard]] PartitionPtr find(TopicId topic, PartitionId partition) const;
     /// Configures a partition that is open, or that waits to be opened.
@@ -126,6 +128,10 @@ class Shard {
     /// Lets other components of the core share the group commit. Valid for the shard's lifetime.
     [[nodiscard]] Flusher& flusher();
     [[nodiscard]] HybridClock& hybrid_clock();
+    /// See `HybridClock`. Unlike the system clock, these stay right while a minority of the nodes'
+    /// clocks is wrong. Use them for all times that are stored or compared with stored ones.
+    [[nodiscard]] Timestamp wall_now() const;
+    [[nodiscard]] Timestamp expiry_now() const;
 
   private:
     struct Key {
@@ -154,7 +160,8 @@ class Shard {
     };
     [[nodiscard]] port::Task<Result<PartitionPtr>> try_open(PartitionKey key,
                                                             storage::LogConfig config,
-                                                            LeaderEpoch epoch);
+                                                            LeaderEpoch epoch,
+                                                            DamageHandler on_damage = {});
     [[nodiscard]] port::Task<void> reopen(Key id);
     [[nodiscard]] std::vector<Closed>::iterator find_offline(const Key& id);
     std::unique_ptr<ShardServices> services_;

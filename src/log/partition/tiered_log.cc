@@ -82,7 +82,8 @@ std::optional<Buffer> encode_install(const PartitionState& state, storage::LogIm
     const port::Ports& ports = state.services.ports;
     const std::vector<LogField> fields{{"folder", state.dir.path()},
                                        {"producers", image.producers.size()}};
-    const std::int64_t idle_ms = ports.clock.wall_now().ms - kProducerRetryTime.ms();
+    const std::int64_t idle_ms =
+        state.services.hybrid_clock.wall_now().ms - kProducerRetryTime.ms();
     std::erase_if(image.producers, [idle_ms](const auto& one) {
         return !one.second.has_open_transaction() && one.second.last_timestamp.ms <= idle_ms;
     });

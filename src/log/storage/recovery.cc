@@ -22,7 +22,7 @@ bool is_known_name(std::string_view name) {
 std::string_view recovery_note_text(RecoveryNote::Kind kind) {
     switch (kind) {
         case RecoveryNote::Kind::kTornTail:
-            return "truncated a torn write that was never acknowledged";
+            return "truncated a torn write at the end of a log";
         case RecoveryNote::Kind::kCorruption:
             return "part of a segment is corrupt and cannot be read";
         case RecoveryNote::Kind::kMissingSegment:
@@ -71,8 +71,8 @@ Recovery::Recovery(const RecoveryInput& input) : config_(input.config), now_(inp
         return;
     }
     begin_from_names();
-    // Replicas adopt the highest log start, so a guess that is too high would delete the remote
-    // records. The other replicas and the remote segment list correct one that is too low.
+    // A guess that is too high would delete the remote records. The remote segment list corrects
+    // one that is too low.
     if (std::ranges::count(input.names, kTieredFileName) > 0) {
         out_.image.remote_end = std::exchange(out_.image.log_start_offset, Offset{0});
         restore_remote_state(input.tiered);
@@ -120,6 +120,10 @@ void Recovery::add_note(RecoveryNote::Kind kind, Offset segment, std::uint64_t p
     out_.needs_checkpoint = true;
 }
 
+void Recovery::distrust(LogIntegrity integrity) {
+    out_.integrity = std::max(out_.integrity, integrity);
+}
+
 bool Recovery::is_listed(Offset base) const {
     return std::ranges::binary_search(listed_, base);
 }
@@ -142,6 +146,7 @@ void Recovery::set_aside_from(Offset base) {
     for (auto at = std::ranges::lower_bound(listed_, base); at != listed_.end(); ++at) {
         add_note(RecoveryNote::Kind::kSetAside, *at, 0, 0, CorruptionReason::kBadOffset);
         out_.repairs.push_back(SetAsideSegment{*at});
+        distrust(LogIntegrity::kSuspect);
     }
 }
 
@@ -197,6 +202,7 @@ void Recovery::check_names_against_checkpoint() {
 /// The active segment's file is missing or ends before the recovery point. Its records become a
 /// gap, and the log continues in another segment.
 void Recovery::lose_active(CorruptionReason reason) {
+    distrust(LogIntegrity::kDamaged);
     active().record_count = kNotCounted;
     const Segment lost = active();
     scanner_.reset();
@@ -258,6 +264,7 @@ void Recovery::end_of_tail_segment() {
                  first_corruption_->reason);
         out_.notes.back().has_intact_after = has_intact_after_corruption_;
         out_.repairs.push_back(TruncateSegment{base, position});
+        distrust(LogIntegrity::kSuspect);
         return set_aside_from(base + 1);
     }
     const Offset end = active().end_offset;
@@ -271,6 +278,7 @@ void Recovery::end_of_tail_segment() {
 
 void Recovery::begin_from_names() {
     out_.needs_checkpoint = true;
+    if (is_checkpoint_corrupt_ || !listed_.empty()) distrust(LogIntegrity::kDamaged);
     if (listed_.empty()) {
         out_.image = empty_image();
         return;

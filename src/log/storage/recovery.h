@@ -7,9 +7,11 @@
 ///    leftover segments before the log start.
 /// 3. Scan from the recovery point, checking CRCs and offsets, and replay each batch into that
 ///    state. Continue with the next segment if it starts where this one ends.
-/// 4. The first invalid batch is a torn write: truncate there and rename later segments to .aside.
+/// 4. Truncate at the first invalid batch, and rename later segments to .aside. It is usually a
+///    torn write, but may be a corrupt batch that was acknowledged, so the log is suspect.
 /// 5. Without a valid checkpoint, acknowledged data cannot be told from a torn write. Scan all
-///    segments instead, and truncate only after the last intact batch of the last segment.
+///    segments instead, and truncate only after the last intact batch of the last segment. The
+///    log start is then a guess, so the log is damaged.
 /// 6. Return the repairs. The driver applies them, then rewrites and syncs the scanned bytes before
 ///    the log is used.
 ///
@@ -31,6 +33,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/log_integrity.h"
 #include "base/time.h"
 #include "storage/aborted_transactions.h"
 #include "storage/checkpoint.h"
@@ -95,6 +98,8 @@ struct RecoveredLog {
     bool needs_checkpoint = false;
     /// An I/O error hides the log end, so the log must not be used.
     bool must_stay_offline = false;
+    /// Gaps between known offsets do not count: they are in `damages`, and are repaired in place.
+    LogIntegrity integrity = LogIntegrity::kIntact;
     std::vector<Corruption> damages;  ///< for Log::verified().note_corruption
     std::vector<RecoveryNote> notes;
     std::uint64_t scanned_bytes = 0;
@@ -140,6 +145,7 @@ class Recovery {
     void end_of_tail_segment();
     void end_of_listed_segment();
     void end_of_last_listed_segment(const Segment& scanned);
+    void distrust(LogIntegrity integrity);
     void lose_active(CorruptionReason reason);
     void leave_hole(Offset begin, Offset end);
     void set_aside_from(Offset base);

@@ -66,5 +66,14 @@ TEST_CASE("a node without any of its logs copies them, the metadata too") {
         [](sim::HostDisk& disk) { REQUIRE(disk.image.remove_all("data/topics").has_value()); });
 }
 
+TEST_CASE("a replica with a corrupt leader epoch copies the log") {
+    check_no_vote_after([](sim::HostDisk& disk) {
+        for (const std::string& path : disk.image.files_under("data/topics/t")) {
+            if (path.ends_with(".log")) REQUIRE(disk.flip_bit(path, 12, 6));
+            if (path.ends_with("/log.checkpoint")) REQUIRE(disk.image.remove(path).has_value());
+        }
+    });
+}
+
 }  // namespace
 }  // namespace dlog::broker::testing

@@ -89,12 +89,14 @@ TEST_CASE("so is what a follower's device cannot read any more") {
     check_repaired_when_read(corrupt_page);
 }
 
-/// Stops a follower of a new topic, and removes its only segment of 9 MB. Returns the follower.
+const std::string kLargeSegmentBytes = "9500000";
+
+/// Stops a follower of a new topic, and removes its sealed segment of 9 MB. Returns the follower.
 std::int32_t remove_segment_of_follower(Nodes& nodes) {
     nodes.wait_for_all();
     nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
     const std::int32_t leader = leader_of(nodes, 1, "t");
-    for (int i = 0; i < 10; ++i) {
+    for (int i = 0; i < 11; ++i) {
         nodes.run(leader,
                   [](Wire& wire) { return append_values(wire, "t", {std::string(900'000, 'a')}); });
     }
@@ -106,13 +108,13 @@ std::int32_t remove_segment_of_follower(Nodes& nodes) {
     nodes.world.crash(nodes.host(follower));
     auto& image = nodes.host(follower).disk().image;
     for (const std::string& path : image.files_under("data/topics/t")) {
-        if (path.ends_with(".log")) REQUIRE(image.remove(path).has_value());
+        if (path.ends_with("/00000000000000000000.log")) REQUIRE(image.remove(path).has_value());
     }
     return follower;
 }
 
 TEST_CASE("a segment that other replicas store differently is fetched once, and stays missing") {
-    Nodes nodes(3, 1, {});
+    Nodes nodes(3, 1, {{"log.segment.bytes", kLargeSegmentBytes}});
     sim::Host& host = nodes.host(remove_segment_of_follower(nodes));
     // As if only this replica had not compacted the segment.
     sim::Host& tool = nodes.world.add_host("tool");
@@ -146,7 +148,7 @@ TEST_CASE("a segment that other replicas store differently is fetched once, and 
 }
 
 TEST_CASE("a segment that is missing at the start is reported, and fetched in several pieces") {
-    Nodes nodes(3, 1, {});
+    Nodes nodes(3, 1, {{"log.segment.bytes", kLargeSegmentBytes}});
     const std::int32_t follower = remove_segment_of_follower(nodes);
     nodes.world.restart(nodes.host(follower));
     nodes.wait_for_all();

@@ -355,7 +355,7 @@ TablePublisher::Outcome TablePublisher::commit(bool is_merge) {
     const publication::CommitContext context{
         .version = pointer_.version + 1,
         .random = core.ports.entropy.next(),
-        .now_ms = core.ports.clock.wall_now().ms,
+        .now_ms = core.shard.wall_now().ms,
         .retention_ms = context_.settings.snapshot_retention.ms(),
         .topic = name_,
         .topic_id = node::id_text(topic_),

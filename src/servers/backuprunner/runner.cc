@@ -104,7 +104,7 @@ Task<void> record_outcome(node::Core* core, History history, std::string running
         core->ports.log.warn("a scheduled backup had an error",
                              {{"complete", outcome.is_success}, {"error", outcome.error}});
     }
-    backupplan::end_attempt(history, std::move(outcome), core->ports.clock.wall_now());
+    backupplan::end_attempt(history, std::move(outcome), core->shard.wall_now());
     const std::string ended = backupplan::encode_history(std::move(history));
     while (stored_history(*core) == running) {
         if (co_await store_history(core, running, ended)) break;
@@ -114,7 +114,7 @@ Task<void> record_outcome(node::Core* core, History history, std::string running
 
 Task<void> run_if_due(node::Core* core, const Launcher* launcher) {
     const backupplan::Settings& settings = *core->config.backups;
-    const Timestamp now = core->ports.clock.wall_now();
+    const Timestamp now = core->shard.wall_now();
     const std::string before = stored_history(*core);
     History history = backupplan::read_history(core->view->state());
     // This node is not running the attempt, so it belongs to an earlier controller or process.
@@ -143,8 +143,7 @@ Task<void> run_schedule(node::Core* core, Launcher launcher) {
 }
 
 backupplan::Status current_status(const node::Core& core) {
-    return backupplan::status_of(*core.config.backups, core.view->state(),
-                                 core.ports.clock.wall_now());
+    return backupplan::status_of(*core.config.backups, core.view->state(), core.shard.wall_now());
 }
 
 Task<void> log_overdue(node::Core* core) {

@@ -122,7 +122,7 @@ Task<void> Audit::throttle(const access::Caller* caller) {
 }
 
 void Audit::add(const AuditEvent& event) {
-    const Timestamp now = core_.ports.clock.wall_now();
+    const Timestamp now = core_.shard.wall_now();
     std::string json;
     append_field(json, "time", utc_text(now));
     append_field(json, "event", event.event);

@@ -49,9 +49,7 @@ constexpr std::size_t kExamplesMax = 16;
 class Authenticator::KnownUsers final : public sasl::Users {
   public:
     explicit KnownUsers(const node::Core& core)
-        : view_(core.view),
-          now_(core.ports.clock.wall_now()),
-          disguise_key_(view_->state().secret()) {}
+        : view_(core.view), now_(core.shard.wall_now()), disguise_key_(view_->state().secret()) {}
 
     [[nodiscard]] bool knows(std::string_view name) const {
         return view_->state().scram_users().find(name) != nullptr;
@@ -138,7 +136,7 @@ std::unique_ptr<sasl::ServerExchange> Authenticator::exchange_for(Mechanism mech
             if (const auto& tokens = core.config.sign_in.tokens) {
                 keys_ = tokens->keys();
                 jwts = std::make_unique<sasl::BearerServer>(*keys_, tokens->rules(),
-                                                            core.ports.clock.wall_now());
+                                                            core.shard.wall_now());
             }
             return std::make_unique<CapabilityServer>(
                 core, accepts_capabilities_ ? &capability_ : nullptr, std::move(jwts));
@@ -289,7 +287,7 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
     const bool has_token = capability_ != nullptr || (identity.expires_at != kNoTimestamp &&
                                                       *mechanism_ != Mechanism::kOauthBearer);
     if (identity.expires_at != kNoTimestamp) {
-        const std::int64_t left_ms = identity.expires_at.ms - core.ports.clock.wall_now().ms;
+        const std::int64_t left_ms = identity.expires_at.ms - core.shard.wall_now().ms;
         const Duration left = milliseconds(std::clamp<std::int64_t>(left_ms, 1, kLifetimeMsMax));
         lifetime = lifetime.ns == 0 ? left : std::min(lifetime, left);
     }

@@ -66,7 +66,7 @@ port::Task<std::expected<telemetry::Outcome, ErrorCode>> PushedMetricsWriter::de
     for (std::size_t i = 0; i < kLabelSelectors; ++i) {
         client.labels.push_back({metadata::kClientSelectors[i], push->client.attributes[i]});
     }
-    const Timestamp now = core_.ports.clock.wall_now();
+    const Timestamp now = core_.shard.wall_now();
     const telemetry::Rules rules{
         .now = now,
         .earliest = {std::max<std::int64_t>(now.ms - kClientClockSkewMax.ms(), 1)},

@@ -151,7 +151,7 @@ telemetry::Rules Receiver::rules_for(Table signal, const access::Caller& caller)
     const metadata::TopicConfig& config = topic == nullptr ? defaults : topic->config;
     const std::int64_t retention_ms =
         topic == nullptr ? retention_of(signal).ms() : topic->log_config.retention_ms;
-    const Timestamp now = core_.ports.clock.wall_now();
+    const Timestamp now = core_.shard.wall_now();
     const std::int64_t age_ms = std::min(
         retention_ms < 0 ? INT64_MAX : retention_ms,
         std::max<std::int64_t>(config.message_timestamp_before_max_ms - kJudgedBefore.ms(), 0));

@@ -276,7 +276,7 @@ Packer::Done Packer::maintain(client::Cluster* cluster, Topics topics) {
         header.end = ends[i].value;
         header.flags = packs::kIsTruncation;
         const packs::Bytes bytes = packs::encode_pack({header, {}, {}});
-        DLOG_CO_TRY(co_await write_pack(cluster, home_.ports.clock.wall_now(), bytes));
+        DLOG_CO_TRY(co_await write_pack(cluster, home_.shard.wall_now(), bytes));
     }
     term_->truncated_ends = ends;
     // Like the truncated records, their packs are deleted after the table's history period.
@@ -296,7 +296,7 @@ Packer::Done Packer::pack_all(client::Cluster* cluster, Topics topics, Duration 
         co_return refusal(std::move(obstacle));
     const std::string address = metadata::hidden_name(topics.source->topic->id);
     const std::int32_t count = topics.source->partition_count();
-    const Timestamp horizon = horizon_of(home_.ports.clock.wall_now(), age);
+    const Timestamp horizon = horizon_of(home_.shard.expiry_now(), age);
     DLOG_CO_TRY_ASSIGN(auto ends,
                        co_await offsets_at(cluster, address, count, client::kLatestOffset));
     DLOG_CO_TRY_ASSIGN(const auto young, co_await offsets_at(cluster, address, count, horizon));

@@ -5,26 +5,28 @@ namespace dlog::consensus {
 namespace {
 
 std::size_t count_of(const Voters& voters, std::span<const NodeId> nodes) {
-    return static_cast<std::size_t>(
-        std::ranges::count_if(nodes, [&](NodeId node) { return voters.find(node) != nullptr; }));
+    return static_cast<std::size_t>(std::ranges::count_if(
+        voters.members, [&](const Voter& one) { return std::ranges::count(nodes, one.node) > 0; }));
 }
 
-Verdict tally_set(const Voters& voters, std::span<const NodeId> granted,
-                  std::span<const NodeId> refused) {
-    if (count_of(voters, granted) >= voters.election_quorum()) return Verdict::kWon;
-    const std::size_t left = voters.members.size() - count_of(voters, refused);
-    return left < voters.election_quorum() ? Verdict::kLost : Verdict::kPending;
+bool has_quorum(const Voters& voters, std::span<const NodeId> granted) {
+    return voters.empty() || count_of(voters, granted) >= voters.election_quorum();
 }
 
 }  // namespace
 
-Verdict tally(const Configuration& configuration, std::span<const NodeId> granted,
-              std::span<const NodeId> refused) {
-    const Verdict verdict = tally_set(configuration.voters, granted, refused);
-    if (!configuration.is_joint()) return verdict;
-    const Verdict outgoing = tally_set(configuration.outgoing, granted, refused);
-    if (verdict == Verdict::kLost || outgoing == Verdict::kLost) return Verdict::kLost;
-    return verdict == Verdict::kWon ? outgoing : verdict;
+bool is_election_quorum(const Configuration& configuration, std::span<const NodeId> nodes) {
+    DLOG_ASSERT(!configuration.voters.empty());
+    return has_quorum(configuration.voters, nodes) && has_quorum(configuration.outgoing, nodes);
+}
+
+bool is_elected(const Configuration& configuration, const Votes& votes) {
+    const auto has_all_records = [&](const Voters& voters) {
+        return has_quorum(voters, votes.intact) ||
+               count_of(voters, votes.responded) == voters.members.size();
+    };
+    return is_election_quorum(configuration, votes.granted) &&
+           has_all_records(configuration.voters) && has_all_records(configuration.outgoing);
 }
 
 }  // namespace dlog::consensus

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <algorithm>
-#include <cstdint>
 #include <functional>
 #include <span>
 #include <vector>
@@ -12,12 +11,24 @@
 
 namespace dlog::consensus {
 
-enum class Verdict : std::uint8_t { kPending, kWon, kLost };
+/// True if `nodes` include an election quorum of every voter set.
+[[nodiscard]] bool is_election_quorum(const Configuration& configuration,
+                                      std::span<const NodeId> nodes);
 
-/// Counts votes. An election is won with an election quorum in every voter set, and lost as soon as
-/// one set can no longer reach its quorum.
-[[nodiscard]] Verdict tally(const Configuration& configuration, std::span<const NodeId> granted,
-                            std::span<const NodeId> refused);
+/// The responses to a candidate whose log is at least as up to date as the responder's.
+struct Votes {
+    /// The nodes that granted their vote.
+    std::vector<NodeId> granted;
+    /// Those of `granted` that have every record that they have acknowledged.
+    std::vector<NodeId> intact;
+    /// All of `granted`, and the nodes that abstained because they have lost their log.
+    std::vector<NodeId> responded;
+};
+
+/// An election quorum must grant its votes, as in Raft. That proves that the candidate has all
+/// committed records only if that quorum is intact. Otherwise every voter must have responded, so
+/// that no voter has a record that the candidate lacks. This applies to each voter set.
+[[nodiscard]] bool is_elected(const Configuration& configuration, const Votes& votes);
 
 /// Returns the greatest `value_of(node)` that a write quorum of `voters` has reached. For log
 /// positions, this is the commit position. For lease expiry times, it is the time until which every

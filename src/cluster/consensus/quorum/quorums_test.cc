@@ -48,8 +48,7 @@ TEST_CASE(
                         return (writers >> (node.value - 1) & 1U) != 0 ? 1 : 0;
                     };
                     const bool is_written = reached_by_quorum(configuration, has) == 1;
-                    const bool is_won =
-                        tally(configuration, subset(voters, electors), {}) == Verdict::kWon;
+                    const bool is_won = is_election_quorum(configuration, subset(voters, electors));
                     CHECK(!(is_written && is_won));
                 }
             }
@@ -57,22 +56,30 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("an election is lost as soon as a set can no longer give its quorum") {
+TEST_CASE("only voters count, and each of them once") {
     const Configuration three = make_configuration(node_ids({1, 2, 3}));
-    CHECK(tally(three, node_ids({1}), node_ids({2})) == Verdict::kPending);
-    CHECK(tally(three, node_ids({1}), node_ids({2, 3})) == Verdict::kLost);
-    CHECK(tally(three, node_ids({1, 3}), node_ids({2})) == Verdict::kWon);
-    CHECK(tally(three, node_ids({1, 7, 8}), {}) == Verdict::kPending);
+    CHECK(is_election_quorum(three, node_ids({1, 3})));
+    CHECK(!is_election_quorum(three, node_ids({1, 1, 7, 8})));
+}
+
+TEST_CASE("without an intact quorum, an election needs a response from every voter") {
+    const Configuration three = make_configuration(node_ids({1, 2, 3}));
+    const auto one = node_ids({1});
+    const auto two = node_ids({1, 2});
+    const auto all = node_ids({1, 2, 3});
+    CHECK(is_elected(three, {.granted = two, .intact = two, .responded = two}));
+    CHECK(!is_elected(three, {.granted = two, .intact = one, .responded = two}));
+    CHECK(is_elected(three, {.granted = two, .intact = {}, .responded = all}));
+    CHECK(!is_elected(three, {.granted = one, .intact = one, .responded = all}));
 }
 
 TEST_CASE("while voters change both sets decide (joint consensus, §4.3)") {
     const Configuration joint =
         joint_configuration(make_configuration(node_ids({1, 2, 3})), node_ids({3, 4, 5}));
     CHECK(joint.nodes() == node_ids({1, 2, 3, 4, 5}));
-    CHECK(tally(joint, node_ids({1, 2}), {}) == Verdict::kPending);
-    CHECK(tally(joint, node_ids({3, 4, 5}), {}) == Verdict::kPending);
-    CHECK(tally(joint, node_ids({1, 3, 4}), {}) == Verdict::kWon);
-    CHECK(tally(joint, node_ids({3, 4, 5}), node_ids({1, 2})) == Verdict::kLost);
+    CHECK(!is_election_quorum(joint, node_ids({1, 2})));
+    CHECK(!is_election_quorum(joint, node_ids({3, 4, 5})));
+    CHECK(is_election_quorum(joint, node_ids({1, 3, 4})));
     const std::map<NodeId, int> reached{
         {NodeId(1), 9}, {NodeId(2), 8}, {NodeId(3), 7}, {NodeId(4), 3}, {NodeId(5), 2}};
     CHECK(reached_by_quorum(joint, [&](NodeId node) { return reached.at(node); }) == 3);

@@ -44,7 +44,7 @@ void TestCluster::restart(NodeId id) {
                   .refills_among = is_refill_skipped ? Configuration() : node.refills_among,
                   .is_newcomer = node.is_newcomer,
                   .spreads_records = spreads_records,
-                  .answered_from_memory = answers_from_memory && !is_refill_skipped},
+                  .is_suspect = node.is_suspect && !is_refill_skipped},
         random.fork());
     if (answers_from_memory) node.group->ack_before_sync();
     wake(node);
@@ -52,7 +52,8 @@ void TestCluster::restart(NodeId id) {
 
 bool TestCluster::may_lose_disk(NodeId id) const {
     const auto lost = static_cast<std::size_t>(std::ranges::count_if(nodes, [&](const auto& one) {
-        return one.first == id || !one.second.refills_among.voters.empty();
+        const Node& node = one.second;
+        return one.first == id || node.has_lost_tail || !node.refills_among.voters.empty();
     }));
     // A leader without a known commit position cannot advance its log start, even if retention has
     // deleted the other copies of those records.
@@ -90,6 +91,25 @@ void TestCluster::replace_disk(NodeId id) {
     restart(id);
 }
 
+void TestCluster::lose_tail(NodeId id) {
+    if (spreads_records || !may_lose_disk(id)) return;
+    Node& node = nodes.at(id);
+    const History& history = node.durable->history;
+    const Offset end =
+        history.start().end + random.between(0, history.end().end.since(history.start().end));
+    const LogPosition left = history.position_at(end);
+    const auto last = std::ranges::find(history.epochs(), left.term, &Epoch::term);
+    // A write quorum of one promises nothing.
+    if (last->configuration.voters.write_quorum == 1) return;
+    // The journal still has the lost epochs.
+    if (node.durable_ballot.term < history.end().term) {
+        node.durable_ballot = {.term = history.end().term, .vote = {}};
+    }
+    node.durable->cut(left);
+    node.is_suspect = node.has_lost_tail = true;
+    ++node.disk;
+}
+
 void TestCluster::forget_group(NodeId id) {
     const auto leader = this->leader();
     if (!leader || !group(*leader).may_serve_reads(clock(nodes.at(*leader)),
@@ -103,6 +123,7 @@ void TestCluster::forget_group(NodeId id) {
     if (node.is_up) crash(id);
     ++node.disk;
     node.is_newcomer = true;
+    node.is_suspect = node.has_lost_tail = false;
     node.durable_ballot = {};
     node.durable = TestLog{.history = History(Epoch{.configuration = configuration})};
     restart(id);
@@ -118,12 +139,15 @@ void TestCluster::crash(NodeId id) {
     ensure(node.is_up, "only a live node dies");
     node.is_up = false;
     if (answers_from_memory) ++node.disk;
+    node.is_suspect = node.is_suspect || answers_from_memory;
     std::uint64_t done = random.below(node.writing.size() + 1);
     while (done-- > 0) finish_write(node, false);
     if (!node.writing.empty() && random.chance(1, 2)) {
         DiskWrite& torn = node.writing.front();
         torn.values.resize(random.below(torn.values.size() + 1));
         torn.ballot.reset();
+        // Recovery cannot tell that a torn write was not acknowledged.
+        if (torn.write && !torn.values.empty()) node.is_suspect = true;
         finish_write(node, false);
     }
     node.writing.clear();
@@ -158,7 +182,10 @@ void TestCluster::step(NodeId id, const Input& input, std::vector<Value> values)
     const Role before = node.group->role();
     const LogPosition commit_before = node.group->commit();
     Effects effects = node.group->step(clock(node), node.failure_detector->peers(), input);
-    if (!node.group->is_refilling()) node.refills_among = {};
+    if (!node.group->is_refilling()) {
+        node.refills_among = {};
+        node.is_suspect = node.has_lost_tail = false;
+    }
     // With disjoint election quorums, a restarted follower may have forgotten a later leader that
     // replaced uncommitted entries.
     const bool may_forget = node.group->history().configuration().voters.may_elect_disjoint();

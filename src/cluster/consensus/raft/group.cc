@@ -19,7 +19,6 @@ Group::Group(NodeId self, GroupOptions options, Recovered recovered, Random rand
       commit_(recovered.commit),
       silent_until_(recovered.silent_until),
       yields_until_(recovered.yields_until),
-      answers_from_memory_(recovered.answered_from_memory),
       verified_(recovered.commit) {
     DLOG_ASSERT(history_.start() <= commit_ && history_.contains(commit_), commit_.term,
                 commit_.end);
@@ -32,7 +31,7 @@ Group::Group(NodeId self, GroupOptions options, Recovered recovered, Random rand
                          .is_following = !has_lost_disk,
                          .is_newcomer = recovered.is_newcomer};
     }
-    if (answers_from_memory_) suspend_voting();
+    if (recovered.is_suspect) suspect_log();
     if (recovered.spreads_records) spread_.emplace(options_.spread);
     set_election_deadline(recovered.started_at, is_alone ? Duration{} : options_.election_stagger);
 }
@@ -64,7 +63,6 @@ Instant Group::next_deadline() const {
 
 void Group::on(Step& step, const Tick& /*tick*/) {
     if (role_ != Role::kLeader) {
-        resume_voting(step.now);
         if (!may_vote() && !is_asking_for_terms()) election_deadline_ = kNever;
         if (election_deadline_ > step.now) return;
         return is_asking_for_terms() ? request_terms(step) : request_pre_votes(step);
@@ -127,7 +125,7 @@ void Group::on(Step& step, const BallotPersisted& persisted) {
     if (refill_ && refill_->is_newcomer) return begin_voting(step);
     DLOG_ASSERT(ballot_.vote.has_value(), ballot_.term);
     if (*ballot_.vote != self_) {
-        step.send(*ballot_.vote, VoteReply{.term = ballot_.term, .is_granted = true});
+        step.send(*ballot_.vote, grant(ballot_.term, false));
         return;
     }
     if (role_ != Role::kCandidate) return;
@@ -136,8 +134,7 @@ void Group::on(Step& step, const BallotPersisted& persisted) {
     for (const NodeId node : history_.configuration().nodes()) {
         if (node != self_) step.send(node, request);
     }
-    granted_.push_back(self_);
-    count_votes(step);
+    count_vote(step, self_, grant(ballot_.term, false));
 }
 
 void Group::on(Step& step, const Persisted& persisted) {
@@ -173,7 +170,7 @@ void Group::on(Step& step, const Lost& lost) {
     verified_ = std::min(verified_, lost.end);
     commit_ = std::min(commit_, lost.end);
     if (!answers_from_memory_ || !has_answered) return;
-    suspend_voting();
+    suspect_log();
     if (!leader_) return set_election_deadline(step.now, options_.election_stagger);
     answer(step);
 }

@@ -15,6 +15,7 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "consensus/quorum/configuration.h"
+#include "consensus/quorum/quorums.h"
 #include "consensus/raft/effects.h"
 #include "consensus/raft/epoch_history.h"
 #include "consensus/raft/failure_detector.h"
@@ -53,9 +54,9 @@ struct Recovered {
     /// Record-level replication: each record is stored on a write quorum only
     /// (record_replication.h).
     bool spreads_records = false;
-    /// The node's previous process may have acknowledged records before fsync. The caller must
-    /// ensure that no message of that process can still be delivered.
-    bool answered_from_memory = false;
+    /// Records that the replica acknowledged may be missing from its log. The caller must ensure
+    /// that no message of the node's previous process can still be delivered.
+    bool is_suspect = false;
     /// The id of the group's last unclean recovery. Messages that carry a different id are ignored.
     RecoveryId rescue = {};
 };
@@ -87,8 +88,10 @@ class Group {
     [[nodiscard]] LogPosition commit() const { return commit_; }
     [[nodiscard]] LogPosition persisted() const { return persisted_; }
     [[nodiscard]] const std::map<NodeId, Progress>& followers() const { return followers_; }
-    /// True while a replica that may have lost acknowledged records is catching up and cannot vote.
+    /// True while the replica is catching up, and its vote does not count fully.
     [[nodiscard]] bool is_refilling() const { return refill_.has_value(); }
+    /// True while the replica may lack records that it acknowledged. The driver must persist that.
+    [[nodiscard]] bool is_suspect() const { return refill_ && refill_->is_suspect; }
     /// True for a leader with no leadership transfer in progress.
     [[nodiscard]] bool accepts_proposals() const { return role_ == Role::kLeader && !handover_to_; }
     /// True if no other leader can have committed anything, so that a read up to commit() is
@@ -129,14 +132,16 @@ class Group {
     void receive(Step& step, NodeId from, const Resigned& resigned);
 
     // group_election.cc
-    /// True for a voter that is not being rebuilt.
+    /// False for a replica that may have forgotten its votes or the group's configuration.
+    [[nodiscard]] bool keeps_vote() const { return !refill_ || refill_->keeps_vote(); }
     [[nodiscard]] bool may_vote() const;
+    [[nodiscard]] VoteReply grant(LeaderEpoch term, bool is_pre_vote) const;
     [[nodiscard]] bool is_bound_to_leader(const Step& step) const;
     [[nodiscard]] LeaderEpoch next_term() const;
     void become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> leader);
     void request_pre_votes(Step& step);
     void stand(Step& step, bool is_handover);
-    void count_votes(Step& step);
+    void count_vote(Step& step, NodeId from, const VoteReply& vote);
     void become_leader(Step& step);
     void set_election_deadline(Instant now, Duration within);
     void set_retry_deadline(Instant now);
@@ -173,14 +178,13 @@ class Group {
     // group_rebuild.cc
     [[nodiscard]] bool is_asking_for_terms() const { return refill_ && !refill_->is_following; }
     void request_terms(Step& step);
-    void report_term(Step& step, NodeId from, const VoteRequest& request);
+    void abstain(Step& step, NodeId from, const VoteRequest& request);
     void hear_term(Step& step, NodeId from, LeaderEpoch term);
     void follow_once_answered(Step& step);
     [[nodiscard]] bool have_answered(const Voters& voters) const;
     void finish_refill(Step& step);
     void begin_voting(Step& step);
-    void suspend_voting();
-    void resume_voting(Instant now);
+    void suspect_log();
 
     NodeId self_;
     GroupOptions options_;
@@ -208,8 +212,7 @@ class Group {
     std::optional<Refill> refill_;
 
     // Candidate state.
-    std::vector<NodeId> granted_;
-    std::vector<NodeId> rejected_;
+    Votes votes_;
     bool is_handover_ = false;
     std::optional<Configuration> change_;
 

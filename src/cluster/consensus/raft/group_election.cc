@@ -7,7 +7,13 @@
 namespace dlog::consensus::raft {
 
 bool Group::may_vote() const {
-    return !refill_ && history_.configuration().find(self_) != nullptr;
+    return keeps_vote() && history_.configuration().find(self_) != nullptr;
+}
+
+VoteReply Group::grant(LeaderEpoch term, bool is_pre_vote) const {
+    DLOG_ASSERT(keeps_vote(), term);
+    return {
+        .term = term, .is_pre_vote = is_pre_vote, .is_granted = true, .is_suspect = is_suspect()};
 }
 
 bool Group::is_bound_to_leader(const Step& step) const {
@@ -33,15 +39,11 @@ LeaderEpoch Group::next_term() const {
 }
 
 void Group::set_election_deadline(Instant now, Duration within) {
-    const bool is_of_memory = refill_ && refill_->is_of_memory;
-    if (!may_vote() && !is_asking_for_terms() && !is_of_memory) {
+    if (!may_vote() && !is_asking_for_terms()) {
         election_deadline_ = kNever;
         return;
     }
-    const Duration head_start =
-        is_of_memory ? options_.election_retry * kElectionPatience : Duration{};
-    const Duration wait = head_start + Duration{random_.between(0, within.ns)};
-    election_deadline_ = std::max(now, silent_until_) + wait;
+    election_deadline_ = std::max(now, silent_until_) + Duration{random_.between(0, within.ns)};
 }
 
 void Group::set_retry_deadline(Instant now) {
@@ -77,14 +79,13 @@ void Group::become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> 
 void Group::request_pre_votes(Step& step) {
     role_ = Role::kPreCandidate;
     leader_.reset();
-    granted_.assign({self_});
-    rejected_.clear();
+    votes_ = {};
     set_retry_deadline(step.now);
     const VoteRequest request{.term = next_term(), .log_end = history_.end(), .is_pre_vote = true};
     for (const NodeId node : history_.configuration().nodes()) {
         if (node != self_) step.send(node, request);
     }
-    count_votes(step);
+    count_vote(step, self_, grant(request.term, true));
 }
 
 void Group::stand(Step& step, bool is_handover) {
@@ -98,14 +99,17 @@ void Group::stand(Step& step, bool is_handover) {
     is_ballot_persisted_ = false;
     DLOG_ASSERT(!step.effects.ballot, ballot_.term);
     step.effects.ballot = ballot_;
-    granted_.clear();
-    rejected_.clear();
+    votes_ = {};
     set_retry_deadline(step.now);
 }
 
-void Group::count_votes(Step& step) {
-    const Verdict verdict = tally(history_.configuration(), granted_, rejected_);
-    if (verdict != Verdict::kWon) return;
+void Group::count_vote(Step& step, NodeId from, const VoteReply& vote) {
+    DLOG_ASSERT(vote.is_granted || vote.is_suspect, from);
+    if (std::ranges::count(votes_.responded, from) > 0) return;
+    votes_.responded.push_back(from);
+    if (vote.is_granted) votes_.granted.push_back(from);
+    if (!vote.is_suspect) votes_.intact.push_back(from);
+    if (!is_elected(history_.configuration(), votes_)) return;
     if (role_ == Role::kPreCandidate) {
         stand(step, false);
     } else {
@@ -135,11 +139,11 @@ void Group::become_leader(Step& step) {
 }
 
 void Group::receive(Step& step, NodeId from, const VoteRequest& request) {
-    if (refill_) {
+    if (!keeps_vote()) {
         // A vote request suggests that the leader has resigned. This replica is being rebuilt from
         // that leader, so contact it to find out.
         if (leader_ && leader_ != self_) answer(step);
-        return report_term(step, from, request);
+        return abstain(step, from, request);
     }
     const bool is_behind = request.term < ballot_.term || request.log_end < history_.end() ||
                            (request.is_pre_vote && request.term == ballot_.term);
@@ -149,11 +153,8 @@ void Group::receive(Step& step, NodeId from, const VoteRequest& request) {
     // leads, it replies with Resigned, which releases the promise.
     if (is_bound && leader_ && leader_ != self_) answer(step);
     if (request.is_pre_vote) {
-        const bool is_granted = !is_behind && !is_bound;
-        step.send(from, VoteReply{.term = is_granted ? request.term : ballot_.term,
-                                  .is_pre_vote = true,
-                                  .is_granted = is_granted});
-        return;
+        const VoteReply refusal{.term = ballot_.term, .is_pre_vote = true};
+        return step.send(from, is_behind || is_bound ? refusal : grant(request.term, true));
     }
     if (!is_bound && ballot_.term < request.term) become_follower(step, request.term, {});
     const bool is_free = !ballot_.vote || *ballot_.vote == from;
@@ -162,7 +163,7 @@ void Group::receive(Step& step, NodeId from, const VoteRequest& request) {
         return;
     }
     if (ballot_.vote && is_ballot_persisted_) {
-        step.send(from, VoteReply{.term = ballot_.term, .is_granted = true});
+        step.send(from, grant(ballot_.term, false));
         return;
     }
     if (ballot_.vote) return;
@@ -173,20 +174,17 @@ void Group::receive(Step& step, NodeId from, const VoteRequest& request) {
 }
 
 void Group::receive(Step& step, NodeId from, const VoteReply& reply) {
-    if (refill_) return hear_term(step, from, reply.term);
-    const bool is_asking = role_ == Role::kPreCandidate || role_ == Role::kCandidate;
-    if (!reply.is_granted && reply.term > ballot_.term && is_asking) {
-        become_follower(step, reply.term, {});
+    if (!keeps_vote()) return hear_term(step, from, reply.term);
+    if (!reply.is_granted && !reply.is_suspect) {
+        const bool is_asking = role_ == Role::kPreCandidate || role_ == Role::kCandidate;
+        if (is_asking && reply.term > ballot_.term) become_follower(step, reply.term, {});
         return;
     }
-    const bool is_mine = reply.is_pre_vote ? role_ == Role::kPreCandidate &&
-                                                 (!reply.is_granted || reply.term == next_term())
-                                           : role_ == Role::kCandidate && is_ballot_persisted_ &&
-                                                 (!reply.is_granted || reply.term == ballot_.term);
-    if (!is_mine) return;
-    std::vector<NodeId>& side = reply.is_granted ? granted_ : rejected_;
-    if (std::ranges::find(side, from) == side.end()) side.push_back(from);
-    count_votes(step);
+    const bool is_mine =
+        reply.is_pre_vote
+            ? role_ == Role::kPreCandidate && reply.term == next_term()
+            : role_ == Role::kCandidate && is_ballot_persisted_ && reply.term == ballot_.term;
+    if (is_mine) count_vote(step, from, reply);
 }
 
 void Group::receive(Step& step, NodeId from, const TimeoutNow& now) {

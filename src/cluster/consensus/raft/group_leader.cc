@@ -22,8 +22,7 @@
 ///   campaigns only for the terms of its own slot.
 /// - A leader's log ends in its own term. A leader never truncates its log.
 /// - A leader's commit position never decreases and never exceeds its log end.
-/// - A new leader has every committed entry, unless replicas acknowledged it before fsync and too
-///   many of them lost power together.
+/// - A new leader has every committed entry that any voter still has (group_rebuild.cc).
 #include <algorithm>
 
 #include "consensus/quorum/quorums.h"

@@ -4,8 +4,12 @@
 /// Replication Revisited", 2012, §4.3).
 ///
 /// A node that joins an existing group runs step 2 only: it may have been a voter before, and some
-/// nodes may still count it as one. A node that acknowledged before fsync and may have lost power
-/// also runs step 2, but with a timeout.
+/// nodes may still count it as one.
+///
+/// A suspect replica, which may have lost the end of its log, also runs step 2 only. It remembers
+/// its votes and keeps voting, but its vote counts only if every voter responds (`is_elected`). No
+/// timeout ends that (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST
+/// 2018). So that a replica without a vote cannot block such an election, it abstains.
 #include <algorithm>
 
 #include "consensus/raft/group_step.h"
@@ -27,9 +31,14 @@ void Group::request_terms(Step& step) {
 /// vote. If it joined later, it may be the only one to know the term of a leader that needed only
 /// its own vote. If it lost its disk too, it reports the latest term seen since, or the requester
 /// would wait forever.
-void Group::report_term(Step& step, NodeId from, const VoteRequest& request) {
-    const bool is_question = request.is_pre_vote && request.term == kNoEpoch;
-    if (is_question) step.send(from, VoteReply{.term = ballot_.term, .is_pre_vote = true});
+///
+/// Only a replica that has lost its log abstains from an election. One that merely joins may be
+/// asked by a candidate with an outdated configuration, which must not succeed.
+void Group::abstain(Step& step, NodeId from, const VoteRequest& request) {
+    const bool has_lost_log = is_suspect() || !refill_->among.voters.empty();
+    const bool agrees =
+        has_lost_log && request.log_end >= shared_end() && !is_bound_to_leader(step);
+    if (agrees || asks_for_term(request)) step.send(from, abstention(request, ballot_.term));
 }
 
 void Group::hear_term(Step& step, NodeId from, LeaderEpoch term) {
@@ -76,6 +85,11 @@ bool Group::have_answered(const Voters& voters) const {
 /// leader's own term. That prefix includes every committed record that this replica acknowledged.
 void Group::finish_refill(Step& step) {
     if (!refill_ || is_asking_for_terms()) return;
+    if (role_ == Role::kLeader) {
+        // Its election proved that the log is complete, but the log must be durable too.
+        if (persisted_.term == ballot_.term) refill_.reset();
+        return;
+    }
     const LogPosition told = refill_->told;
     if (!leader_ || told.term != ballot_.term || commit_ < told || persisted_ < told) return;
     if (!refill_->is_newcomer) return begin_voting(step);
@@ -90,18 +104,9 @@ void Group::begin_voting(Step& step) {
     set_election_deadline(step.now, options_.election_retry * 2);
 }
 
-/// Suspends voting, so that the other replicas can first elect a leader with any records lost here.
-void Group::suspend_voting() {
-    const Configuration& configuration = history_.configuration();
-    const bool is_promised = configuration.voters.write_quorum > 1 || configuration.is_joint();
-    if (refill_ || !is_promised || history_.end().term == kNoEpoch) return;
-    refill_ = Refill{.is_following = true, .is_of_memory = true};
-}
-
-/// Resumes voting if no leader was elected in time. That means that too many replicas lost power,
-/// so the group continues with the records that remain.
-void Group::resume_voting(Instant now) {
-    if (refill_ && refill_->is_of_memory && election_deadline_ <= now) refill_.reset();
+void Group::suspect_log() {
+    if (!refill_) refill_ = Refill{.is_following = true};
+    refill_->is_suspect = true;
 }
 
 }  // namespace dlog::consensus::raft

@@ -517,8 +517,9 @@ TEST_CASE("a log that parts from the leader's before its own start takes nothing
     const Recovered recovered{.ballot = {.term = LeaderEpoch(2), .vote = {}},
                               .history = history,
                               .commit = history.start(),
-                              .answered_from_memory = true};
+                              .is_suspect = true};
     Group group(NodeId(1), {}, recovered, Random(1));
+    group.ack_before_sync();
     const Epoch later{
         .term = LeaderEpoch(4), .start = Offset(50), .configuration = kBottom.configuration};
     const Append append{.term = LeaderEpoch(4),

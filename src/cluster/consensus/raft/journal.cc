@@ -15,7 +15,7 @@ namespace dlog::consensus::raft {
 
 namespace {
 
-using Entry = std::variant<BallotEntry, EpochsEntry, GroupEntry, RemovedEntry>;
+using Entry = std::variant<BallotEntry, EpochsEntry, GroupEntry, RemovedEntry, IntegrityEntry>;
 
 /// File header: magic, version, CRC-32C of the rest of the header, initial file size.
 constexpr std::uint32_t kJournalMagic = 0x4a474c44;  // "DLGJ"
@@ -46,12 +46,24 @@ Entry to_entry(const GroupNote& note) {
     entry.vote = note.state.ballot.vote.value_or(NodeId(-1)).value;
     entry.is_newcomer = note.state.is_newcomer;
     entry.rescue = note.state.rescue.value;
+    entry.integrity = static_cast<std::int8_t>(note.state.integrity);
     put_epochs(note.state.epochs, entry.epochs);
     return entry;
 }
 
 Entry to_entry(const RemovedNote& /*note*/) {
     return RemovedEntry{};
+}
+
+Entry to_entry(const IntegrityNote& note) {
+    IntegrityEntry entry;
+    entry.integrity = static_cast<std::int8_t>(note.integrity);
+    return entry;
+}
+
+std::optional<LogIntegrity> take_integrity(std::int8_t value) {
+    if (value < 0 || value > static_cast<std::int8_t>(LogIntegrity::kDamaged)) return {};
+    return static_cast<LogIntegrity>(value);
 }
 
 std::optional<Ballot> take_ballot(std::int32_t term, std::int32_t vote) {
@@ -79,16 +91,24 @@ std::optional<Note> from_entry(const EpochsEntry& entry, const GroupId& group) {
 std::optional<Note> from_entry(const GroupEntry& entry, const GroupId& group) {
     const std::optional<Ballot> ballot = take_ballot(entry.term, entry.vote);
     GroupNote note{.group = group, .state = {}};
-    if (!ballot || !take_epochs(entry.epochs, note.state.epochs)) return {};
+    const std::optional<LogIntegrity> integrity = take_integrity(entry.integrity);
+    if (!ballot || !integrity || !take_epochs(entry.epochs, note.state.epochs)) return {};
     if (note.state.epochs.empty()) return {};
     note.state.ballot = *ballot;
     note.state.is_newcomer = entry.is_newcomer;
     note.state.rescue = RecoveryId(entry.rescue);
+    note.state.integrity = *integrity;
     return note;
 }
 
 std::optional<Note> from_entry(const RemovedEntry& /*entry*/, const GroupId& group) {
     return RemovedNote{.group = group};
+}
+
+std::optional<Note> from_entry(const IntegrityEntry& entry, const GroupId& group) {
+    const std::optional<LogIntegrity> integrity = take_integrity(entry.integrity);
+    if (!integrity) return {};
+    return IntegrityNote{.group = group, .integrity = *integrity};
 }
 
 /// Decodes the body of an entry. Returns nullopt if no known version could have written it.
@@ -162,6 +182,8 @@ bool fold(Groups& groups, const Note& note) {
         at->second.is_newcomer = false;
     } else if (const auto* epochs = std::get_if<EpochsNote>(&note)) {
         return apply_epochs(at->second, *epochs);
+    } else if (const auto* verdict = std::get_if<IntegrityNote>(&note)) {
+        at->second.integrity = verdict->integrity;
     } else {
         groups.erase(at);
     }

@@ -16,6 +16,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/ids.h"
+#include "base/log_integrity.h"
 #include "consensus/error.h"
 #include "consensus/raft/effects.h"
 #include "consensus/raft/epoch_history.h"
@@ -39,6 +40,8 @@ struct GroupState {
     bool is_newcomer = false;
     /// The last unclean recovery that this replica has adopted.
     RecoveryId rescue = {};
+    /// The best that the next process may assume about the log, whatever crash recovery finds.
+    LogIntegrity integrity = LogIntegrity::kIntact;
     bool operator==(const GroupState&) const = default;
 };
 
@@ -64,7 +67,12 @@ struct RemovedNote {
     GroupId group;
     bool operator==(const RemovedNote&) const = default;
 };
-using Note = std::variant<BallotNote, EpochsNote, GroupNote, RemovedNote>;
+struct IntegrityNote {
+    GroupId group;
+    LogIntegrity integrity = LogIntegrity::kIntact;
+    bool operator==(const IntegrityNote&) const = default;
+};
+using Note = std::variant<BallotNote, EpochsNote, GroupNote, RemovedNote, IntegrityNote>;
 
 using Groups = std::map<GroupId, GroupState>;
 

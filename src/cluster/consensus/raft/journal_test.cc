@@ -58,6 +58,7 @@ Journal sample_journal(bool is_synced) {
         EpochsNote{group(1), {LeaderEpoch(0), Offset(30)}, {make_epoch(2, 40), make_epoch(5, 40)}},
         EpochsNote{group(1), {LeaderEpoch(2), Offset(40)}, {make_epoch(6, 40)}},
         BallotNote{group(1), {.term = LeaderEpoch(9), .vote = {}}},
+        IntegrityNote{group(1), LogIntegrity::kSuspect},
         RemovedNote{group(2)},
     };
     for (const Note& note : notes) {

@@ -29,10 +29,12 @@ struct VoteRequest {
 };
 
 struct VoteReply {
-    /// The requested term if the vote is granted, otherwise the voter's current term.
+    /// The requested term if the voter grants its vote or abstains, otherwise its current term.
     LeaderEpoch term;
     bool is_pre_vote = false;
     bool is_granted = false;
+    /// The voter may have lost records that it acknowledged. If it grants no vote, it abstains.
+    bool is_suspect = false;
     RecoveryId rescue = {};
     /// The candidate must stamp its appends above this. The Raft state machine ignores it.
     HybridTime clock = {};
@@ -89,7 +91,7 @@ struct AppendReply {
     /// Identifies the period in which the follower promises not to vote against the leader
     /// (failure_detector.h); 0 for no promise.
     std::uint64_t support = 0;
-    /// The follower lost its disk and has not caught up yet.
+    /// The follower may have lost records that it acknowledged, and has not caught up yet.
     bool is_refilling = false;
     RecoveryId rescue = {};
     // The Raft state machine ignores the fields below (replicas/replica_times.cc).

@@ -42,6 +42,8 @@ class Life {
             std::vector<NodeId> parts[2];
             for (auto& [id, node] : cluster_.nodes) {
                 if (node.is_up && cluster_.random.chance(1, 3)) cluster_.crash(id);
+                if (!node.is_up && loses_disks_ && cluster_.random.chance(1, 3))
+                    cluster_.lose_tail(id);
                 if (!node.is_up && cluster_.random.chance(3, 4)) cluster_.restart(id);
                 parts[cluster_.random.below(2)].push_back(id);
             }
@@ -72,10 +74,15 @@ class Life {
                 if (cluster_.nodes.at(leader).writing.size() < 3) cluster_.propose(leader);
             }
             cluster_.run_for(milliseconds(cluster_.random.between(0, 20)));
+            // The links outlast several elections, so some replicas lag far behind.
+            if (cluster_.random.chance(1, 150)) isolate_one();
             for (auto& [id, node] : cluster_.nodes) {
                 if (!node.is_up && cluster_.random.chance(1, 4)) cluster_.restart(id);
                 const bool may_go = at_once ? cluster_.random.chance(1, 50) : are_voters_whole();
-                if (node.is_up && may_go && cluster_.random.chance(1, 4)) cluster_.crash(id);
+                // Losses are rare enough for a leader to be elected and to commit in between.
+                if (node.is_up && may_go && cluster_.random.chance(1, at_once ? 4 : 100)) {
+                    cluster_.crash(id);
+                }
             }
         }
     }
@@ -99,6 +106,7 @@ class Life {
             ensure(other.history().end() == group.history().end(), "all voters get all");
             ensure(other.commit() == group.commit(), "all voters learn what is committed");
             ensure(other.leader() == leader, "all voters follow");
+            ensure(!other.is_suspect(), "all voters are trusted again");
             ensure(other.next_deadline() == kNever, "a group at rest waits for nothing");
         }
         ensure(cluster_.forgetful == 0, "no one forgets what it said was on stable storage");
@@ -134,6 +142,17 @@ class Life {
             if (one.first.value > start_voters_) return true;
             return one.second.is_up && !one.second.group->is_refilling();
         });
+    }
+
+    /// Heals all links, and then usually cuts those of one node.
+    void isolate_one() {
+        cluster_.cut.clear();
+        if (cluster_.random.chance(1, 4)) return;
+        const NodeId isolated = any_node();
+        for (const auto& [id, unused] : cluster_.nodes) {
+            cluster_.cut.insert({id, isolated});
+            cluster_.cut.insert({isolated, id});
+        }
     }
 
     std::size_t any_quorum(int voters) {
@@ -182,6 +201,9 @@ class Life {
                 break;
             case 10:
                 if (!is_up && loses_disks_) cluster_.replace_disk(node);
+                break;
+            case 11:
+                if (!is_up && loses_disks_) cluster_.lose_tail(node);
                 break;
             default:
                 for (const NodeId leader : cluster_.leaders()) cluster_.propose(leader);
@@ -344,6 +366,16 @@ TEST_CASE("the checks find a node that votes with an empty disk") {
         Life life(seed);
         life.cluster().is_refill_skipped = true;
         if (!live(life, 400).empty()) ++broken;
+    }
+    CHECK(broken > 0);
+}
+
+TEST_CASE("the checks find a node that votes although its log has lost its end") {
+    int broken = 0;
+    for (std::uint64_t seed = 1; seed <= 60 && broken == 0; ++seed) {
+        Life life(seed);
+        life.cluster().is_refill_skipped = true;
+        if (!live(life, 0, 60).empty()) ++broken;
     }
     CHECK(broken > 0);
 }

@@ -96,6 +96,9 @@ class TestCluster {
         std::uint64_t disk = 0;
         Configuration refills_among;
         bool is_newcomer = false;
+        /// The journal says that the log is suspect, and whether it has really lost records.
+        bool is_suspect = false;
+        bool has_lost_tail = false;
         /// Local clock: `skew` + simulated time, which runs `drift` parts in a thousand faster.
         std::int64_t skew_ns = 0;
         std::int64_t drift = 0;
@@ -119,6 +122,10 @@ class TestCluster {
     /// Restarts a crashed node with an empty disk and the same id. Does nothing if that would
     /// exceed the tolerated number of lost disks.
     void replace_disk(NodeId id);
+
+    /// Cuts off the end of a crashed node's log, as recovery does at a corrupt batch. Does nothing
+    /// if that would exceed the tolerated number of lost disks.
+    void lose_tail(NodeId id);
 
     /// Deletes the group on a node that has permanently left it, as a real node eventually does.
     void forget_group(NodeId id);
@@ -168,7 +175,7 @@ class TestCluster {
     /// Injected bugs: the disk reports a write as done too early.
     bool is_vote_forgotten = false;
     bool is_flush_skipped = false;
-    /// A node with an empty disk votes without a rebuild.
+    /// A node that has lost records votes without a rebuild.
     bool is_refill_skipped = false;
     /// Followers get placeholders before the records are committed.
     bool is_outlined_early = false;

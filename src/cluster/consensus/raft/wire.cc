@@ -37,6 +37,7 @@ WireMessage to_wire(const VoteReply& reply) {
     wire.term = reply.term.value;
     wire.is_pre_vote = reply.is_pre_vote;
     wire.is_granted = reply.is_granted;
+    wire.is_suspect = reply.is_suspect;
     wire.clock = reply.clock.value;
     return wire;
 }
@@ -117,6 +118,7 @@ std::optional<Message> from_wire(const VoteReplyRecord& wire) {
     return VoteReply{.term = LeaderEpoch(wire.term),
                      .is_pre_vote = wire.is_pre_vote,
                      .is_granted = wire.is_granted,
+                     .is_suspect = wire.is_suspect,
                      .clock = HybridTime(wire.clock)};
 }
 

@@ -47,26 +47,27 @@ std::vector<Message> sample_messages(Random& random) {
                                  .start = Offset(i * 10),
                                  .configuration = any_configuration(random)});
     }
-    return {VoteRequest{.term = term,
-                        .log_end = any_position(random),
-                        .is_pre_vote = flag(),
-                        .is_handover = flag()},
-            VoteReply{.term = term, .is_pre_vote = flag(), .is_granted = flag()},
-            append,
-            AppendReply{.term = term,
-                        .is_accepted = flag(),
-                        .question = random.below(1'000),
-                        .refused = any_position(random),
-                        .received = any_position(random),
-                        .persisted = any_position(random),
-                        .synced = Offset(random.between(0, 2)),
-                        .support = random.below(1'000)},
-            Install{.term = term,
-                    .start = any_position(random),
-                    .configuration = any_configuration(random),
-                    .state = std::string(random.below(3), 's')},
-            TimeoutNow{.term = term},
-            Resigned{.term = term}};
+    return {
+        VoteRequest{.term = term,
+                    .log_end = any_position(random),
+                    .is_pre_vote = flag(),
+                    .is_handover = flag()},
+        VoteReply{.term = term, .is_pre_vote = flag(), .is_granted = flag(), .is_suspect = flag()},
+        append,
+        AppendReply{.term = term,
+                    .is_accepted = flag(),
+                    .question = random.below(1'000),
+                    .refused = any_position(random),
+                    .received = any_position(random),
+                    .persisted = any_position(random),
+                    .synced = Offset(random.between(0, 2)),
+                    .support = random.below(1'000)},
+        Install{.term = term,
+                .start = any_position(random),
+                .configuration = any_configuration(random),
+                .state = std::string(random.below(3), 's')},
+        TimeoutNow{.term = term},
+        Resigned{.term = term}};
 }
 
 TEST_CASE("every message comes back from its bytes as it was") {

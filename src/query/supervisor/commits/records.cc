@@ -144,7 +144,7 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
         DLOG_TRY_ASSIGN(const node::TopicView* const topic, find_expected(core, name, id, version));
         topics.push_back(topic);
     }
-    RoutedRecords routed{.message = &message, .now = core.ports.clock.wall_now()};
+    RoutedRecords routed{.message = &message, .now = core.shard.wall_now()};
     const auto chance = static_cast<std::int32_t>(core.ports.entropy.next() >> 33U);
     std::map<TopicId, std::int32_t> counts;
     // Consecutive records mostly have the same destination.

@@ -122,7 +122,7 @@ port::Task<Response> handle_create_delegation_token(Request request) {
                                  .requester = request.caller->principal.text(),
                                  .lifetime_ms = body->max_lifetime_ms,
                                  .times = core.config.sign_in.token_times,
-                                 .now = core.ports.clock.wall_now()};
+                                 .now = core.shard.wall_now()};
     if (!body->owner_principal_name.value_or("").empty()) {
         wanted.owner =
             principal_text(body->owner_principal_type.value_or(""), *body->owner_principal_name);
@@ -168,7 +168,7 @@ port::Task<Response> handle_renew_delegation_token(Request request) {
                      core, metadata::RenewToken{.claim = claim_of(request, body->hmac),
                                                 .period_ms = body->renew_period_ms,
                                                 .times = core.config.sign_in.token_times,
-                                                .now = core.ports.clock.wall_now()}));
+                                                .now = core.shard.wall_now()}));
 }
 
 port::Task<Response> handle_expire_delegation_token(Request request) {
@@ -184,7 +184,7 @@ port::Task<Response> handle_expire_delegation_token(Request request) {
         request, co_await control::change(
                      core, metadata::ExpireToken{.claim = claim_of(request, body->hmac),
                                                  .period_ms = body->expiry_time_period_ms,
-                                                 .now = core.ports.clock.wall_now()}));
+                                                 .now = core.shard.wall_now()}));
 }
 
 port::Task<Response> handle_describe_delegation_token(Request request) {
@@ -202,7 +202,7 @@ port::Task<Response> handle_describe_delegation_token(Request request) {
         }
     }
     const std::string self = request.caller->principal.text();
-    const Timestamp now = core.ports.clock.wall_now();
+    const Timestamp now = core.shard.wall_now();
     const node::MetadataPtr view = core.view;
     const auto is_shown = [&](std::string_view id, const metadata::DelegationToken& token) {
         const bool is_asked =

@@ -121,7 +121,7 @@ bool add_stored_keys(const node::TopicView& topic, const decoding::TopicSchemasP
 port::Task<ErrorCode> write_deletions(node::Core* core, const node::TopicView* topic,
                                       std::vector<std::string> keys, Instant deadline) {
     record::BatchBuilder builder({});
-    const Timestamp now = core->ports.clock.wall_now();
+    const Timestamp now = core->shard.wall_now();
     for (const std::string& key : keys) builder.append(now, as_bytes(key), std::nullopt);
     const auto batch = builder.build();
     if (!batch) co_return ErrorCode::kUnknownServerError;

@@ -426,7 +426,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
         if (is_ready) is_ready = co_await get_ready(owner, part, work, partition);
         if (is_ready && has_predecessor) is_ready = follows_predecessor(*part, *partition);
         if (is_ready) {
-            write_part(*owner, *part, std::move(partition), owner->ports.clock.wall_now());
+            write_part(*owner, *part, std::move(partition), owner->shard.wall_now());
         } else {
             ++owner->metrics.produce_errors;
             owner->metrics.rule_violations += part->rule_violations;
@@ -494,7 +494,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
 
 /// Runs on the core that owns the partitions, and never suspends.
 void append_parts(node::Core& owner, std::span<ProducePart> parts, const ProduceWork& work) {
-    const Timestamp now = owner.ports.clock.wall_now();
+    const Timestamp now = owner.shard.wall_now();
     std::size_t budget = kLoopBudgetBytes;
     for (ProducePart& part : parts) {
         if (part.watch != nullptr) part.watch->begin(owner.ports.clock);

@@ -401,7 +401,7 @@ port::Task<void> run_in_pool(node::Core* owner, ProducePart* part, const Produce
     if (is_due(BatchStage::kValidate)) {
         std::size_t unlimited = SIZE_MAX;
         const Validation validation{scratch, unlimited, partition->key_secret(),
-                                    partition->knows_keys(), owner->ports.clock.wall_now()};
+                                    partition->knows_keys(), owner->shard.wall_now()};
         co_await spawn.offload([&] { part->stage = validate_batch(*part, *work, validation); });
     }
     record::Recompressor recompressor;

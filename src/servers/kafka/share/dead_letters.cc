@@ -185,7 +185,7 @@ Task<std::expected<WrittenLetters, std::string>> write_dead_letters(node::Core* 
                                                     .at_least_one = true});
     if (!read) co_return std::unexpected(failure_text(node::error_code_of(read.error())));
     const Buffer batches = *std::move(read);
-    const LetterBuilder builder(letters, source->topic->name, core->ports.clock.wall_now());
+    const LetterBuilder builder(letters, source->topic->name, core->shard.wall_now());
     std::string failure;
     for (const LetterStyle& style : letter_styles(letters, *source)) {
         record::Result<LetterBatch> built;

@@ -84,7 +84,7 @@ Task<std::optional<Offset>> ShareLeader::initial_offset(const access::Caller* op
     if (settings_.starts_earliest) co_return start;
     if (!settings_.start_age) co_return end;
     const Timestamp since{
-        std::max<std::int64_t>(core_.ports.clock.wall_now().ms - settings_.start_age->ms(), 0)};
+        std::max<std::int64_t>(core_.shard.wall_now().ms - settings_.start_age->ms(), 0)};
     const auto found =
         co_await log_->offset_for_timestamp(since, offload_for(core_, *opener), start);
     if (!found) co_return std::nullopt;

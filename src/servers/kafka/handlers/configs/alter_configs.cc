@@ -72,7 +72,7 @@ std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
                                       .at_start = core.config.settings,
                                       .settings = node::broker_settings(),
                                       .is_clustered = core.shared.cluster != nullptr,
-                                      .now = core.ports.clock.wall_now()};
+                                      .now = core.shard.wall_now()};
     const metadata::AlterConfigs alone{
         .resources = {resource}, .replaces_all = request.replaces_all, .author = request.author};
     const std::vector<metadata::Record> records = metadata::decide(state, alone, rules).records;
