@@ -247,4 +247,5 @@ nav:
           - decisions/0083-tenants.md
           - decisions/0084-suspended-sessions.md
           - decisions/0085-damaged-replicas.md
+          - decisions/0086-health-and-metadata-leases.md
   - FAQ: faq.md

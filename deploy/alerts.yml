@@ -11,6 +11,13 @@ groups:
     annotations:
       summary: Node {{ $labels.node }} is unreachable from other nodes.
       description: Start the node or repair the network. `dlog cluster status` shows its replicas.
+  - alert: DLogNodeUnhealthy
+    expr: dlog_node_unhealthy > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }} has a failed disk, or cannot reach a controller."
+      description: The node's `/readyz` and its log say which. Check its disk and its network.
   - alert: DLogSiteLeaseExpired
     expr: dlog_site_lease_expired > 0
     for: 1m

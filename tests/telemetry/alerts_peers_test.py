@@ -36,6 +36,7 @@ COURSES = {
     'dlog_group_lag_records{group="g",topic="t"}': ("90000-10x40", "20000+600x40"),
     "dlog_tier_upload_lag_seconds{}": ("600+0x40", "600+60x40"),
     "dlog_backup_overdue{}": (CALM, ONE),
+    "dlog_node_unhealthy{}": (CALM, ONE),
     "dlog_site_lease_expired{}": (CALM, ONE),
     "dlog_live_views_broken{}": (CALM, ONE),
     "dlog_autopilot_problems{}": (CALM, ONE),

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "control/catalog_calls.h"
+#include "control/cluster_side.h"
 #include "control/controller.h"
 #include "metadata/catalog/sweep.h"
 #include "node/core.h"
@@ -29,6 +30,19 @@ constexpr Duration kExpiryWaitMax = seconds(600);
 constexpr Duration kSweepWatchInterval = seconds(10);
 /// The new topics of a node are deleted once it has been unreachable for this long.
 constexpr Duration kCreatorTimeout = seconds(60);
+constexpr Duration kDiskFullCallTimeout = seconds(1);
+
+/// Succeeds, with an empty response, if this node's disk is nearly full.
+Task<std::optional<Buffer>> serve_disk_full_call(node::Core& core, Buffer /*request*/) {
+    if (!co_await node::looks_full(&core.ports.disk, core.config.data_dir)) co_return std::nullopt;
+    co_return Buffer();
+}
+
+std::set<NodeId> all_nodes_of(const metadata::State& state) {
+    std::set<NodeId> nodes;
+    for (const auto& [node, known] : state.nodes()) nodes.insert(node);
+    return nodes;
+}
 
 }  // namespace
 
@@ -51,7 +65,8 @@ void CatalogSweeper::wake() {
 }
 
 std::vector<node::Call> CatalogSweeper::calls() {
-    return {{replicas::kCatalogCall, serve_catalog_call}};
+    return {{replicas::kCatalogCall, serve_catalog_call},
+            {replicas::kDiskFullCall, serve_disk_full_call}};
 }
 
 Task<void> CatalogSweeper::run(CatalogSweeper* self) {
@@ -108,13 +123,30 @@ std::set<NodeId> CatalogSweeper::find_lost_nodes() {
     return lost;
 }
 
+Task<std::set<NodeId>> CatalogSweeper::find_full_nodes() {
+    std::set<NodeId> full{core_.config.node_id};
+    if (core_.cluster_side == nullptr) co_return full;
+    for (const NodeId node : all_nodes_of(core_.view->state())) {
+        const Instant deadline = core_.ports.clock.now() + kDiskFullCallTimeout;
+        if (co_await core_.cluster_side->ask(node, replicas::kDiskFullCall, {}, deadline))
+            full.insert(node);
+    }
+    co_return full;
+}
+
 Task<Instant> CatalogSweeper::free_space() {
     if (!may_free_space_) co_return kNever;
     port::Clock& clock = core_.ports.clock;
-    auto purge = metadata::purge_for_space(core_.view->state(), core_.config.node_id);
-    may_free_space_ = purge.has_value();
-    if (!purge) co_return kNever;
+    const auto purge_if_full = [this](const std::set<NodeId>& nodes) {
+        return metadata::purge_for_space(core_.view->state(), core_.config.node_id, nodes);
+    };
+    may_free_space_ = purge_if_full(all_nodes_of(core_.view->state())).has_value();
+    if (!may_free_space_) co_return kNever;
+    std::optional<metadata::Purge> purge;
     if (co_await node::looks_full(&core_.ports.disk, core_.config.data_dir)) {
+        purge = purge_if_full(co_await find_full_nodes());
+    }
+    if (purge) {
         core_.ports.log.warn(
             "the disk is nearly full: purging the oldest dropped topics and truncated records",
             {{"dropped", purge->topics.size()}, {"truncated", purge->histories.size()}});

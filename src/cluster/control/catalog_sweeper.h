@@ -35,6 +35,8 @@ class CatalogSweeper final : public node::Part {
     /// Each of these returns the time at which it must run again, unless the metadata changes.
     [[nodiscard]] port::Task<Instant> sweep();
     [[nodiscard]] port::Task<Instant> free_space();
+    /// Returns this node, and the others that report a full disk.
+    [[nodiscard]] port::Task<std::set<NodeId>> find_full_nodes();
     /// Updates `down_since_`, and returns the nodes that have been down for long.
     [[nodiscard]] std::set<NodeId> find_lost_nodes();
 

@@ -276,7 +276,7 @@ port::Task<std::expected<void, std::string>> Controller::catch_up() {
     before_fold_.reset();
     // Publish the replayed records even if the rest of the log could not be read.
     const bool may_publish = next >= publishes_from_ && replayer_.is_whole();
-    if (may_publish && (view_ == nullptr || unpublished_records_ > 0)) co_await publish();
+    if (may_publish && (view_ == nullptr || unpublished_records_ > 0)) co_await publish(next);
     folded_ = next;
     has_folded_.notify_all();
     // Records deleted during the read are not an error: a later snapshot contains their changes.
@@ -339,7 +339,7 @@ port::Task<void> Controller::take_snapshot(Controller* self) {
     self->is_taking_snapshot_ = false;
 }
 
-port::Task<void> Controller::publish() {
+port::Task<void> Controller::publish(Offset end) {
     // Building the snapshot entry of one topic takes a few microseconds.
     constexpr std::size_t kOnLoopMax = 1024;
     const node::MetadataPtr old = view_;
@@ -368,7 +368,7 @@ port::Task<void> Controller::publish() {
         watch_neighbours(core_, *view_);
         fence_old_leaders(core_, old.get(), *view_);
     }
-    co_await install_metadata(core_, old, view_);
+    co_await install_metadata(core_, old, view_, [this, end] { installed_ = end; });
     has_published_ = true;
     auto deleted = std::exchange(deleted_, {});
     if (!deleted.empty()) {

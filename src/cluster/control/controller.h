@@ -3,6 +3,7 @@
 /// decides, and all nodes replay.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <expected>
 #include <functional>
@@ -64,6 +65,9 @@ class Controller {
     [[nodiscard]] port::Task<std::optional<NodeId>> find_leader(Instant deadline);
     /// The offset up to which the metadata log has been replayed.
     [[nodiscard]] Offset folded() const { return folded_; }
+    /// The offset up to which all cores use the metadata. It precedes the removal of files, which
+    /// `folded` waits for.
+    [[nodiscard]] Offset installed() const { return std::max(folded_, installed_); }
     /// Waits until the log has been replayed up to `end`, or until the deadline.
     [[nodiscard]] port::Task<void> await_replay(Offset end, Instant deadline);
 
@@ -107,7 +111,7 @@ class Controller {
     void note_deleted(const metadata::TopicState& topic);
     [[nodiscard]] bool is_snapshot_due() const;
     static port::Task<void> take_snapshot(Controller* self);
-    [[nodiscard]] port::Task<void> publish();
+    [[nodiscard]] port::Task<void> publish(Offset end);
 
     /// Returns true if every record in the log is committed and applied to the state.
     [[nodiscard]] bool knows_all() const;
@@ -146,6 +150,7 @@ class Controller {
     node::MetadataPtr view_;
     partition::PartitionPtr log_;
     Offset folded_;
+    Offset installed_;
     /// Metadata is published to the cores only once the log is replayed up to this offset.
     Offset publishes_from_;
     /// The number of replayed records that affect all cores and are not yet in a metadata snapshot.

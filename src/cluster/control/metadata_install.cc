@@ -185,7 +185,7 @@ port::Task<void> clear_away(node::Core& core, const Changes* changes) {
 }  // namespace
 
 port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
-                                  node::MetadataPtr next) {
+                                  node::MetadataPtr next, std::function<void()> on_switched) {
     const std::vector<node::Core*>& cores = controller_core.shared.cores;
     const auto [changes, deleted, directories] = compare(old.get(), *next, cores.size());
     port::Gate opening;
@@ -199,6 +199,7 @@ port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr
         co_await node::on(&controller_core, cores[i],
                           [&](node::Core& core) { switch_to(core, changes[i], next, deleted); });
     }
+    on_switched();
     // Remove files only after all cores have switched. Removal waits for the disk, and other cores
     // would serve deleted topics in the meantime.
     for (std::size_t i = 0; i < cores.size(); ++i) {

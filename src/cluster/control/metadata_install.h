@@ -1,6 +1,8 @@
 /// Switches every core from one metadata snapshot to the next.
 #pragma once
 
+#include <functional>
+
 #include "node/metadata_snapshot.h"
 #include "port/task.h"
 
@@ -14,6 +16,7 @@ namespace dlog::control {
 /// then removes the partitions that are gone. `old` is null at startup. Must be called on the
 /// controller core.
 [[nodiscard]] port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
-                                                node::MetadataPtr next);
+                                                node::MetadataPtr next,
+                                                std::function<void()> on_switched);
 
 }  // namespace dlog::control

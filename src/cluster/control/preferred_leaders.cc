@@ -68,6 +68,7 @@ Instant PreferredLeaders::hand_over_some() {
     const Instant now = core_.ports.clock.now();
     Instant next = kNever;
     std::size_t left = kTogether;
+    const consensus::raft::Peers& peers = core_.shared.cluster->at(core_.id()).links().peers();
     for (auto at = displaced_.begin(); at != displaced_.end() && left > 0;) {
         const auto replica = find(at->first);
         const std::optional<NodeId> preferred = other_preferred(at->first);
@@ -78,7 +79,9 @@ Instant PreferredLeaders::hand_over_some() {
         const Instant due = std::max(at->second, returns_.due(*preferred));
         next = std::min(next, std::max(due, now + kPause));
         const partition::Partition& partition = *replica->partition();
-        if (due <= now && partition.leadership().accepts_appends &&
+        // The preferred leader would give it back while one of its links is broken.
+        if (due <= now && peers.of(*preferred).extra_reach >= 0 &&
+            partition.leadership().accepts_appends &&
             replica->is_held_by(*preferred, partition.high_watermark())) {
             replica->hand_over(*preferred);
             at->second = now + kLeaderReturnRetryPause;

@@ -309,7 +309,8 @@ bool ReplicaReconciler::have_caught_up(const replicas::Replica& replica,
 Task<bool> ReplicaReconciler::settle(GroupId group) {
     const ReplicaPtr replica = replicas().find(group);
     if (replica == nullptr || !replica->partition()->leadership().is_here) co_return true;
-    if (!replica->partition()->leadership().knows_committed) co_return false;
+    // The term's first entry has the configuration, which must be committed before the next step.
+    if (replica->group().commit().term != replica->group().term()) co_return false;
     const node::MetadataPtr view = core_.view;
     const node::TopicView* const topic = view == nullptr ? nullptr : view->find(group.topic);
     if (topic == nullptr || !topic->has(group.partition.value)) co_return true;

@@ -147,6 +147,8 @@ std::vector<Problem> find_problems(const Snapshot& look, const Report& report,
         check_partitions(look, scope.topics_of(look), check, problems);
     for (const std::string& complaint : look.complaints)
         problems.push_back({Level::kWarning, complaint, std::string(kStatus)});
+    if (!look.own_fault.empty())
+        problems.push_back({Level::kFault, look.own_fault, std::string(kStatus)});
     if (look.lacks_site_lease) {
         problems.push_back({Level::kFault,
                             "This node rejects writes for lack of a site lease. The standby "

@@ -1,6 +1,7 @@
 /// The state that one core of a node holds.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -39,7 +40,7 @@ struct Core;
 inline constexpr CoreId kControllerCore{0};
 
 /// State shared by all cores of a node. It is immutable once the node accepts connections, except
-/// for `dir.meta.is_refilling`, `missed_rescue` and `move_throttle`, which core 0 owns.
+/// for the atomics, and `dir.meta.is_refilling`, `missed_rescue` and `move_throttle` of core 0.
 struct NodeShared {
     DataDirectory dir;
     /// Null for a standalone node.
@@ -61,6 +62,9 @@ struct NodeShared {
         double bytes_per_second = 0;
         Instant until;
     } move_throttle;
+    // The inputs of node/health.h.
+    std::atomic<Instant> metadata_lease_end = Instant{};
+    std::atomic<bool> has_failed_disk = false;
 };
 
 /// Accessed only on its own core, except for `ports.spawn`, which a coroutine uses to hop back to

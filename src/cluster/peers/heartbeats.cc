@@ -15,6 +15,11 @@ namespace {
 
 /// A low limit, so that a node reconnects quickly even after a long outage.
 constexpr Duration kBackoffMax = milliseconds(200);
+/// A path that drops full Ethernet frames carries no records, so it must carry no heartbeats
+/// either. The first heartbeat of a connection is padded, and then one per interval, like a hello
+/// of IS-IS (RFC 3719 §6).
+constexpr std::size_t kPaddingBytes = 1500;
+constexpr Duration kPaddingInterval = seconds(1);
 
 }  // namespace
 
@@ -22,7 +27,11 @@ SendQueue::Load Heartbeats::Next::take() {
     DLOG_ASSERT(heartbeat_.has_value());
     heartbeat_->wall = home_.ports.clock.wall_now();
     Load load{.frames = 1};
-    load.parts.emplace_back(raft::encode_heartbeat_frame(*std::exchange(heartbeat_, std::nullopt)));
+    const Instant now = home_.ports.clock.now();
+    const bool is_padded = now >= next_padding_;
+    if (is_padded) next_padding_ = now + kPaddingInterval;
+    load.parts.emplace_back(raft::encode_heartbeat_frame(*std::exchange(heartbeat_, std::nullopt),
+                                                         is_padded ? kPaddingBytes : 0));
     ++home_.metrics.nodes[to_].heartbeats_sent;
     set_up(true);
     return load;
@@ -117,6 +126,7 @@ port::Task<void> Heartbeats::met(NodeId from, std::uint64_t incarnation) {
 
 port::Task<void> Heartbeats::apply(raft::FailureDetector::Effects effects) {
     for (const NodeId node : effects.changed) co_await announce(node);
+    if (is_silent_) co_return;
     for (const raft::FailureDetector::Outgoing& outgoing : effects.heartbeats) {
         HeartbeatLink& heartbeat_link = *heartbeat_links_.at(outgoing.to);
         heartbeat_link.next.set(outgoing.heartbeat);

@@ -37,6 +37,8 @@ class Heartbeats {
     /// See raft::FailureDetector.
     void set_close(std::span<const NodeId> nodes);
     void set_phase(raft::NodePhase phase);
+    /// See `Mesh::set_silent`.
+    void set_silent(bool is_silent) { is_silent_ = is_silent; }
     /// Sends heartbeats until `close`.
     [[nodiscard]] port::Task<void> run();
     void close();
@@ -63,6 +65,7 @@ class Heartbeats {
         [[nodiscard]] Load take() override;
         void drop() override {
             heartbeat_.reset();
+            next_padding_ = {};
             set_up(false);
         }
         void stop() override { heartbeat_.reset(); }
@@ -73,6 +76,7 @@ class Heartbeats {
         CoreState& home_;
         const NodeId to_;
         std::optional<raft::Heartbeat> heartbeat_;
+        Instant next_padding_;
         bool is_up_ = false;
     };
     struct HeartbeatLink {
@@ -103,6 +107,7 @@ class Heartbeats {
     /// The last logged liveness of each node.
     std::map<NodeId, bool> is_heard_;
     bool is_stepping_ = false;
+    bool is_silent_ = false;
     bool is_closed_ = false;
     port::Notifier stepped_;
     /// Signalled on close and when a node is added.

@@ -144,6 +144,10 @@ void Mesh::set_phase(raft::NodePhase phase) {
     impl_->heartbeats->set_phase(phase);
 }
 
+void Mesh::set_silent(bool is_silent) {
+    impl_->heartbeats->set_silent(is_silent);
+}
+
 const std::map<NodeId, port::Endpoint>& Mesh::others() const {
     return impl_->home().nodes;
 }

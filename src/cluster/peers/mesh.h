@@ -45,6 +45,8 @@ class Mesh {
     void set_close(std::span<const NodeId> nodes);
     /// Sets this process's phase, which is announced to all peers. Call it on core 0.
     void set_phase(consensus::raft::NodePhase phase);
+    /// A silent node sends no heartbeats, so its peers fail over. Call it on core 0.
+    void set_silent(bool is_silent);
     /// Returns the peers and their addresses. Call it on core 0.
     [[nodiscard]] const std::map<NodeId, port::Endpoint>& others() const;
 

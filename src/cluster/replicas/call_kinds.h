@@ -19,9 +19,12 @@ enum CallKind : std::uint16_t {
     kRecordsCall = 105,
     kAppendCall = 106,
     kInnerCall = 107,
-    kSurveyCall = 108,   ///< control/replica_survey
-    kBatchesCall = 109,  ///< control/batch_calls
-    kCatalogCall = 110,  ///< control/catalog_calls
+    kSurveyCall = 108,    ///< control/replica_survey
+    kBatchesCall = 109,   ///< control/batch_calls
+    kCatalogCall = 110,   ///< control/catalog_calls
+    kLeaseCall = 111,     ///< control/metadata_leases
+    kReplayCall = 112,    ///< control/metadata_leases
+    kDiskFullCall = 113,  ///< control/catalog_sweeper
     // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
@@ -72,6 +75,9 @@ inline constexpr std::uint16_t kFirstUserCall = 100;
         case kSurveyCall:
         case kBatchesCall:
         case kCatalogCall:
+        case kLeaseCall:
+        case kReplayCall:
+        case kDiskFullCall:
         case kJoinCall:
         case kMarkersCall:
         case kBatchTimesCall:

@@ -147,7 +147,9 @@ Task<void> Member::watch_followers(Member* self) {
     while (!self->led_.empty() && co_await self->stopping_.pause_for(clock, kLookInterval)) {
         std::vector<std::pair<GroupId, Lead>> news;
         for (const ReplicaPtr& replica : self->replicas_.all()) {
-            if (replica->partition()->leadership().is_here) self->look_after(replica, news);
+            if (!replica->partition()->leadership().is_here) continue;
+            self->look_after(replica, news);
+            replica->hand_over_if_reach_is_less();
         }
         co_await self->tell(std::move(news), {}, {});
     }

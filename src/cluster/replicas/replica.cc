@@ -123,6 +123,24 @@ std::optional<record::BatchRun> batches_of(const raft::Append& append, const Buf
     return *std::move(run);
 }
 
+/// Returns a live voter with the greatest `rank_of(node)`, which is nullopt for an unsuitable one.
+template <class RankOf>
+std::optional<NodeId> choose_heir(const Replica& leader, RankOf rank_of) {
+    std::vector<NodeId> heirs;
+    decltype(rank_of(NodeId())) most;
+    for (const auto& [node, follower] : leader.group().followers()) {
+        const auto rank = rank_of(node);
+        const bool votes = leader.group().history().configuration().voters.find(node) != nullptr;
+        if (!rank || rank < most || !votes || !leader.is_live(node)) continue;
+        if (std::exchange(most, rank) < rank) heirs.clear();
+        heirs.push_back(node);
+    }
+    if (heirs.empty()) return std::nullopt;
+    // Spread a node's partitions over different successors.
+    return heirs[static_cast<std::size_t>(leader.partition()->key().partition.value) %
+                 heirs.size()];
+}
+
 }  // namespace
 
 bool has_other_voters(const raft::GroupState& state, NodeId self) {
@@ -255,20 +273,21 @@ void Replica::hand_over(NodeId to) {
     feed(raft::HandOver{.to = to});
 }
 bool Replica::hand_over() {
-    std::vector<NodeId> heirs;
-    raft::LogPosition most;
-    for (const auto& [node, follower] : group_.followers()) {
-        const bool may_lead = group_.history().configuration().voters.find(node) != nullptr &&
-                              services_.peers.of(node).phase != raft::NodePhase::kStopping;
-        if (!may_lead || !is_live(node) || (!heirs.empty() && follower.match() < most)) continue;
-        if (follower.match() > most) heirs.clear();
-        most = follower.match();
-        heirs.push_back(node);
-    }
-    if (heirs.empty()) return false;
-    // Spread the partitions of a stopping node over different successors.
-    hand_over(heirs[static_cast<std::size_t>(id_.partition.value) % heirs.size()]);
-    return true;
+    const auto heir = choose_heir(*this, [this](NodeId node) {
+        const bool is_stopping = services_.peers.of(node).phase == raft::NodePhase::kStopping;
+        return is_stopping ? std::nullopt : std::optional(group_.followers().at(node).match());
+    });
+    if (heir) hand_over(*heir);
+    return heir.has_value();
+}
+void Replica::hand_over_if_reach_is_less() {
+    const auto heir = choose_heir(*this, [this](NodeId node) {
+        const raft::PeerState& peer = services_.peers.of(node);
+        const bool is_better = peer.extra_reach > 0 && peer.phase == raft::NodePhase::kServing &&
+                               is_held_by(node, expected_);
+        return is_better ? std::optional(peer.extra_reach) : std::nullopt;
+    });
+    if (heir) hand_over(*heir);
 }
 void Replica::set_learners(std::vector<NodeId> nodes) {
     feed(raft::SetLearners{.nodes = std::move(nodes)});
@@ -401,6 +420,7 @@ void Replica::feed(Event event) {
     if (is_stepping_) return;
     is_stepping_ = true;
     if (partition_->config().write_caching) group_.ack_before_sync();
+    group_.set_reads_before_commit(partition_->config().has_read_quorum);
     group_.set_install_start(partition_->tier().install_start());
     while (!events_.empty()) {
         Event next = std::move(events_.front());
@@ -452,12 +472,11 @@ void Replica::update_partition() {
     if (closing_.is_raised()) return;
     const bool leads = group_.role() == raft::Role::kLeader && changes_.empty() &&
                        applied_.end().term == group_.term();
-    const partition::Leadership leadership{
-        .epoch = group_.term(),
-        .leader = group_.leader(),
-        .is_here = leads,
-        .accepts_appends = leads && group_.accepts_proposals(),
-        .knows_committed = leads && group_.commit().term == group_.term()};
+    const partition::Leadership leadership{.epoch = group_.term(),
+                                           .leader = group_.leader(),
+                                           .is_here = leads,
+                                           .accepts_appends = leads && group_.accepts_proposals(),
+                                           .knows_committed = leads && group_.knows_commits()};
     const bool is_news = leadership != partition_->leadership();
     // Set the commit offset first, because listeners read the high watermark immediately.
     partition_->set_committed(std::min(group_.commit().end, stable_end()));

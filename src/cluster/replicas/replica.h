@@ -87,6 +87,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// Transfers leadership to the most up-to-date live voter that is not stopping. Returns false
     /// if there is none.
     bool hand_over();
+    /// Transfers leadership to an in-sync voter that reaches more nodes, if there is one.
+    void hand_over_if_reach_is_less();
     /// Sets a recently committed offset. A follower that lags behind it may be throttled.
     void set_expected(Offset end) { expected_ = end; }
     /// Sets the non-voting nodes that this replica replicates to while it leads.

@@ -34,8 +34,7 @@ replicas::ReplicaPtr find_replica(node::Core& owner, TopicId topic, PartitionId 
 /// A replica that is being rebuilt may lack writes that it has acknowledged, so it reports nothing.
 std::optional<ReplicaEnd> end_of_replica(NodeId self, const consensus::raft::Group& group) {
     if (group.is_refilling()) return std::nullopt;
-    const bool leads =
-        group.role() == consensus::raft::Role::kLeader && group.commit().term == group.term();
+    const bool leads = group.knows_commits();
     return ReplicaEnd{self, leads ? group.commit() : group.history().end(), leads};
 }
 
@@ -170,7 +169,9 @@ bool is_confirmed(const consensus::Configuration& configuration, ReadQuorum quor
                   std::span<const ReplicaEnd> ends, LogPosition commit) {
     DLOG_ASSERT(quorum.replicas >= 1);
     const auto is_covered = [&](const ReplicaEnd& end) {
-        return end.position <= commit || std::ranges::any_of(ends, [&](const ReplicaEnd& other) {
+        // A new epoch takes no offset, so it does not matter whether that is committed.
+        return end.position <= commit || end.position.end <= commit.end ||
+               std::ranges::any_of(ends, [&](const ReplicaEnd& other) {
                    return other.is_leader && end.position.term <= other.position.term &&
                           other.position <= commit;
                });

@@ -30,7 +30,7 @@ namespace dlog::snapshots {
 struct ReplicaEnd {
     NodeId node;
     consensus::raft::LogPosition position;
-    /// The replica leads, and `position` is its commit position, which is in its own term.
+    /// The replica leads, and `position` is its commit position, which covers earlier terms.
     bool is_leader = false;
 };
 

@@ -170,6 +170,29 @@ TEST_CASE("reads miss acknowledged writes with R + W = N, and never with R + W >
     CHECK(stale_reads > 0);
 }
 
+TEST_CASE("with W = N and R = 1, the survivors serve reads and cuts after their leader has died") {
+    QuorumCluster cluster(QuorumSettings{{"write.quorum", "3"}, {"read.quorum", "1"}});
+    REQUIRE(cluster.write({cluster.leader}));
+    cluster.world.run_for(milliseconds(100));
+    cluster.world.crash(cluster.host(cluster.leader));
+    cluster.world.run_for(seconds(2));
+    for (const std::int32_t node : QuorumCluster::all_but(cluster.leader)) {
+        CHECK(cluster.read({node}) == Seen::kCurrent);
+        cluster.run(node, [&](Wire& wire) -> Task<void> {
+            protocol::ListRangesRequest ranges;
+            ranges.topics.emplace_back().name = "t";
+            ranges.topics[0].partitions.emplace_back();
+            ranges.wants_cuts = true;
+            ranges.timeout_ms = 2000;
+            const auto cuts =
+                co_await call(wire, protocol::ListRangesRequest::kHighestVersion, ranges);
+            CHECK(cuts.message.error_code == ErrorCode::kNone);
+            CHECK(cuts.message.topics.at(0).partitions.at(0).end ==
+                  std::ssize(cluster.acknowledged));
+        });
+    }
+}
+
 TEST_CASE("a leader with a lease serves no offsets, ranges or cuts without its read quorum") {
     QuorumCluster cluster(QuorumSettings{{"read.quorum", "3"}});
     const auto check_reads = [&](ErrorCode expected) {
@@ -215,12 +238,13 @@ TEST_CASE("only voters confirm a read, and a leader vouches for no later term") 
         return is_confirmed(voters, quorum, std::vector{leader, other}, at(2, 10));
     };
     CHECK(confirms(three, {2}, {NodeId(2), at(2, 15)}));
-    CHECK_FALSE(confirms(three, {2}, {NodeId(2), at(3, 10)}));
+    CHECK_FALSE(confirms(three, {2}, {NodeId(2), at(3, 11)}));
+    CHECK(confirms(three, {2}, {NodeId(2), at(3, 10)}));
     CHECK_FALSE(confirms(three, {2}, {NodeId(4), at(2, 10)}));
     CHECK_FALSE(confirms(three, {3}, {NodeId(2), at(2, 10)}));
     // The setting write.quorum=3 has not reached the Raft group yet.
-    CHECK(confirms(three, {1, false}, {NodeId(2), at(3, 10)}));
-    CHECK_FALSE(confirms(three, {1, true}, {NodeId(2), at(3, 10)}));
+    CHECK(confirms(three, {1, false}, {NodeId(2), at(3, 11)}));
+    CHECK_FALSE(confirms(three, {1, true}, {NodeId(2), at(3, 11)}));
     const std::vector<NodeId> next{NodeId(1), NodeId(4), NodeId(5)};
     const auto joint = consensus::joint_configuration(three, next);
     CHECK_FALSE(confirms(joint, {2}, {NodeId(2), at(2, 10)}));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -73,7 +74,8 @@ SequenceValue parse_sequence_value(std::string_view json, const contract::Topic&
 /// The engine's cached state of a sequence's topic, and the reserved values it has not allocated
 /// yet.
 struct Reservation {
-    std::mutex mutex;
+    /// It is held across requests to the node, so a wait for it must be interruptible.
+    std::timed_mutex mutex;
     std::int64_t end = 0;  ///< the stable end of the records read so far
     std::int64_t offset = contract::kNoRecord;
     std::string record;  ///< the value at `offset`
@@ -145,6 +147,15 @@ struct Reservation {
         return true;
     }
 };
+
+std::unique_lock<std::timed_mutex> lock_reservation(Reservation& reservation,
+                                                    ClientContext& context) {
+    std::unique_lock lock(reservation.mutex, std::try_to_lock);
+    while (!lock.owns_lock() && !lock.try_lock_for(std::chrono::milliseconds(20))) {
+        if (context.IsInterrupted()) throw duckdb::InterruptException();
+    }
+    return lock;
+}
 
 struct Reservations : duckdb::ScalarFunctionInfo {
     std::shared_ptr<Reservation> of(const contract::Topic& topic) {
@@ -231,7 +242,7 @@ class OpenSequence {
                                                          std::to_string(sequence_.most) + ')');
         if (topic_ && own_change(context_, topic_) == nullptr) {
             const auto reservation = shared_.of(*topic_);
-            const std::lock_guard lock(reservation->mutex);
+            const auto lock = lock_reservation(*reservation, context_);
             repeat_until_written(context_, [&] {
                 reservation->catch_up(log(), topic_);
                 return reservation->write(log(), topic_, value, false);
@@ -287,7 +298,7 @@ class OpenSequence {
     void hand_out(std::span<std::int64_t> numbers) {
         const auto shared = shared_.of(*topic_);
         Reservation& own = *shared;
-        const std::lock_guard lock(own.mutex);
+        const auto lock = lock_reservation(own, context_);
         own.catch_up(log(), topic_);
         if (std::exchange(own.sequence, sequence_) != sequence_) own.values = {};
         if (now_ms() - std::exchange(own.used_ms, now_ms()) > kPauseMs) own.handed = 0;

@@ -528,10 +528,12 @@ void LogTransaction::commit() {
     const auto has_rows = [](const auto& changed) { return !changed.second.second.all().empty(); };
     const bool has_changes = state_->log.has_changes() || !spilled().is_empty() ||
                              std::ranges::any_of(state_->changes, has_rows);
+    const TransactionControl* const block = SessionState::of(*client)->block;
+    const bool is_in_block = block != nullptr && block->is_open();
+    if (has_changes || is_in_block) locks().confirm();
     if (has_changes) {
         write_changes(*client);
-    } else if (const TransactionControl* const block = SessionState::of(*client)->block;
-               block != nullptr && block->is_open()) {
+    } else if (is_in_block) {
         state_->checks.check_reader(state_->log, state_->shared_log);
     }
     try {

@@ -117,6 +117,18 @@ bool TransactionLocks::are_enforced() {
     return locks_ != nullptr;
 }
 
+void TransactionLocks::confirm() {
+    std::unique_lock lock(mutex_);
+    auto locks = locks_;
+    lock.unlock();
+    if (!locks) return;
+    // `release` frees the locks only if it has the last reference.
+    const contract::Result<void> confirmed = std::exchange(locks, nullptr)->confirm();
+    if (confirmed) return;
+    release();
+    raise(confirmed.error());
+}
+
 void TransactionLocks::release(contract::Step step) {
     std::unique_lock lock(mutex_);
     requests_.clear();

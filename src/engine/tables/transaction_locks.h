@@ -13,7 +13,8 @@
 /// 6. A foreign key locks the referenced row in a mode that excludes only FOR UPDATE. COMMIT does
 ///    not check that lock, because the conflict table enforces the constraint.
 ///
-/// Other locks only prevent conflicts. COMMIT still detects each one (transaction.h).
+/// COMMIT confirms that no lock was lost, and still detects conflicts with writers that take no
+/// locks (transaction.h).
 #pragma once
 
 #include <array>
@@ -101,6 +102,10 @@ class TransactionLocks {
     [[nodiscard]] bool has_capacity(const contract::Topic& topic, std::size_t count);
     /// False if the log has no locks.
     [[nodiscard]] bool are_enforced();
+
+    /// Throws 40001 if a lock was lost. It then releases the others, so that a retry takes all
+    /// anew.
+    void confirm();
 
     /// Makes `end_attempt` report the running statement as stale.
     void mark_stale() { is_stale_ = true; }

@@ -169,6 +169,10 @@ void HybridClock::check_wall_clock() {
         {{"core", ports_.spawn.core().value}, {"difference_s", std::abs(ahead_ms) / 1000}});
 }
 
+void HybridClock::probe_disk(Duration age) {
+    if (ports_.clock.now() - stored_at_ >= age) start_renewal(true);
+}
+
 void HybridClock::housekeep() {
     check_wall_clock();
     std::erase_if(promises_, [this](const auto& one) { return one.second <= last_; });
@@ -249,7 +253,14 @@ Task<void> HybridClock::renew(bool is_idle) {
     // Yield, so that the window includes the other appends of this event loop turn.
     co_await port::yield(ports_.spawn);
     const ClockWindow closed{.floor = earliest_unsaved(), .ceiling = stored().ceiling};
+    unstored_since_ = std::min(unstored_since_, ports_.clock.now());
     renewal_ = co_await store(is_idle ? closed : next_window());
+    if (renewal_) stored_at_ = ports_.clock.now();
+    // A lack of space or descriptors is no failure of the device.
+    if (renewal_ || renewal_.error() == port::DiskError::kNoSpace ||
+        renewal_.error() == port::DiskError::kTooManyFiles) {
+        unstored_since_ = kNever;
+    }
     is_renewing_ = false;
     renewed_.notify_all();
 }

@@ -105,6 +105,12 @@ class HybridClock {
     /// No batch that a closed partition has written after its checkpoint is later.
     [[nodiscard]] HybridTime unsaved_ceiling() const { return unsaved_ceiling_; }
 
+    /// When the first write of the clock file began that no successful one has followed, or kNever.
+    /// A core that appends or reads writes that file every second, so this shows a failed disk.
+    [[nodiscard]] Instant unstored_since() const { return unstored_since_; }
+    /// Writes the file again, unless a write has succeeded within `age`.
+    void probe_disk(Duration age);
+
     /// Call every few seconds. Reports a wrong wall clock, and closes the window of an idle core.
     void housekeep();
     /// Stores the exact time, so that the next process does not start ahead. Call it after all
@@ -150,6 +156,8 @@ class HybridClock {
     port::FilePtr file_;
     bool has_stored_ = false;
     bool is_renewing_ = false;
+    Instant stored_at_ = ports_.clock.now();
+    Instant unstored_since_ = kNever;
     port::DiskResult<void> renewal_;  ///< The result of the last one.
     port::Notifier renewed_;
 };

@@ -344,6 +344,7 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     if (self.cluster != nullptr) {
         home.ports.spawn.spawn(control::move_replicas(&home));
         home.ports.spawn.spawn(control::run_membership(&home));
+        home.ports.spawn.spawn(control::watch_disk(&home));
         for (const auto& each : self.cores) {
             co_await node::on(&home, each.get(), [](node::Core& core) {
                 core.ports.spawn.spawn(control::repair_replicas(&core));

@@ -36,9 +36,10 @@ struct CatalogNodes : Nodes {
         REQUIRE(world.run_until([&] { return result.has_value(); }, seconds(30)));
         return *std::move(result);
     }
-    TopicId create_hidden(std::int32_t node) {
+    TopicId create_hidden(std::int32_t node, std::string history_ms = "5000") {
         const TopicId id = control::random_id(*core(node));
-        const metadata::NewTopic topic{.name = "t", .configs = {{"min.compaction.lag.ms", "5000"}}};
+        const metadata::NewTopic topic{.name = "t",
+                                       .configs = {{"min.compaction.lag.ms", history_ms}}};
         const auto reply = call_on<metadata::Rejection>(node, control::create_hidden,
                                                         metadata::CreateHidden{{{id, topic}}});
         REQUIRE(reply.message == "");
@@ -82,6 +83,21 @@ TEST_CASE("a prepared change and the expiry of a dropped topic survive controlle
     CHECK(!nodes.is_deleted_within(survivor, id, seconds(3)));
     nodes.world.crash(nodes.host(second));
     CHECK(nodes.is_deleted_within(survivor, id, seconds(10)));
+}
+
+TEST_CASE("a dropped topic is purged for space only if most of its replicas lack it") {
+    CatalogNodes nodes;
+    const TopicId id = nodes.create_hidden(1, "3600000");
+    nodes.commit(1, nodes.prepare(1, {.id = id}));
+    nodes.commit(1, nodes.prepare(1, {id, 1, metadata::Visibility::kDropped}));
+    const auto fill_disk = [&](std::int32_t node) {
+        sim::HostDisk& disk = nodes.host(node).disk();
+        disk.set_capacity(disk.image.used_bytes() + (64 << 10));
+    };
+    fill_disk(2);
+    CHECK(!nodes.is_deleted_within(1, id, seconds(12)));
+    fill_disk(3);
+    CHECK(nodes.is_deleted_within(1, id, seconds(12)));
 }
 
 TEST_CASE("a controller without a quorum does not confirm that a node has caught up") {

@@ -6,6 +6,7 @@
 #include "autopilot/autopilot.h"
 #include "autopilot/meters.h"
 #include "control/catalog_sweeper.h"
+#include "control/metadata_leases.h"
 #include "control/reclaimer.h"
 #include "control/unclean_recovery.h"
 #include "coordinators/groups.h"
@@ -58,6 +59,7 @@ registry::KafkaAccess registry_access(node::Core& core) {
 
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
+    core.parts.add<control::MetadataLeases>(core);
     core.parts.add<node::SiteLease>(core);
     core.parts.add<tenants::Accounts>(core);
     core.parts.add<kafka::TopicTraffic>(core);

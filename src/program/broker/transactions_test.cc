@@ -291,6 +291,8 @@ TEST_CASE("a transaction outlives the failover of its coordinator and of a parti
     nodes.run(participant, [&](Wire& wire) -> Task<void> {
         CHECK(co_await write(wire, "id", producer, {topic, 0}, {"a"}) == ErrorCode::kNone);
     });
+    // With a torn write, the participant could not make a majority with the third node alone.
+    nodes.world.run_for(milliseconds(50));
     // Without its leader, the partition cannot accept the marker.
     nodes.world.crash(nodes.host(participant));
     nodes.run(coordinator, [&](Wire& wire) -> Task<void> {

@@ -36,7 +36,7 @@ using ToNode = std::variant<
     ListLocks, ListSessions, SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
     ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege, FindWatched,
     RefreshViews, FindSchemas, FindCommitTimes, CheckModule, ListObjects, ReadObject, CheckTarget,
-    CreateObject, WriteObject, EndObject, GenerateValues, ChangeLease, Denied>;
+    CreateObject, WriteObject, EndObject, GenerateValues, ChangeLease, Denied, ConfirmLocks>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -6,7 +6,7 @@ namespace dlog::lockmanager {
 
 void HeldLocks::begin_step(std::uint64_t step, locking::Sequence sequence) {
     // A step without locks needs no entry, which bounds the entries by the number of locks.
-    if (!steps_.empty() && (all_.empty() || all_.back().request.sequence < steps_.rbegin()->second))
+    if (!steps_.empty() && (all_.empty() || all_.back().sequence < steps_.rbegin()->second))
         steps_.erase(steps_.rbegin()->first);
     if (steps_.empty() || steps_.rbegin()->first < step) steps_.emplace(step, sequence);
 }
@@ -19,8 +19,8 @@ std::optional<locking::Sequence> HeldLocks::end_steps(std::uint64_t step) {
     return sequence;
 }
 
-void HeldLocks::add(const Item& item) {
-    DLOG_ASSERT(all_.empty() || all_.back().request.sequence < item.sequence, item.sequence);
+void HeldLocks::add(const Item& item, const Outcome& grant) {
+    DLOG_ASSERT(all_.empty() || all_.back().sequence < item.sequence, item.sequence);
     const locking::Request request = request_of(item);
     locking::Modes& modes = modes_[request.resource];
     if ((modes & locking::bit_of(request.mode)) != 0) return;
@@ -29,12 +29,25 @@ void HeldLocks::add(const Item& item) {
         ++row_count_;
     }
     modes |= locking::bit_of(request.mode);
-    all_.push_back({request, item.partition});
+    all_.push_back(request);
+    // An intention lock is also granted without a leader or a lease, and then promises nothing.
+    if (grant.node >= 0) {
+        first_grants_.try_emplace(
+            group_of(item),
+            FirstGrant{NodeId(grant.node), LeaderEpoch(grant.epoch), item.sequence});
+    }
+    const bool is_absent = item.key.has_value() && grant.offset < 0;
+    if (!first_guard_ && !is_intention(item) && !is_absent) first_guard_ = item.sequence;
 }
 
 bool HeldLocks::remove_latest(locking::Sequence first) {
-    if (all_.empty() || all_.back().request.sequence < first) return false;
-    const locking::Request request = all_.back().request;
+    if (all_.empty() || all_.back().sequence < first) {
+        std::erase_if(first_grants_,
+                      [first](const auto& one) { return one.second.sequence >= first; });
+        if (first_guard_ >= first) first_guard_.reset();
+        return false;
+    }
+    const locking::Request request = all_.back();
     all_.pop_back();
     const auto modes = modes_.find(request.resource);
     modes->second ^= locking::bit_of(request.mode);

@@ -40,6 +40,10 @@ enum class ItemStatus : std::int8_t {
 [[nodiscard]] inline ItemKind kind_of(const Item& item) {
     return static_cast<ItemKind>(item.kind);
 }
+[[nodiscard]] inline bool is_intention(const Item& item) {
+    return kind_of(item) == ItemKind::kTable &&
+           static_cast<locking::Mode>(item.mode) <= locking::Mode::kIntentionExclusive;
+}
 [[nodiscard]] inline ItemStatus status_of(const Outcome& outcome) {
     return static_cast<ItemStatus>(outcome.status);
 }

@@ -27,8 +27,6 @@ class LeaderCache final : private port::Notifier::Listener {
   public:
     explicit LeaderCache(node::Core& core) : core_(core) {}
 
-    /// Changes whenever any leader may have changed, from the first `fetch` on.
-    [[nodiscard]] std::uint64_t version() const { return first().changes_; }
     /// Returns nullopt if the caller must `fetch` the leader.
     [[nodiscard]] std::optional<Leader> find(const GroupId& group);
     [[nodiscard]] port::Task<Leader> fetch(GroupId group);
@@ -36,6 +34,8 @@ class LeaderCache final : private port::Notifier::Listener {
     void close() { stop_listening(); }
 
   private:
+    /// Changes whenever any leader may have changed, from the first `fetch` on.
+    [[nodiscard]] std::uint64_t version() const { return first().changes_; }
     [[nodiscard]] LeaderCache& first() const;
     /// These two run on the first core.
     [[nodiscard]] Leader look_up(const GroupId& group);

@@ -1,5 +1,7 @@
 #include "lockmanager/leader_locks.h"
 
+#include <algorithm>
+
 #include "base/bytes.h"
 #include "consensus/raft/failure_detector.h"
 #include "lockmanager/lock_budget.h"
@@ -31,8 +33,8 @@ constexpr int kUnconfirmedChecksMax = 3;
 bool can_serve(const partition::PartitionPtr& partition, const Item& item) {
     if (partition == nullptr || partition->is_closed() || !partition->leadership().is_here)
         return false;
-    const bool reads_log = item.key.has_value() || kind_of(item) == ItemKind::kBarrier;
-    return !reads_log || (partition->leadership().knows_committed && partition->may_serve_reads());
+    return is_intention(item) ||
+           (partition->leadership().knows_committed && partition->may_serve_reads());
 }
 
 /// Returns true if every later snapshot has the key in this state.
@@ -65,8 +67,10 @@ port::Task<std::optional<std::size_t>> LeaderLocks::acquire(const Acquire* reque
                 co_await partition->learn_keys(core_.ports.clock.now() + kKeyIndexPatience);
             is_readable = built || built.error() == partition::Error::kTimedOut;
         }
+        if (can_serve(partition, item) && !is_settled(*partition))
+            co_await try_to_settle(group_of(item), partition->leader_epoch());
         Outcome& outcome = result->outcomes[index];
-        if (!is_readable || !can_serve(partition, item)) {
+        if (!is_readable || !can_serve(partition, item) || !is_settled(*partition)) {
             outcome = make_outcome(ItemStatus::kUnavailable);
         } else if (lacks_keys()) {
             outcome = make_outcome(ItemStatus::kLoading);
@@ -74,6 +78,8 @@ port::Task<std::optional<std::size_t>> LeaderLocks::acquire(const Acquire* reque
             outcome = pass_barrier(*request, item, partition);
         } else {
             outcome = lock(*request, item, partition);
+            if (partition->may_serve_reads()) outcome.node = core_.config.node_id.value;
+            outcome.epoch = partition->leader_epoch().value;
         }
         if (is_done(item, outcome, request->skips_rows)) continue;
         for (const locking::Owner blocker : table_.blockers(request->owner, kBlockersMax))
@@ -81,6 +87,43 @@ port::Task<std::optional<std::size_t>> LeaderLocks::acquire(const Acquire* reque
         co_return index;
     }
     co_return std::nullopt;
+}
+
+bool LeaderLocks::is_settled(const partition::Partition& partition) const {
+    if (core_.shared.cluster == nullptr) return true;
+    const auto found = settled_.find(replicas::group_id_of(partition.key()));
+    return found != settled_.end() && found->second == partition.leader_epoch();
+}
+
+port::Task<void> LeaderLocks::try_to_settle(GroupId group, LeaderEpoch epoch) {
+    const node::MetadataPtr view = core_.view;
+    if (view == nullptr) co_return;
+    CheckCommits request;
+    request.topic = group.topic;
+    request.partition = group.partition.value;
+    request.epoch = epoch.value;
+    for (const auto& [node, state] : view->state().nodes()) {
+        // The coordinators abort the transactions of a node that is down.
+        const auto& peer = state_of_peer(core_, node);
+        const bool is_live = node == core_.config.node_id ||
+                             (peer.is_supported && core_.ports.clock.now() < peer.granted_until);
+        if (is_live && !co_await core_.part<LockManager>().send_check(node, &request)) co_return;
+    }
+    LeaderEpoch& settled = settled_.try_emplace(group, epoch).first->second;
+    settled = std::max(settled, epoch);
+}
+
+bool LeaderLocks::has_kept(locking::Owner owner, const Confirm::ConfirmedPartition& asked) const {
+    const auto partition = core_.shard.find(asked.topic, PartitionId(asked.partition));
+    const auto client = clients_.find(owner);
+    return partition != nullptr && partition->leadership().is_here &&
+           partition->leader_epoch().value == asked.epoch && partition->may_serve_reads() &&
+           client != clients_.end() && client->second.first_sequence <= asked.sequence;
+}
+
+void LeaderLocks::forget(TopicId topic) {
+    settled_.erase(settled_.lower_bound({.topic = topic, .partition = PartitionId(0)}),
+                   settled_.upper_bound({.topic = topic, .partition = PartitionId(INT32_MAX)}));
 }
 
 Outcome LeaderLocks::lock(const Acquire& request, const Item& item,
@@ -95,7 +138,7 @@ Outcome LeaderLocks::lock(const Acquire& request, const Item& item,
     const bool is_held = table_.acquire(request.owner, request_of(item),
                                         static_cast<locking::Queueing>(request.queueing), granted);
     if (table_.contains(request.owner)) {
-        add_client(request);
+        add_client(request, item.sequence);
     } else {
         clients_.erase(request.owner);
     }
@@ -174,11 +217,12 @@ port::Task<void> LeaderLocks::send_wake(Origin origin, std::vector<locking::Owne
     }
 }
 
-void LeaderLocks::add_client(const Acquire& request) {
+void LeaderLocks::add_client(const Acquire& request, locking::Sequence sequence) {
     const NodeId node(request.node);
     const auto [client, is_new] =
         clients_.try_emplace(request.owner, Client{.origin = {node, request.core},
                                                    .process = request.process,
+                                                   .first_sequence = sequence,
                                                    .checked_at = core_.ports.clock.now()});
     if (!is_new || node == core_.config.node_id) return;
     client->second.incarnation = state_of_peer(core_, node).incarnation;

@@ -36,6 +36,12 @@ class LeaderLocks {
         const Acquire* request, std::span<const std::size_t> indexes, AcquireResult* result);
     [[nodiscard]] port::Task<void> release(locking::Owner owner, locking::Sequence first);
 
+    /// See the RPC Confirm.
+    [[nodiscard]] bool has_kept(locking::Owner owner,
+                                const Confirm::ConfirmedPartition& asked) const;
+    /// Call it for a deleted topic.
+    void forget(TopicId topic);
+
     void add_edges(WaitReport& report) const;
     void measure(node::MetricSums& sums) const;
 
@@ -45,7 +51,8 @@ class LeaderLocks {
     struct Client {
         Origin origin;
         std::int32_t process = 0;
-        std::uint64_t incarnation = 0;  ///< of its node, at its first request
+        std::uint64_t incarnation = 0;         ///< of its node, at its first request
+        locking::Sequence first_sequence = 0;  ///< It is later if earlier locks were dropped.
         Instant checked_at;
         int unconfirmed_checks = 0;
     };
@@ -62,7 +69,10 @@ class LeaderLocks {
                                const partition::PartitionPtr& partition);
     [[nodiscard]] Outcome pass_barrier(const Acquire& request, const Item& item,
                                        const partition::PartitionPtr& partition);
-    void add_client(const Acquire& request);
+    /// True once no transaction can commit under the locks of the partition's earlier leaders.
+    [[nodiscard]] bool is_settled(const partition::Partition& partition) const;
+    [[nodiscard]] port::Task<void> try_to_settle(GroupId group, LeaderEpoch epoch);
+    void add_client(const Acquire& request, locking::Sequence sequence);
     void wake(const std::vector<locking::Owner>& owners);
     [[nodiscard]] port::Task<void> send_wake(Origin origin, std::vector<locking::Owner> owners);
     [[nodiscard]] port::Task<void> wake_when_visible(VisibilityWait wait);
@@ -74,6 +84,7 @@ class LeaderLocks {
     node::Core& core_;
     locking::LockTable table_;
     std::map<locking::Owner, Client> clients_;  ///< the owners in `table_`
+    std::map<GroupId, LeaderEpoch> settled_;
     bool is_watching_ = false;
     std::uint64_t abandoned_count_ = 0;
 };

@@ -112,6 +112,36 @@ port::Task<void> LockManager::send_release(NodeId node, const Release* request) 
     }
 }
 
+port::Task<bool> LockManager::send_confirm(NodeId node, const Confirm* request) {
+    if (node != core_.config.node_id)
+        co_return (co_await call_node(&core_, node, replicas::encode_body(*request))).has_value();
+    for (const auto& one : request->partitions) {
+        if (one.partition < 0) co_return false;
+        const bool is_kept =
+            co_await node::on(&core_, &core_of(one.topic, one.partition), [&](node::Core& there) {
+                return there.part<LockManager>().leader_locks_.has_kept(request->owner, one);
+            });
+        if (!is_kept) co_return false;
+    }
+    co_return true;
+}
+
+port::Task<bool> LockManager::send_check(NodeId node, const CheckCommits* request) {
+    if (node != core_.config.node_id)
+        co_return (co_await call_node(&core_, node, replicas::encode_body(*request))).has_value();
+    const GroupId group{.topic = request->topic, .partition = PartitionId(request->partition)};
+    const auto is_committing = [&](const auto& entry) {
+        return entry.second->is_committing_before(group, LeaderEpoch(request->epoch));
+    };
+    for (node::Core* const core : core_.shared.cores) {
+        const bool has_commit = co_await node::on(&core_, core, [&](node::Core& there) {
+            return std::ranges::any_of(there.part<LockManager>().transactions_, is_committing);
+        });
+        if (has_commit) co_return false;
+    }
+    co_return true;
+}
+
 port::Task<void> LockManager::wake(const Wake* request) {
     node::Core& origin = core_.other(CoreId(static_cast<std::uint32_t>(request->core)));
     co_await node::on(&core_, &origin, [request](node::Core& there) {
@@ -124,9 +154,9 @@ port::Task<void> LockManager::wake(const Wake* request) {
 }
 
 port::Task<std::optional<Buffer>> LockManager::serve(Buffer body) {
-    const auto request =
-        protocol::read_record<std::variant<Acquire, Release, Wake, CheckOwners, ListWaits>>(
-            body.view());
+    const auto request = protocol::read_record<
+        std::variant<Acquire, Release, Wake, CheckOwners, ListWaits, Confirm, CheckCommits>>(
+        body.view());
     if (!request) co_return std::nullopt;
     co_return co_await std::visit([this](const auto& one) { return respond(&one); }, *request);
 }
@@ -166,6 +196,16 @@ port::Task<std::optional<Buffer>> LockManager::respond(const CheckOwners* reques
 
 port::Task<std::optional<Buffer>> LockManager::respond(const ListWaits* /*request*/) {
     co_return replicas::encode_body(co_await deadlocks_.report());
+}
+
+port::Task<std::optional<Buffer>> LockManager::respond(const Confirm* request) {
+    if (!co_await send_confirm(core_.config.node_id, request)) co_return std::nullopt;
+    co_return Buffer();
+}
+
+port::Task<std::optional<Buffer>> LockManager::respond(const CheckCommits* request) {
+    if (!co_await send_check(core_.config.node_id, request)) co_return std::nullopt;
+    co_return Buffer();
 }
 
 }  // namespace dlog::lockmanager

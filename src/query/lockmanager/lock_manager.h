@@ -30,6 +30,9 @@ class LockManager final : public node::Part {
         : core_(core), leaders_(core), leader_locks_(core), deadlocks_(core) {}
 
     void close() override { leaders_.close(); }
+    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override {
+        for (const auto& topic : deleted_topics) leader_locks_.forget(topic.id);
+    }
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
@@ -51,6 +54,9 @@ class LockManager final : public node::Part {
     /// Returns one outcome per item, even if the RPC fails.
     [[nodiscard]] port::Task<AcquireResult> send_acquire(NodeId node, const Acquire* request);
     [[nodiscard]] port::Task<void> send_release(NodeId node, const Release* request);
+    /// These two return false if the node rejects the request, or does not respond.
+    [[nodiscard]] port::Task<bool> send_confirm(NodeId node, const Confirm* request);
+    [[nodiscard]] port::Task<bool> send_check(NodeId node, const CheckCommits* request);
     /// Only for this node.
     [[nodiscard]] port::Task<void> wake(const Wake* request);
 
@@ -66,6 +72,8 @@ class LockManager final : public node::Part {
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const Wake* request);
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const CheckOwners* request);
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const ListWaits* request);
+    [[nodiscard]] port::Task<std::optional<Buffer>> respond(const Confirm* request);
+    [[nodiscard]] port::Task<std::optional<Buffer>> respond(const CheckCommits* request);
 
     node::Core& core_;
     LeaderCache leaders_;

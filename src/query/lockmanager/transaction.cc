@@ -42,9 +42,7 @@ bool is_granted(const Outcome& outcome) {
 
 /// Rows stay writable while partition 0 is offline. No table lock can exist then.
 bool needs_leader(const Item& item, const Leader& leader) {
-    const auto mode = static_cast<locking::Mode>(item.mode);
-    return leader.is_electing || kind_of(item) != ItemKind::kTable ||
-           mode > locking::Mode::kIntentionExclusive;
+    return leader.is_electing || !is_intention(item);
 }
 
 std::string describe_lock(const Item& item, const std::string& table) {
@@ -101,6 +99,7 @@ Result<std::int32_t> Transaction::begin(const LockCall& call) {
     DLOG_TRY(check_running(call.topic));
     const node::TopicView& topic = *core_.view->find(call.topic);
     topic_names_.try_emplace(call.topic, topic.topic->name);
+    is_committing_ = false;
     held_.begin_step(call.options.step, manager_.next_sequence());
     return topic.partition_count();
 }
@@ -175,14 +174,13 @@ port::Task<Result<LockProgress>> Transaction::acquire(LockCall call, std::vector
     std::span<Item> rest = items;
     const auto finish_next = [&](const Outcome& outcome) {
         const Item& item = rest.front();
-        if (is_granted(outcome) && kind_of(item) != ItemKind::kBarrier) held_.add(item);
+        if (is_granted(outcome) && kind_of(item) != ItemKind::kBarrier) held_.add(item, outcome);
         if (is_row(item)) progress.grants.push_back({is_granted(outcome), outcome.offset});
         if (is_row(item) && is_granted(outcome)) --call.grants_max;
         rest = rest.subspan(1);
     };
     for (std::size_t window = kKeysMax; !rest.empty() && call.grants_max > 0;) {
         DLOG_CO_TRY(check_running(call.topic));
-        co_await follow_leaders();
         const std::size_t wanted = std::min(window, call.grants_max) + (is_row(rest[0]) ? 0 : 1);
         const std::span<Item> tried = rest.first(std::min(rest.size(), wanted));
         DLOG_CO_TRY(reserve(tried));
@@ -241,7 +239,6 @@ port::Task<Result<Outcome>> Transaction::wait_at_leader(const LockCall* call, It
         DLOG_CO_TRY(check_running(item->topic));
         const Leader current = co_await manager_.leaders().fetch(group_of(*item));
         if (current.node != leader.node) co_return Outcome();
-        co_await follow_leaders();
         const auto queueing = !queues              ? locking::Queueing::kNone
                               : watch.goes_ahead() ? locking::Queueing::kAhead
                                                    : locking::Queueing::kInOrder;
@@ -284,7 +281,6 @@ port::Task<AcquireResult> Transaction::send(std::span<const Item> items, locking
     for (const Item& item : items) {
         std::optional<Leader> leader = manager_.leaders().find(group_of(item));
         if (!leader) leader = co_await manager_.leaders().fetch(group_of(item));
-        leaders_.try_emplace(group_of(item), *leader);
         if (!leader->node) {
             const bool is_needed = needs_leader(item, *leader);
             all.outcomes[nodes.size()] =
@@ -324,43 +320,38 @@ port::Task<AcquireResult> Transaction::send(std::span<const Item> items, locking
     co_return all;
 }
 
-port::Task<void> Transaction::follow_leaders() {
-    const std::uint64_t version = manager_.leaders().version();
-    if (std::exchange(leaders_version_, version) == version) co_return;
-    std::map<GroupId, Leader> moved;
-    for (const auto& [group, leader] : leaders_) {
-        const Leader current = co_await manager_.leaders().fetch(group);
-        if (current.node && current != leader) moved.emplace(group, current);
-    }
-    if (moved.empty()) co_return;
-    std::map<GroupId, std::vector<Item>> lost;
-    for (const auto& [request, partition] : held_.all()) {
-        const Item item = make_item(request.resource.is_row ? ItemKind::kRow : ItemKind::kTable,
-                                    request, partition);
-        if (moved.contains(group_of(item))) lost[group_of(item)].push_back(item);
-    }
-    for (const auto& [group, leader] : moved) {
-        if (co_await lock_again(std::move(lost[group]))) {
-            leaders_.at(group) = leader;
-        } else {
-            leaders_version_.reset();
-        }
-    }
+bool Transaction::needs_confirmation() const {
+    return core_.shared.cluster != nullptr && held_.guards_data();
 }
 
-port::Task<bool> Transaction::lock_again(std::vector<Item> items) {
-    for (std::span<const Item> rest = items; !rest.empty();) {
-        const AcquireResult result = co_await send(rest.first(std::min(rest.size(), kKeysMax)),
-                                                   locking::Queueing::kNone, true);
-        for (const Outcome& outcome : result.outcomes) {
-            if (status_of(outcome) == ItemStatus::kUnavailable) co_return false;
-            const bool is_last = !is_done(rest.front(), outcome, true);
-            rest = rest.subspan(1);
-            if (is_last) break;
-        }
-        co_await port::yield_if_due(core_.ports);
+port::Task<Result<void>> Transaction::confirm() {
+    if (!needs_confirmation()) co_return {};
+    is_committing_ = true;
+    std::map<NodeId, Confirm> requests;
+    for (const auto& [group, grant] : held_.first_grants()) {
+        requests[grant.node].partitions.push_back({.topic = group.topic,
+                                                   .partition = group.partition.value,
+                                                   .epoch = grant.epoch.value,
+                                                   .sequence = grant.sequence});
     }
-    co_return true;
+    for (auto& [node, request] : requests) {
+        request.owner = owner_;
+        if (co_await manager_.send_confirm(node, &request)) continue;
+        is_committing_ = false;
+        co_return std::unexpected(contract::Error{
+            .sqlstate = sqlstate::kSerializationFailure,
+            .message = "could not serialize access: the transaction has lost a lock",
+            .detail = "Node " + std::to_string(node.value) +
+                      " held the lock, and has lost its leadership or its contact with this node.",
+            .hint = "Run the transaction again."});
+    }
+    co_return {};
+}
+
+bool Transaction::is_committing_before(const GroupId& group, LeaderEpoch epoch) const {
+    if (!is_committing_) return false;
+    const auto grant = held_.first_grants().find(group);
+    return grant != held_.first_grants().end() && grant->second.epoch < epoch;
 }
 
 port::Task<void> Transaction::roll_back_to(std::uint64_t step) {

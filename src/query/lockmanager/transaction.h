@@ -11,8 +11,12 @@
 ///    lost message or a new leader only delays the wait.
 /// 4. Continue at step 1 with fewer locks at a time, since more conflicts are likely.
 ///
-/// Before each request, locks whose leader has changed are requested from the new one. A lock that
-/// another transaction has taken meanwhile is lost, and conditional records find any conflict.
+/// A leader change loses the locks, as does a leader that takes their node for failed. So:
+///
+/// 5. Before its commit, the transaction marks itself as committing, and then confirms with each
+///    leader that it still has its lease and the locks.
+/// 6. A new leader grants nothing until no live node has such a transaction from an earlier epoch.
+///    It is elected after the lease of step 5, so it sees the mark.
 #pragma once
 
 #include <atomic>
@@ -80,6 +84,12 @@ class Transaction {
         LockCall call, std::span<const ByteView> keys);
     [[nodiscard]] port::Task<contract::Result<LockProgress>> lock_table(LockCall call,
                                                                         bool is_keyed);
+    /// False if `confirm` would do nothing.
+    [[nodiscard]] bool needs_confirmation() const;
+    /// Step 5. See `contract::Locks::confirm`.
+    [[nodiscard]] port::Task<contract::Result<void>> confirm();
+    /// Step 6.
+    [[nodiscard]] bool is_committing_before(const GroupId& group, LeaderEpoch epoch) const;
     [[nodiscard]] port::Task<void> roll_back_to(std::uint64_t step);
     [[nodiscard]] port::Task<void> release() { return undo(locking::LockTable::kFirst); }
 
@@ -117,9 +127,6 @@ class Transaction {
     /// Sends each item to its leader. Items after the first one that is not done may be left out.
     [[nodiscard]] port::Task<AcquireResult> send(std::span<const Item> items,
                                                  locking::Queueing queueing, bool skips_rows);
-    [[nodiscard]] port::Task<void> follow_leaders();
-    /// Returns false if a leader was not available.
-    [[nodiscard]] port::Task<bool> lock_again(std::vector<Item> items);
     /// Releases the locks from this sequence number on.
     [[nodiscard]] port::Task<void> undo(locking::Sequence first);
 
@@ -132,9 +139,7 @@ class Transaction {
     HeldLocks held_;
     std::size_t reserved_rows_ = 0;
     std::map<TopicId, std::string> topic_names_;
-    /// The leader that has all of this transaction's locks on a partition.
-    std::map<GroupId, Leader> leaders_;
-    std::optional<std::uint64_t> leaders_version_;
+    bool is_committing_ = false;
     /// The partitions for which each node has received requests.
     std::map<NodeId, std::set<GroupId>> contacted_;
 

@@ -49,6 +49,12 @@ Task<void> run_lock_table(Client* client, LockCall call) {
     client->result = co_await client->locks->lock_table(call, true);
 }
 
+Task<void> run_confirm(Client* client) {
+    const auto confirmed = co_await client->locks->confirm();
+    client->result = LockProgress();
+    if (!confirmed) client->result = std::unexpected(confirmed.error());
+}
+
 /// Has the keyed topic "t".
 struct LockCluster : Nodes {
     explicit LockCluster(std::int32_t partitions = 1) : Nodes(3) {
@@ -91,6 +97,11 @@ struct LockCluster : Nodes {
         client.result.reset();
         start(client, run_lock_table(&client, {topic, options}));
         return client.state();
+    }
+    std::string confirm(Client& client) {
+        client.result.reset();
+        start(client, run_confirm(&client));
+        return await(client, seconds(2));
     }
     void end(Client& client) { start(client, client.locks->release()); }
     std::string await(Client& client, Duration limit) {
@@ -291,18 +302,53 @@ TEST_CASE("a lock whose release was lost is dropped") {
     CHECK(cluster.await(waiter, seconds(2)) == "granted");
 }
 
-TEST_CASE("a holder's next request takes its locks to a new leader, and a lost one is no error") {
+TEST_CASE("a leader change fails the transactions that lock tables or existing rows") {
+    LockCluster cluster;
+    cluster.write("row", "1");
+    Client& rows = cluster.begin(cluster.follower);
+    Client& table = cluster.begin(cluster.third);
+    Client& inserter = cluster.begin(cluster.third);
+    Client& undone = cluster.begin(cluster.third);
+    CHECK(cluster.lock(rows, {"row"}, {.mode = LockMode::kShared}) == "granted");
+    CHECK(cluster.lock(inserter, {"absent"}) == "granted");
+    CHECK(cluster.lock(undone, {"row"}, {.mode = LockMode::kShared, .step = 1}) == "granted");
+    cluster.start(undone, undone.locks->roll_back_to(1));
+    CHECK(cluster.lock_table(table) == "waiting");
+    cluster.world.crash(cluster.host(cluster.leader));
+    CHECK(cluster.await(table, seconds(3)) == "granted");
+    CHECK(cluster.confirm(table) == "granted");
+    cluster.end(table);
+    // The lock is free again, but the other transaction has had it.
+    CHECK(cluster.lock(rows, {"row"}) == "granted");
+    CHECK(cluster.confirm(rows) == "40001");
+    CHECK(cluster.confirm(inserter) == "granted");
+    CHECK(cluster.confirm(undone) == "granted");
+}
+
+TEST_CASE("a new leader grants no lock while a holder is committing") {
     LockCluster cluster;
     Client& holder = cluster.begin(cluster.follower);
     Client& waiter = cluster.begin(cluster.third);
-    CHECK(cluster.lock(holder, {"kept", "lost"}) == "granted");
-    CHECK(cluster.lock(waiter, {"lost"}) == "waiting");
+    CHECK(cluster.lock_table(holder) == "granted");
+    CHECK(cluster.lock_table(waiter) == "waiting");
+    CHECK(cluster.confirm(holder) == "granted");
     cluster.world.crash(cluster.host(cluster.leader));
-    CHECK(cluster.await(waiter, seconds(3)) == "granted");
-    CHECK(cluster.lock(holder, {"other"}) == "granted");
-    CHECK(cluster.lock(waiter, {"kept"}) == "waiting");
+    CHECK(cluster.await(waiter, seconds(5)) == "waiting");
     cluster.end(holder);
-    CHECK(waiter.state() == "granted");
+    CHECK(cluster.await(waiter, seconds(1)) == "granted");
+}
+
+TEST_CASE("a transaction whose node was taken for failed has lost its locks") {
+    LockCluster cluster;
+    Client& holder = cluster.begin(cluster.follower);
+    CHECK(cluster.lock_table(holder) == "granted");
+    cluster.world.network().set_blocked(cluster.host(cluster.follower).number(),
+                                        cluster.host(cluster.leader).number(), true);
+    cluster.world.run_for(milliseconds(600));
+    cluster.world.network().open_all_links();
+    cluster.world.run_for(seconds(3));
+    CHECK(cluster.lock(holder, {"a"}) == "granted");
+    CHECK(cluster.confirm(holder) == "40001");
 }
 
 TEST_CASE("a request for a partition without a leader waits, and then fails") {

@@ -88,6 +88,15 @@ class RemoteLocks final : public contract::Locks {
         return {};
     }
 
+    contract::Result<void> confirm() override {
+        const std::lock_guard lock(mutex_);
+        if (!needs_confirmation_) return {};
+        ipc::ConfirmLocks request;
+        request.transaction = number_;
+        DLOG_TRY(ask<ipc::Done>(link_, session_, request));
+        return {};
+    }
+
     void roll_back_to(std::uint64_t step) override {
         const std::lock_guard lock(mutex_);
         if (!is_used_ || step > last_step_) return;
@@ -130,6 +139,7 @@ class RemoteLocks final : public contract::Locks {
         if (request.may_wait) waits_.end();
         if (waits_.refresh_topics) waits_.refresh_topics();
         if (!response) return std::unexpected(std::move(response).error());
+        needs_confirmation_ = response->message.needs_confirmation;
         return std::move(response->message);
     }
 
@@ -139,6 +149,7 @@ class RemoteLocks final : public contract::Locks {
     const WaitHooks waits_;
     std::mutex mutex_;  ///< The node accepts one request per transaction at a time.
     bool is_used_ = false;
+    bool needs_confirmation_ = false;
     std::uint64_t last_step_ = 0;
 };
 

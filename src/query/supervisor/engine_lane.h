@@ -92,6 +92,7 @@ class EngineLane {
     /// Suspends the idle sessions, and waits briefly for that. Returns true if no session remains.
     [[nodiscard]] port::Task<bool> suspend_sessions();
     [[nodiscard]] bool is_throttled() const { return home_.process.is_paused(); }
+    [[nodiscard]] Duration cpu_time() const { return home_.process.cpu_time(); }
 
     /// Forwards another node's request for a table file to this engine, and returns the response.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);

@@ -41,6 +41,11 @@ class EngineProcess {
         const std::lock_guard lock(mutex_);
         return reason_;
     }
+    /// Thread-safe. Returns the total CPU time of the process, or zero if that is unknown.
+    [[nodiscard]] Duration cpu_time() {
+        const std::lock_guard lock(mutex_);
+        return process_ == nullptr ? Duration{} : process_->cpu_time();
+    }
     /// Returns the CPU time that the process has used since the previous call.
     [[nodiscard]] Duration take_cpu_time() {
         const Duration total = std::max(process_->cpu_time(), cpu_time_);

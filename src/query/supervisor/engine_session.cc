@@ -353,6 +353,8 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
     const auto goes_on = [&] {
         return self->interrupt_ && self->is_advancing_ && !self->answer_ && !self->has_lost_engine_;
     };
+    Instant counted_from = self->interrupted_at_;
+    Duration cpu_before = self->lane_->cpu_time();
     while (goes_on()) {
         const Instant again = core.ports.clock.now() + kInterruptAgain;
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
@@ -363,7 +365,13 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
             self->interrupted_at_ = core.ports.clock.now();
         else if (self->lane_->is_throttled())
             self->interrupted_at_ = self->interrupted_at_ + kInterruptAgain;
-        if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMax) {
+        const Duration cpu = self->lane_->cpu_time();
+        if (std::exchange(counted_from, self->interrupted_at_) != self->interrupted_at_ &&
+            !self->lane_->is_throttled())
+            cpu_before = cpu;
+        const bool is_starved = cpu > Duration{} && cpu - cpu_before < kInterruptCpuMin;
+        if (core.ports.clock.now() - self->interrupted_at_ >=
+            (is_starved ? kStarvedInterruptMax : kInterruptMax)) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
             break;

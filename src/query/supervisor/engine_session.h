@@ -26,8 +26,11 @@ namespace dlog::supervisor {
 /// Belongs to its core. Its `EngineLane` holds a reference to it until `close`.
 class EngineSession : public std::enable_shared_from_this<EngineSession> {
   public:
-    /// If an interrupt does not stop its statement within this time, the engine is killed.
+    /// If an interrupt does not stop its statement within this time, the engine is killed. An
+    /// engine that has had less than `kInterruptCpuMin` meanwhile may be starved, and gets longer.
     static constexpr Duration kInterruptMax = seconds(2);
+    static constexpr Duration kInterruptCpuMin = seconds(1);
+    static constexpr Duration kStarvedInterruptMax = seconds(30);
 
     /// `client` is null for a statement received over HTTP.
     EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Privileges privileges,

@@ -1,8 +1,10 @@
 #include "supervisor/shared_memory_writer.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "definitions/leader_checks.h"
+#include "node/health.h"
 #include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
@@ -66,7 +68,7 @@ void SharedMemoryWriter::Follower::write() {
                          .epoch = range.epoch.value,
                          .has_open_transaction = range.end < partition->high_watermark(),
                          .partition = unknown_.partition,
-                         .until = until});
+                         .until = std::min(until, node::metadata_lease_end(writer_.core_))});
     if (!is_listening()) partition->bounds().add(*this);
 }
 

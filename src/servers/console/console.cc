@@ -114,14 +114,15 @@ std::vector<web::Route> Console::routes() {
                           }});
     }
     for (const Entry& entry : kEntries) {
-        routes.push_back({.method = std::string(entry.method),
-                          .path = std::string(entry.path),
-                          .body_bytes_max = entry.body_bytes_max,
-                          .answer = [context = context_.get(), &entry](http::Request request,
-                                                                       access::Caller caller) {
-                              return serve_route(context, &entry, std::move(request),
-                                                 std::move(caller));
-                          }});
+        routes.push_back(
+            {.method = std::string(entry.method),
+             .path = std::string(entry.path),
+             .body_bytes_max = entry.body_bytes_max,
+             .answer =
+                 [context = context_.get(), &entry](http::Request request, access::Caller caller) {
+                     return serve_route(context, &entry, std::move(request), std::move(caller));
+                 },
+             .needs_metadata_lease = false});
     }
     return routes;
 }

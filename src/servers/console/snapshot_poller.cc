@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "console/reporter.h"
 #include "control/cluster_side.h"
+#include "node/health.h"
 #include "node/site_lease.h"
 #include "port/clock.h"
 #include "replicas/call_body.h"
@@ -106,6 +107,7 @@ port::Task<void> SnapshotPoller::take_snapshot() {
     look.at = began;
     look.wall = wall;
     look.lacks_site_lease = !node::may_acknowledge_writes(core_);
+    look.own_fault = node::health_text(node::health_of(core_));
     if (core_.config.backups != nullptr) {
         const auto status = backupplan::status_of(*core_.config.backups, core_.view->state(), wall);
         look.has_backup_problem = !status.problem.empty();

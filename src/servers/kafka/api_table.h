@@ -41,6 +41,8 @@ struct ApiEntry {
     ByteQuota byte_quota = ByteQuota::kNone;
     /// In a cluster, the request is forwarded to the controller.
     bool is_for_controller = false;
+    /// The change can take something away, so the response waits until it holds on all nodes.
+    bool revokes = false;
     /// The request is audited as a change, even if it needs no ACL.
     bool is_always_audited = false;
     /// The ACL operation that a client needs on the topics, groups and transactional ids in the

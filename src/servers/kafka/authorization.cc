@@ -17,6 +17,7 @@
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "protocol/copy_client.h"
@@ -274,11 +275,46 @@ std::string_view addressed_name(const Request& request, const node::MetadataSnap
     return topic != nullptr ? std::string_view(topic->topic->name) : name;
 }
 
+namespace {
+
+/// The APIs that a node without a metadata lease rejects topic by topic, with a retriable error.
+bool checks_lease_per_topic(const ApiEntry& api) {
+    using enum protocol::ApiKey;
+    const auto key = static_cast<protocol::ApiKey>(api.key);
+    return key == kProduce || key == kFetch || key == kListRanges;
+}
+
+bool passes_lease_check(const Request& request, const node::TopicView* topic) {
+    return !checks_lease_per_topic(*request.api) ||
+           node::is_current_enough(*request.core, *request.caller, request.api->on_topics, topic);
+}
+
+}  // namespace
+
+bool needs_metadata_lease(const Request& request) {
+    using enum protocol::ApiKey;
+    const ApiEntry& api = *request.api;
+    const auto key = static_cast<protocol::ApiKey>(api.key);
+    // The controller has current metadata, and ids depend on none.
+    if (request.caller->is_owner || api.is_for_controller || checks_lease_per_topic(api) ||
+        key == kGenerateIds || key == kInitProducerId) {
+        return false;
+    }
+    const auto only_describes = [](access::Operation operation) {
+        return operation == access::Operation::kAny || operation == access::Operation::kDescribe ||
+               operation == access::Operation::kDescribeConfigs;
+    };
+    return api.is_always_audited || key == kDescribeDelegationToken ||
+           !only_describes(api.on_topics) || !only_describes(api.on_groups) ||
+           !only_describes(api.on_transactional_ids) || !only_describes(api.on_cluster);
+}
+
 NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
                       std::string_view name) {
     name = addressed_name(request, view, name);
-    if (!may_use_topic(request, name)) return {.error = ErrorCode::kTopicAuthorizationFailed};
     const node::TopicView* const topic = view.find(name);
+    if (!passes_lease_check(request, topic)) return {.error = ErrorCode::kNotLeaderOrFollower};
+    if (!may_use_topic(request, name)) return {.error = ErrorCode::kTopicAuthorizationFailed};
     if (topic == nullptr || (topic->is_hidden() && !reaches_hidden_topics(request))) {
         return {.error = ErrorCode::kUnknownTopicOrPartition};
     }
@@ -287,6 +323,7 @@ NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view
 
 NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view, TopicId id) {
     const node::TopicView* const topic = view.find(id);
+    if (!passes_lease_check(request, topic)) return {.error = ErrorCode::kNotLeaderOrFollower};
     if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicId};
     // Kafka's clients know the id of a dropped topic, and must see that it is gone. DLog's readers
     // use its reserved name, so only SQL commits and mirrors reach it by id.

@@ -76,6 +76,9 @@ struct NamedTopic {
                                               const node::MetadataSnapshot& view,
                                               std::string_view name);
 
+/// True if a node without a metadata lease (node/health.h) must reject the whole request.
+[[nodiscard]] bool needs_metadata_lease(const Request& request);
+
 /// An unauthorized client gets the same error whether or not the topic exists.
 [[nodiscard]] NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
                                     std::string_view name);

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
+#include "kafka/authorization.h"
 #include "kafka/capabilities.h"
 #include "kafka/forwarding.h"
 #include "kafka/gateway.h"
@@ -16,6 +17,7 @@
 #include "kafka/loop_budget.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "node/node_config.h"
 #include "node/peer_address.h"
 #include "port/ports.h"
@@ -305,6 +307,11 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     // Earlier Produce requests on this connection complete, and are visible, before this one
     // starts.
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();
+    if (!node::has_metadata_lease(core_) && needs_metadata_lease(request) &&
+        !co_await node::await_metadata_lease(&core_)) {
+        // Few APIs have an error that all clients retry, but all of them reconnect.
+        close_because("this node cannot reach a controller", &request);
+    }
     if (is_closing_) co_return false;
     const RequestQuota quota = throttle_.begin(request);
     if (quota.is_timed()) {

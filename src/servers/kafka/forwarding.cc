@@ -1,15 +1,21 @@
 #include "kafka/forwarding.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/assert.h"
 #include "control/caller_fields.h"
 #include "control/controller_calls.h"
+#include "control/metadata_leases.h"
 #include "kafka/api_table.h"
 #include "kafka/audit_events.h"
 #include "kafka/capabilities.h"
+#include "kafka/handlers/respond.h"
+#include "metadata/alter_configs.h"
 #include "node/core.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
 
 namespace dlog::kafka {
 
@@ -36,6 +42,27 @@ Response forwarded_response(Buffer frame) {
     return response;
 }
 
+template <class Message>
+bool alters_access(const Request& request) {
+    const auto body = decode_request<Message>(request);
+    return body && std::ranges::any_of(body->resources, [](const auto& resource) {
+               const auto type = static_cast<metadata::ConfigResource>(resource.resource_type);
+               return type == metadata::ConfigResource::kRole ||
+                      type == metadata::ConfigResource::kTenant;
+           });
+}
+
+bool revokes(const Request& request) {
+    switch (static_cast<protocol::ApiKey>(request.api->key)) {
+        case protocol::ApiKey::kAlterConfigs:
+            return alters_access<protocol::AlterConfigsRequest>(request);
+        case protocol::ApiKey::kIncrementalAlterConfigs:
+            return alters_access<protocol::IncrementalAlterConfigsRequest>(request);
+        default:
+            return request.api->revokes;
+    }
+}
+
 }  // namespace
 
 port::Task<Response> handle_on_controller(Request request) {
@@ -50,10 +77,21 @@ port::Task<Response> handle_on_controller(Request request) {
     // example, a new ACL to be in effect here.
     if (!is_learned)
         co_return broken_request("this node has not yet applied the change that it forwarded");
-    // No other node is the controller. The local handler responds, possibly with a no-controller
-    // error.
-    if (!frame) co_return co_await handle_audited(std::move(request));
-    co_return forwarded_response(*std::move(frame));
+    const bool is_revocation = revokes(request);
+    const node::MetadataPtr before = core.view;
+    Response response;
+    if (frame) {
+        response = forwarded_response(*std::move(frame));
+    } else {
+        // No other node is the controller. The local handler responds, possibly with a
+        // no-controller error.
+        response = co_await handle_audited(std::move(request));
+    }
+    if (!is_revocation) co_return response;
+    const bool is_decided = frame || core.view != before || co_await control::is_controller(core);
+    if (is_decided && !co_await control::enforce_metadata(&core))
+        co_return broken_request("this node cannot confirm that all nodes have the change");
+    co_return response;
 }
 
 port::Task<std::optional<Response>> forward_to_controller(Request* request) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "node/core.h"
+#include "node/health.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "replicas/cluster.h"
@@ -125,8 +126,10 @@ port::Task<PartitionLeaders> get_leaders(node::Core& core, node::MetadataPtr vie
     // After an unclean recovery, a cluster works without a majority of its nodes.
     const bool is_rescued =
         home.shared.dir.meta.rescue.count > 0 && leaders.find(replicas::kMetadataGroup) != nullptr;
-    if (!topics.empty() && !is_rescued &&
-        is_cut_off(leads, core.config.node_id, live.size(), nodes.size())) {
+    // The others do not announce their leaders to a node with a failed disk.
+    const std::size_t heard = node::health_of(home) == node::Health::kDiskFailed ? 0 : live.size();
+    if (!topics.empty() && !is_rescued && nodes.size() > 1 &&
+        is_cut_off(leads, core.config.node_id, heard, nodes.size())) {
         for (const auto& [node, state] : nodes) listed.insert(node);
         listed.erase(core.config.node_id);
     }

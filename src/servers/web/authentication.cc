@@ -196,18 +196,21 @@ Route sign_in_route(guard::CoreGuard& guard) {
     return {.method = "POST",
             .path = std::string(kSignInPath),
             .body_bytes_max = kSignInBodyBytesMax,
-            .answer_unauthenticated = [&guard](http::Request request,
-                                               const guard::AcceptedClient* client) {
-                return give_cookie(&guard, std::move(request), client);
-            }};
+            .answer_unauthenticated =
+                [&guard](http::Request request, const guard::AcceptedClient* client) {
+                    return give_cookie(&guard, std::move(request), client);
+                },
+            .needs_metadata_lease = false};
 }
 
 Route sign_out_route(guard::CoreGuard& guard) {
     return {.method = "DELETE",
             .path = std::string(kSignInPath),
-            .answer_unauthenticated = [&guard](http::Request request, const auto* client) {
-                return end_session(&guard.core, std::move(request), client->caller.host);
-            }};
+            .answer_unauthenticated =
+                [&guard](http::Request request, const auto* client) {
+                    return end_session(&guard.core, std::move(request), client->caller.host);
+                },
+            .needs_metadata_lease = false};
 }
 
 }  // namespace dlog::web

@@ -5,6 +5,7 @@
 
 #include "digest/hash.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "port/clock.h"
 #include "web/authentication.h"
 #include "web/authorization.h"
@@ -64,6 +65,11 @@ port::Task<std::optional<Response>> ConnectionHandler::admit(const http::Request
     if (auto reason = gateway_.site().reject(*head)) co_return say(403, *std::move(reason));
     if (!co_await await_service()) co_return not_serving();
     if (auto refused = count_in()) co_return refused;
+    if (!route_->is_open && route_->needs_metadata_lease &&
+        !co_await node::await_metadata_lease(&gateway_.guard().core)) {
+        co_return retry_later(503, std::string(node::health_text(node::Health::kCutOff)),
+                              seconds(1));
+    }
     if (route_->answer_unauthenticated) co_return std::nullopt;
     if (auto refused = co_await identify(head)) {
         // By convention, a web page's scripts send the X-Requested-With header.

@@ -36,6 +36,9 @@ struct Route {
     /// If set, converts rejections that occur before `answer`, such as 401, to the route's error
     /// format.
     http::Response (*reword)(http::Response) = nullptr;
+    /// False if the route reaches records only through Kafka requests or SQL, which check the
+    /// node's metadata lease themselves (node/health.h), and is useful without records.
+    bool needs_metadata_lease = true;
 
     [[nodiscard]] bool has(std::string_view asked) const {
         return path.size() > 1 && path.ends_with('/') ? asked.starts_with(path) : asked == path;

@@ -4,6 +4,7 @@
 
 #include "http/response.h"
 #include "node/cross_core.h"
+#include "node/health.h"
 #include "tenants/report.h"
 #include "web/api_route.h"
 #include "web/authentication.h"
@@ -54,6 +55,14 @@ port::Task<http::Response> text_response(int status, std::string text) {
     co_return http::say(status, std::move(text));
 }
 
+port::Task<http::Response> tell_readiness(node::Core* home, bool is_serving) {
+    if (!is_serving) co_return http::say(503, "not ready");
+    co_await node::check_disk(home, true);
+    const node::Health health = node::health_of(*home);
+    if (health == node::Health::kHealthy) co_return http::say(200, "ready");
+    co_return http::say(503, std::string(node::health_text(health)));
+}
+
 }  // namespace
 
 std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
@@ -66,11 +75,8 @@ std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
             {.method = "GET",
              .path = "/readyz",
              .is_open = true,
-             .answer =
-                 [is_ready = std::move(status.is_ready)](const auto&, const auto&) {
-                     return is_ready() ? text_response(200, "ready")
-                                       : text_response(503, "not ready");
-                 }},
+             .answer = [&home, is_ready = std::move(status.is_ready)](
+                           const auto&, const auto&) { return tell_readiness(&home, is_ready()); }},
             sign_in_route(home.part<guard::CoreGuard>()),
             sign_out_route(home.part<guard::CoreGuard>()),
             sql_route(sql, home.ports),

@@ -1,8 +1,7 @@
 /// Row and table locks, which make concurrent SQL writers wait for each other.
 ///
-/// Locks live in the memory of each partition's leader, and a leader change loses them. They only
-/// prevent conflicts: conditional records still detect one, so a lost lock can cost a serialization
-/// failure, but never an update.
+/// Locks live in the memory of each partition's leader, and a leader change loses them. Their
+/// transaction then cannot commit.
 #pragma once
 
 #include <cstddef>
@@ -75,6 +74,10 @@ class Locks {
     /// Kafka transactions that are open in a keyed topic.
     [[nodiscard]] virtual Result<void> lock_table(const std::shared_ptr<const Topic>& topic,
                                                   const LockOptions& options) = 0;
+
+    /// Call it before the commit. Fails with 40001 if a lock on a table or an existing row has been
+    /// lost. Otherwise no new leader grants these locks before they are released.
+    [[nodiscard]] virtual Result<void> confirm() = 0;
 
     /// Releases the locks that were first acquired at `step` or later.
     virtual void roll_back_to(std::uint64_t step) = 0;

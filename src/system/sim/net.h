@@ -7,7 +7,8 @@
 /// - A connection may be reset at any segment. In-flight data is lost in both directions, and each
 ///   side notices after its own delay, or when it next uses the stream.
 /// - A link between two hosts may be blocked in one or both directions. Segments are delayed, not
-///   lost. A sender that waits too long gets kTimedOut, and its peer is not notified.
+///   lost. A sender that waits too long gets kTimedOut, and its peer is not notified. A link may
+///   also block only large segments, as a path MTU black hole does (RFC 2923).
 /// - A host that loses power sends nothing. Its peers stay half-open until their data times out or
 ///   reaches the restarted host, which responds with a reset. A process crash resets its
 ///   connections.
@@ -48,6 +49,8 @@ class Network {
 
     /// Blocks or unblocks one direction of the link between two hosts.
     void set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked);
+    /// Blocks the segments above `bytes` in one direction, and with them the rest of their stream.
+    void set_mtu(std::uint32_t from, std::uint32_t to, std::size_t bytes);
     void open_all_links();
     /// Resets a random live connection. Returns false if there is none.
     bool reset_one();
@@ -68,6 +71,7 @@ class Network {
     [[nodiscard]] bool resolve(const std::string& name, std::uint32_t from,
                                std::uint32_t& host) const;
     [[nodiscard]] bool can_pass(std::uint32_t from, std::uint32_t to) const;
+    [[nodiscard]] bool can_deliver(const Stream& stream, unsigned from) const;
     StreamPtr make_stream(Place& client, Place& server, std::uint16_t server_port);
     void send(const StreamPtr& stream, unsigned from, Packet packet);
     void await_delivery(const StreamPtr& stream, unsigned from);
@@ -87,6 +91,7 @@ class Network {
     Random random_;
     std::map<std::string, std::uint32_t> hosts_;
     std::set<std::pair<std::uint32_t, std::uint32_t>> blocked_;
+    std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> mtus_;
     std::set<std::uint32_t> down_;
     std::map<HostPort, std::vector<Listening*>> listening_;
     std::map<std::uint64_t, StreamPtr> streams_;

@@ -40,6 +40,19 @@ bool Network::can_pass(std::uint32_t from, std::uint32_t to) const {
     return !blocked_.contains({from, to}) && !down_.contains(to);
 }
 
+bool Network::can_deliver(const Stream& stream, unsigned from) const {
+    const StreamEnd& end = stream.ends[from];
+    const std::pair link(end.place->host, stream.ends[1 - from].place->host);
+    const auto mtu = mtus_.find(link);
+    return can_pass(link.first, link.second) &&
+           (mtu == mtus_.end() || end.wire.empty() || end.wire.front().bytes.size() <= mtu->second);
+}
+
+void Network::set_mtu(std::uint32_t from, std::uint32_t to, std::size_t bytes) {
+    mtus_[{from, to}] = bytes;
+    wake_parked();
+}
+
 void Network::set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked) {
     loop_.effects().fold(Effect::kNet, from, to);
     if (is_blocked) {
@@ -52,6 +65,7 @@ void Network::set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked)
 
 void Network::open_all_links() {
     blocked_.clear();
+    mtus_.clear();
     wake_parked();
 }
 
@@ -113,7 +127,7 @@ void Network::await_delivery(const StreamPtr& stream, unsigned from) {
 void Network::deliver_first(const StreamPtr& stream, unsigned from) {
     StreamEnd& end = stream->ends[from];
     end.delivery = EventId{};
-    if (!can_pass(end.place->host, stream->ends[1 - from].place->host)) {
+    if (!can_deliver(*stream, from)) {
         park(stream, from);
         return;
     }
@@ -142,7 +156,7 @@ void Network::wake_parked() {
         for (unsigned from = 0; from < 2; ++from) {
             StreamEnd& end = stream->ends[from];
             if (!end.is_parked) continue;
-            if (!can_pass(end.place->host, stream->ends[1 - from].place->host)) continue;
+            if (!can_deliver(*stream, from)) continue;
             loop_.cancel(end.give_up);
             end.give_up = EventId{};
             end.is_parked = false;

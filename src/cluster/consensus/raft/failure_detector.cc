@@ -13,6 +13,8 @@ namespace {
 /// A support period's id has two parts: these low bits count the periods of one process, and the
 /// high bits identify the process.
 constexpr int kSupportBits = 24;
+/// Two nodes notice a third one's failure up to three of its longest heartbeat intervals apart.
+constexpr std::int64_t kReachSkewIntervals = 3;
 
 }  // namespace
 
@@ -78,6 +80,25 @@ Duration FailureDetector::heartbeat_interval(const Contact& contact) const {
     return options_.heartbeat_interval * std::clamp<std::int64_t>(times, 1, options_.distance);
 }
 
+/// All nodes get the long timeout here, or a failure would lower its neighbours' reach first.
+std::int32_t FailureDetector::count_reach(Instant now) const {
+    const auto is_reached = [&](const auto& entry) {
+        const auto& [node, contact] = entry;
+        return contact.echoed && now < *contact.echoed + options_.support * options_.distance &&
+               peers_.of(node).phase == NodePhase::kServing;
+    };
+    return static_cast<std::int32_t>(std::ranges::count_if(contacts_, is_reached)) +
+           (phase_ == NodePhase::kServing ? 1 : 0);
+}
+
+std::int32_t FailureDetector::compare_reach(Instant now, Contact& contact, std::int32_t reach) {
+    const std::int32_t extra = reach - reach_;
+    contact.reaches_more_since = extra > 0 ? std::min(contact.reaches_more_since, now) : kNever;
+    if (extra <= 0) return extra;
+    const Duration skew = options_.heartbeat_interval * (options_.distance * kReachSkewIntervals);
+    return now - contact.reaches_more_since >= skew ? extra : 0;
+}
+
 Heartbeat FailureDetector::heartbeat_for(const Contact& contact, const PeerState& state,
                                          Instant now) const {
     return {.incarnation = incarnation_,
@@ -86,11 +107,13 @@ Heartbeat FailureDetector::heartbeat_for(const Contact& contact, const PeerState
             .support_for = patience_with(contact),
             .sent_at = now,
             .echo = contact.echo,
-            .phase = phase_};
+            .phase = phase_,
+            .reach = reach_};
 }
 
 FailureDetector::Effects FailureDetector::tick(Instant now) {
     Effects effects;
+    reach_ = count_reach(now);
     for (auto& [node, contact] : contacts_) {
         PeerState state = peers_.of(node);
         if (state.is_supported && contact.heard_at + patience_with(contact) <= now) {
@@ -137,6 +160,8 @@ FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
         state.granted = heartbeat.support;
         state.granted_until = is_same ? std::max(state.granted_until, until) : until;
         contact.patience = heartbeat.support_for;
+        contact.echoed = heartbeat.echo;
+        state.extra_reach = compare_reach(now, contact, heartbeat.reach);
         contact.next_heartbeat =
             std::min(contact.next_heartbeat, now + heartbeat_interval(contact));
     }
@@ -171,6 +196,8 @@ void FailureDetector::restart_empty(Contact& contact, PeerState& state, std::uin
              .wall_offset = state.wall_offset};
     contact.echo = {};
     contact.patience = {};
+    contact.echoed.reset();
+    contact.reaches_more_since = kNever;
 }
 
 Instant FailureDetector::next_deadline() const {

@@ -7,6 +7,10 @@
 ///
 /// Each uninterrupted period of support has a number. The period ends on a heartbeat timeout or
 /// when either process restarts, and promises made in one period do not carry over to the next.
+///
+/// Heartbeats also carry a node's *reach*: the number of serving nodes, itself included, with which
+/// it has two-way contact. A failed node lowers every reach alike, but a broken link only those of
+/// its two ends, which then transfer their leaderships (compare Omni-Paxos, EuroSys 2023, §5).
 #pragma once
 
 #include <cstdint>
@@ -53,6 +57,7 @@ struct Heartbeat {
     NodePhase phase = NodePhase::kStarting;
     /// The sender's wall clock, which the driver sets.
     Timestamp wall = kNoTimestamp;
+    std::int32_t reach = 0;
     bool operator==(const Heartbeat&) const = default;
 };
 
@@ -73,6 +78,8 @@ struct PeerState {
     Instant granted_until;
     /// The peer's wall clock minus the local monotonic clock, as of its last heartbeat.
     std::optional<Duration> wall_offset = {};
+    /// The peer's reach minus this node's. It is positive only once that has lasted for a while.
+    std::int32_t extra_reach = 0;
     bool operator==(const PeerState&) const = default;
 };
 
@@ -132,9 +139,15 @@ class FailureDetector {
         bool is_close = true;
         /// How long the peer waits for this node's heartbeats before it considers this node down.
         Duration patience;
+        /// When this node sent the latest heartbeat that the peer has echoed.
+        std::optional<Instant> echoed = {};
+        /// Since when the peer's reach has been greater than this node's.
+        Instant reaches_more_since = kNever;
     };
 
     static void restart_empty(Contact& contact, PeerState& state, std::uint64_t incarnation);
+    [[nodiscard]] std::int32_t count_reach(Instant now) const;
+    [[nodiscard]] std::int32_t compare_reach(Instant now, Contact& contact, std::int32_t reach);
     [[nodiscard]] Duration patience_with(const Contact& contact) const;
     [[nodiscard]] Duration heartbeat_interval(const Contact& contact) const;
     [[nodiscard]] Heartbeat heartbeat_for(const Contact& contact, const PeerState& state,
@@ -143,6 +156,7 @@ class FailureDetector {
     std::uint64_t incarnation_;
     FailureDetectorOptions options_;
     NodePhase phase_ = NodePhase::kStarting;
+    std::int32_t reach_ = 0;  ///< as of the last tick
     std::map<NodeId, Contact> contacts_;
     Peers peers_;
 };

@@ -62,9 +62,9 @@ Buffer encode_greeting(const Greeting& greeting) {
     return frame(FrameKind::kGreeting, writer.view(), 0);
 }
 
-Buffer encode_heartbeat_frame(const Heartbeat& heartbeat) {
+Buffer encode_heartbeat_frame(const Heartbeat& heartbeat, std::size_t padding) {
     protocol::Writer writer;
-    encode_heartbeat(writer, heartbeat);
+    encode_heartbeat(writer, heartbeat, padding);
     return frame(FrameKind::kHeartbeat, writer.view(), 0);
 }
 

@@ -96,7 +96,7 @@ struct FrameHead {
 
 /// The encoders return the frame header and body. The records follow in envelope order.
 [[nodiscard]] Buffer encode_greeting(const Greeting& greeting);
-[[nodiscard]] Buffer encode_heartbeat_frame(const Heartbeat& heartbeat);
+[[nodiscard]] Buffer encode_heartbeat_frame(const Heartbeat& heartbeat, std::size_t padding = 0);
 [[nodiscard]] Buffer encode_envelopes(std::span<const Envelope> envelopes);
 /// `kind` must be one of the three RPC kinds, and the body at most kCallBodyMax bytes.
 [[nodiscard]] Buffer encode_call(FrameKind kind, const Call& call);

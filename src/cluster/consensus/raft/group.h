@@ -76,6 +76,8 @@ class Group {
     /// A follower that is empty or behind the log start need not copy the committed records before
     /// `start`, a batch boundary, because they are in tiered storage.
     void set_install_start(Offset start) { install_start_ = start; }
+    /// See `knows_commits`.
+    void set_reads_before_commit(bool is_on) { reads_before_commit_ = is_on; }
     /// Returns when the next Tick is due, or kNever for an idle group.
     [[nodiscard]] Instant next_deadline() const;
 
@@ -94,6 +96,10 @@ class Group {
     [[nodiscard]] bool is_suspect() const { return refill_ && refill_->is_suspect; }
     /// True for a leader with no leadership transfer in progress.
     [[nodiscard]] bool accepts_proposals() const { return role_ == Role::kLeader && !handover_to_; }
+    /// True for a leader whose commit position covers all commits of earlier leaders. That takes a
+    /// commit in its own term (§6.4), which never comes if W = N and a voter is down. With
+    /// `set_reads_before_commit`, it is enough that all records of earlier terms are committed.
+    [[nodiscard]] bool knows_commits() const;
     /// True if no other leader can have committed anything, so that a read up to commit() is
     /// linearizable (§6.4, §6.4.1).
     [[nodiscard]] bool may_serve_reads(Instant now, const Peers& peers) const {
@@ -204,6 +210,7 @@ class Group {
     /// detected.
     std::uint64_t leader_incarnation_ = 0;
     bool answers_from_memory_ = false;
+    bool reads_before_commit_ = false;
     Instant election_deadline_ = kNever;
 
     // Follower state: the position up to which this log is known to match the leader's.

@@ -49,9 +49,14 @@ Instant Group::lease_until(const Peers& peers) const {
     return configuration.is_joint() ? std::min(until, of_set(configuration.outgoing)) : until;
 }
 
+bool Group::knows_commits() const {
+    if (role_ != Role::kLeader) return false;
+    return commit_.term == ballot_.term ||
+           (reads_before_commit_ && commit_.end >= history_.epochs().back().start);
+}
+
 Instant Group::serves_reads_until(const Peers& peers) const {
-    const bool leads = role_ == Role::kLeader && !is_handover_sent_ && commit_.term == ballot_.term;
-    return leads ? lease_until(peers) : Instant{};
+    return knows_commits() && !is_handover_sent_ ? lease_until(peers) : Instant{};
 }
 
 void Group::check_support(Step& step) {

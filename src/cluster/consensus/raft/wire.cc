@@ -206,7 +206,7 @@ Result<Message> decode_message(ByteView bytes) {
     return std::move(*message);
 }
 
-void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat) {
+void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat, std::size_t padding) {
     HeartbeatRecord wire;
     wire.incarnation = static_cast<std::int64_t>(heartbeat.incarnation);
     wire.to_incarnation = static_cast<std::int64_t>(heartbeat.to_incarnation);
@@ -216,6 +216,8 @@ void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat) {
     wire.echo = heartbeat.echo.ns;
     wire.phase = static_cast<std::int8_t>(heartbeat.phase);
     wire.wall_ms = heartbeat.wall.ms;
+    wire.reach = heartbeat.reach;
+    wire.padding.assign(padding, ' ');
     const auto written = protocol::write_record(writer, std::variant<HeartbeatRecord>(wire));
     DLOG_ASSERT(written.has_value());
 }
@@ -224,10 +226,10 @@ Result<Heartbeat> decode_heartbeat(ByteView bytes) {
     DLOG_TRY_ASSIGN(const auto record, read_wire<std::variant<HeartbeatRecord>>(bytes));
     const HeartbeatRecord& wire = std::get<HeartbeatRecord>(record);
     // One hour exceeds any real timeout, and adding it to `echo` cannot overflow.
-    const bool is_in_bounds = wire.incarnation > 0 && wire.support_for >= 0 &&
-                              wire.support_for <= seconds(3'600).ns && wire.sent_at >= 0 &&
-                              wire.echo >= 0 && wire.echo < INT64_MAX / 2 && wire.phase >= 0 &&
-                              wire.phase <= static_cast<std::int8_t>(NodePhase::kStopping);
+    const bool is_in_bounds =
+        wire.incarnation > 0 && wire.support_for >= 0 && wire.support_for <= seconds(3'600).ns &&
+        wire.sent_at >= 0 && wire.echo >= 0 && wire.echo < INT64_MAX / 2 && wire.phase >= 0 &&
+        wire.reach >= 0 && wire.phase <= static_cast<std::int8_t>(NodePhase::kStopping);
     if (!is_in_bounds) return std::unexpected(Error::kMalformed);
     return Heartbeat{.incarnation = static_cast<std::uint64_t>(wire.incarnation),
                      .to_incarnation = static_cast<std::uint64_t>(wire.to_incarnation),
@@ -236,7 +238,8 @@ Result<Heartbeat> decode_heartbeat(ByteView bytes) {
                      .sent_at = {wire.sent_at},
                      .echo = {wire.echo},
                      .phase = static_cast<NodePhase>(wire.phase),
-                     .wall = {wire.wall_ms}};
+                     .wall = {wire.wall_ms},
+                     .reach = wire.reach};
 }
 
 }  // namespace dlog::consensus::raft

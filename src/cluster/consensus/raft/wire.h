@@ -15,7 +15,9 @@ void encode_message(protocol::Writer& writer, const Message& message);
 /// terms are at least -1 (an empty log), and configurations are valid.
 [[nodiscard]] Result<Message> decode_message(ByteView bytes);
 
-void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat);
+/// Adds `padding` bytes, which the receiver ignores.
+void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat,
+                      std::size_t padding = 0);
 [[nodiscard]] Result<Heartbeat> decode_heartbeat(ByteView bytes);
 
 }  // namespace dlog::consensus::raft

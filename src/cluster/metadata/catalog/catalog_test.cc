@@ -239,7 +239,7 @@ TEST_CASE("start offsets never decrease, and a full disk purges the oldest recor
     TestCatalog catalog;
     const TopicId log = catalog.table("log");
     const TopicId dropped = catalog.table("dropped");
-    CHECK(!purge_for_space(catalog.state, NodeId(1)));
+    CHECK(!purge_for_space(catalog.state, NodeId(1), {NodeId(1)}));
     for (const std::int64_t start : {10, 5}) {
         TopicChange change = catalog.change(log);
         change.start_offsets = {Offset(start)};
@@ -248,13 +248,14 @@ TEST_CASE("start offsets never decrease, and a full disk purges the oldest recor
     catalog.drop(dropped);
     CHECK(catalog.entry(log).current.start_offset(0) == Offset(10));
     CHECK(catalog.entry(log).oldest().start_offset(0) == Offset(0));
-    CHECK(!purge_for_space(catalog.state, NodeId(2)));
-    catalog.ask(purge_for_space(catalog.state, NodeId(1)).value());
+    CHECK(!purge_for_space(catalog.state, NodeId(2), {NodeId(1), NodeId(2)}));
+    CHECK(!purge_for_space(catalog.state, NodeId(1), {NodeId(2)}));
+    catalog.ask(purge_for_space(catalog.state, NodeId(1), {NodeId(1)}).value());
     CHECK(catalog.entry(log).oldest().start_offset(0) == Offset(10));
     CHECK(catalog.state.topic(dropped) != nullptr);
-    catalog.ask(purge_for_space(catalog.state, NodeId(1)).value());
+    catalog.ask(purge_for_space(catalog.state, NodeId(1), {NodeId(1)}).value());
     CHECK(catalog.state.topic(dropped) == nullptr);
-    CHECK(!purge_for_space(catalog.state, NodeId(1)));
+    CHECK(!purge_for_space(catalog.state, NodeId(1), {NodeId(1)}));
 }
 
 TEST_CASE("the start offsets of all definitions follow a log that has lost records") {

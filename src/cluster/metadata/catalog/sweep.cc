@@ -195,16 +195,21 @@ Decision<SweepReply> decide(const State& state, const Sweep& request, const Defa
     return CatalogSweep(state, request, defaults.broker).run();
 }
 
-std::optional<Purge> purge_for_space(const State& state, NodeId node) {
+std::optional<Purge> purge_for_space(const State& state, NodeId node,
+                                     const std::set<NodeId>& full) {
     std::optional<Purge> purge;
     HybridTime oldest = kHybridTimeMax;
-    const auto is_held = [node](const PartitionState& one) { return one.is_held_by(node); };
+    const auto lacks_space = [&](const PartitionState& one) {
+        const auto count = std::ranges::count_if(
+            one.replicas, [&](NodeId holder) { return full.contains(holder); });
+        return one.is_held_by(node) && 2 * count > std::ssize(one.replicas);
+    };
     for (const auto& [name, topic] : state.topics()) {
         const CatalogEntry& entry = topic->catalog;
         const bool is_dropped = entry.current.visibility == Visibility::kDropped;
         const Definition* const cause = is_dropped ? &entry.current : oldest_truncation(entry);
         if (cause == nullptr || cause->time > oldest || entry.is_pending()) continue;
-        if (std::ranges::none_of(topic->partitions, is_held)) continue;
+        if (std::ranges::none_of(topic->partitions, lacks_space)) continue;
         if (cause->time < oldest) purge.emplace();
         oldest = cause->time;
         if (is_dropped) {

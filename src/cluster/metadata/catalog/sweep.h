@@ -49,8 +49,10 @@ using SweepReply = std::expected<Swept, Rejection>;
 [[nodiscard]] Decision<SweepReply> decide(const State& state, const Sweep& request,
                                           const Defaults& defaults);
 
-/// Returns the request that frees the oldest dropped or truncated records of which `node` holds a
-/// replica, or nullopt if there are none.
-[[nodiscard]] std::optional<Purge> purge_for_space(const State& state, NodeId node);
+/// Returns the request that frees the oldest dropped or truncated records of a partition that
+/// `node` holds, or nullopt if there are none. That deletes all replicas, so most must be on `full`
+/// nodes.
+[[nodiscard]] std::optional<Purge> purge_for_space(const State& state, NodeId node,
+                                                   const std::set<NodeId>& full);
 
 }  // namespace dlog::metadata

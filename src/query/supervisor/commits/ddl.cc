@@ -12,6 +12,7 @@
 #include "client/partition_text.h"
 #include "contract/log.h"
 #include "control/catalog_calls.h"
+#include "control/metadata_leases.h"
 #include "definitions/barrier.h"
 #include "definitions/recovery.h"
 #include "partition/hybrid_clock.h"
@@ -193,7 +194,16 @@ class DdlCommit {
         co_return {};
     }
 
+    [[nodiscard]] bool drops_table() const {
+        return std::ranges::any_of(change_.topics, [this](const metadata::TopicChange& change) {
+            const node::TopicView* const topic = core_.view->find(change.id);
+            return topic != nullptr && !topic->is_hidden() &&
+                   change.visibility != metadata::Visibility::kVisible;
+        });
+    }
+
     port::Task<contract::Result<void>> commit() {
+        const bool drops = drops_table();
         std::optional<metadata::Finish> request;
         CommitAttempt decided;
         if (has_rows()) {
@@ -219,6 +229,8 @@ class DdlCommit {
         co_await definitions::await_finished(&core_, change_.id);
         // The rows are visible even without markers.
         if (has_rows() && decided) co_await transaction_.complete(&context_);
+        if (drops && !co_await control::enforce_metadata(&core_))
+            co_return std::unexpected(unknown_ddl_outcome());
         co_return {};
     }
 

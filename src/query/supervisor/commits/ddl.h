@@ -9,7 +9,8 @@
 /// 4. *Commit point.* Commit the Kafka transaction, and get its outcome and timestamp from its
 ///    coordinator. Without rows, step 5 is the commit point.
 /// 5. *Finish.* One metadata record applies the changes at that timestamp, or discards them.
-/// 6. Wait until every reachable node has that record.
+/// 6. Wait until every reachable node has that record. After a DROP, also wait until the
+///    metadata leases of the other nodes have ended (control/metadata_leases.h).
 ///
 /// Safety:
 /// - *All or nothing.* After step 1, applying cannot fail. Every Finish, also that of
@@ -27,7 +28,7 @@
 ///   lookup of a pending name waits, so no reader sees the rows without the new tables.
 ///
 /// DROP needs no leaders in step 2, unless the transaction has read the table. A leader that misses
-/// it can only add rows to the dropped table.
+/// it can only add rows to the dropped table, and only until step 6 has ended.
 #pragma once
 
 #include "contract/error.h"

@@ -11,6 +11,7 @@
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "locking/mode.h"
+#include "node/health.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -48,6 +49,7 @@ contract::Result<void> check_key_sizes(const ipc::AcquireLocks& request) {
 
 bool LockCalls::takes(const ipc::ToNode& request) {
     return std::holds_alternative<ipc::AcquireLocks>(request) ||
+           std::holds_alternative<ipc::ConfirmLocks>(request) ||
            std::holds_alternative<ipc::UndoLocks>(request);
 }
 
@@ -64,6 +66,8 @@ port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
         response = contract::fail(sqlstate::kAdminShutdown, "the session has ended");
     } else if (const auto* const wanted = std::get_if<ipc::AcquireLocks>(&request.message)) {
         response = co_await self->acquire(wanted);
+    } else if (const auto* const last = std::get_if<ipc::ConfirmLocks>(&request.message)) {
+        response = co_await self->confirm(*last);
     } else {
         response = co_await self->undo(std::get<ipc::UndoLocks>(request.message));
     }
@@ -103,6 +107,8 @@ contract::Result<lockmanager::LockCall> LockCalls::check(const ipc::AcquireLocks
 }
 
 port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* request) {
+    if (!log_.is_current_enough(access::Operation::kWrite, request->topic))
+        (void)co_await node::await_metadata_lease(&log_.core());
     DLOG_CO_TRY_ASSIGN(const lockmanager::LockCall call, check(*request));
     if (!transactions_.contains(request->transaction)) {
         if (transactions_.size() >= kLockingTransactionsMax) co_return invalid_lock_request();
@@ -127,9 +133,21 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     DLOG_CO_TRY(find_expected(log_.core(), request->topic, request->topic_id, request->version));
     ipc::LockGrants response;
     response.must_wait = progress->must_wait;
+    response.needs_confirmation = open->locks.needs_confirmation();
     for (const auto& [is_granted, latest] : progress->grants)
         response.grants.push_back({is_granted, latest});
     co_return response;
+}
+
+port::Task<LockCalls::Response> LockCalls::confirm(ipc::ConfirmLocks request) {
+    const auto found = transactions_.find(request.transaction);
+    if (found == transactions_.end()) co_return invalid_lock_request();
+    const std::shared_ptr<Open> open = found->second;
+    if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
+    const contract::Result<void> confirmed = co_await open->locks.confirm();
+    open->is_busy = false;
+    if (!confirmed) co_return std::unexpected(confirmed.error());
+    co_return ipc::Done();
 }
 
 port::Task<LockCalls::Response> LockCalls::undo(ipc::UndoLocks request) {

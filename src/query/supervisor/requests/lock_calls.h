@@ -55,6 +55,7 @@ class LockCalls {
 
     static port::Task<void> serve_request(LockCalls* self, FromEngine request);
     [[nodiscard]] port::Task<Response> acquire(const ipc::AcquireLocks* request);
+    [[nodiscard]] port::Task<Response> confirm(ipc::ConfirmLocks request);
     [[nodiscard]] port::Task<Response> undo(ipc::UndoLocks request);
     /// Validates and authorizes the request.
     [[nodiscard]] contract::Result<lockmanager::LockCall> check(

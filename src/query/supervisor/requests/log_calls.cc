@@ -16,6 +16,7 @@
 #include "lockmanager/transaction.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
+#include "node/health.h"
 #include "schema/external.h"
 #include "schema/metric_packs.h"
 #include "schema/object.h"
@@ -75,6 +76,22 @@ std::vector<std::string> names_in(const ipc::WriteRecords& request) {
     return names;
 }
 
+/// True if the request would fail for lack of a metadata lease, which may be about to be renewed.
+bool lacks_lease(const NodeLog& log, const ipc::ToNode& request) {
+    if (node::has_metadata_lease(log.core())) return false;
+    const auto cannot_read = [&log](std::string_view topic) {
+        return !log.is_current_enough(access::Operation::kRead, topic);
+    };
+    if (const auto* const ranges = std::get_if<ipc::FindRanges>(&request))
+        return std::ranges::any_of(ranges->topics, cannot_read);
+    if (const auto* const read = std::get_if<ipc::ReadNext>(&request))
+        return cannot_read(read->topic);
+    const auto* const write = std::get_if<ipc::WriteRecords>(&request);
+    return write != nullptr && std::ranges::any_of(names_in(*write), [&log](const auto& topic) {
+               return !log.is_current_enough(access::Operation::kWrite, topic);
+           });
+}
+
 std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
     std::vector<client::SettingChange> changes;
     for (const auto& [name, value] : question.settings) {
@@ -124,6 +141,8 @@ port::Task<void> LogCalls::serve_request(LogCalls* self, FromEngine question) {
     const std::int64_t call = question.address.call;
     const std::size_t size = question.bytes.size() + question.payload.size();
     self->link_.hold(size);
+    if (lacks_lease(self->log_, question.message))
+        (void)co_await node::await_metadata_lease(&self->core_);
     co_await std::visit([&](auto& message) { return self->answer(call, std::move(message)); },
                         question.message);
     self->link_.release(size);

@@ -35,6 +35,7 @@
 #include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
+#include "node/health.h"
 #include "node/topic_access.h"
 #include "port/clock.h"
 #include "schema/authors.h"
@@ -443,8 +444,19 @@ bool NodeLog::may_know(std::string_view name) const {
            may(Operation::kDescribe, lower_ascii(name));
 }
 
+bool NodeLog::is_current_enough(Operation operation, std::string_view topic) const {
+    if (core_.view == nullptr || node::has_metadata_lease(core_)) return true;
+    return node::is_current_enough(core_, privileges_.caller(), operation, core_.view->find(topic));
+}
+
 contract::Result<void> NodeLog::check(Operation operation, std::string_view action,
                                       std::string_view topic) const {
+    if (!is_current_enough(operation, topic)) {
+        return contract::fail(sqlstate::kCannotConnectNow,
+                              "cannot " + std::string(action) + " \"" + std::string(topic) +
+                                  "\": the node's metadata may be outdated",
+                              std::string(node::health_text(node::Health::kCutOff)));
+    }
     if (core_.view != nullptr && may(operation, topic)) return {};
     DLOG_TRY(check_not_new(operation, std::string(action), last_name(topic)));
     // The name of a hidden topic is known only to those who may describe it.

@@ -26,6 +26,7 @@
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "node/health.h"
 #include "node/log_start.h"
 #include "node/partition_watch.h"
 #include "partition/tiered_log.h"
@@ -593,7 +594,9 @@ port::Task<Response> handle_fetch(Request request) {
         busy.pause(core.ports.clock);
         co_await node::wait_for_progress(core, seen, deadline);
         busy.resume(core.ports.clock);
-        if (view == core.view && capability_of(request) == nullptr) continue;
+        if (view == core.view && capability_of(request) == nullptr &&
+            node::has_metadata_lease(core))
+            continue;
         // A topic may have been renamed or dropped during the wait, or the privileges changed.
         view = core.view;
         parts = resolve(request, *view, **session, isolation);

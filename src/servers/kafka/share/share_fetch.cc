@@ -21,6 +21,7 @@
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/cross_core.h"
+#include "node/health.h"
 #include "port/entropy.h"
 #include "protocol/messages/share_acknowledge.h"
 #include "snapshots/read_quorum.h"
@@ -137,6 +138,7 @@ class ShareRequest {
             };
             if (!co_await node::on(&core_, &core_of_session(core_, key_), is_open)) break;
             // The privileges may have changed during the wait.
+            if (!node::has_metadata_lease(core_) && needs_metadata_lease(request_)) break;
             if (view_ != core_.view) resolve();
         }
     }
