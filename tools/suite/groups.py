@@ -176,7 +176,7 @@ GROUPS = {
                        build=EVERYTHING),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
                          files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
-    "lasting_faults": unit_slice("progress and authority while a disk or a link stays faulty, with new seeds", 4, "release",
+    "lasting_faults": unit_slice("a disk or a link that stays faulty, with new seeds", 4, "release",
                                  "broker", files="*health_test*", DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="10"),
     "autopilot": unit_slice("the autopilot on 50 simulated nodes", 5, "release", "autopilot",
                             files="*cluster_test*", DLOG_AUTOPILOT_NODES="50"),
