@@ -198,7 +198,7 @@ int run_all(const Arguments& arguments) {
             if (ended == children.end()) return 2;
             has_crashed = !collect(ended->second, status, sum) || has_crashed;
             children.erase(ended);
-            if (!arguments.expects_failure || sum.failed_seeds == 0) continue;
+            if (!arguments.expects_failure || (sum.failed_seeds == 0 && !has_crashed)) continue;
             for (const auto& [child, pipe_end] : children) kill(child, SIGKILL);
         }
     }

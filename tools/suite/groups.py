@@ -93,9 +93,9 @@ def other_seeds() -> Outcome:
 
 
 def other_canaries() -> Outcome:
-    raft = programs.in_parallel(programs.raft_canary, ("terms", "fence", "quorum"))
-    federation = programs.in_parallel(programs.federation_canary, FEDERATION_CANARIES)
-    units = raft + federation + programs.snapshot_canary()
+    raft = [functools.partial(programs.raft_canary, name) for name in ("terms", "fence", "quorum")]
+    federation = [functools.partial(programs.federation_canary, name) for name in FEDERATION_CANARIES]
+    units = programs.in_parallel(lambda run: run(), [*raft, *federation, programs.snapshot_canary])
     return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), units)
 
 

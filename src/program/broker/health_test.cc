@@ -202,6 +202,8 @@ void check_progress(LastingFault fault, std::uint64_t seed) {
     cluster.world.heal();
     cluster.world.run_for(seconds(4));
     CHECK(node::health_of(cluster.core(cluster.victim)) == node::Health::kHealthy);
+    // A partition takes no writes while it returns to its preferred leader.
+    cluster.world.run_for(seconds(6));
     CHECK(cluster.write_all(cluster.victim) == "");
 }
 
