@@ -89,7 +89,9 @@ def raft_seeds(first: int, count: int) -> Outcome:
 
 
 def other_seeds() -> Outcome:
-    return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), raft_seeds(6, 25))
+    # In this seed, the leader of a verified partition has a clock that is days ahead.
+    rare = programs.seeds("brokers", 13724107420038, 1) + raft_seeds(6, 25)
+    return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
 
 def other_canaries() -> Outcome:

@@ -99,7 +99,7 @@ Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
     for (const SignedHeadPtr& head : heads) {
         // Only a checkpoint with hundreds of signatures could exceed the entry size limit.
         if (head->checkpoint.size() > proof::kEntryBytesMax) continue;
-        checkpoints.append(core_.ports.clock.wall_now(), std::nullopt, as_bytes(head->checkpoint));
+        checkpoints.append(core_.shard.wall_now(), std::nullopt, as_bytes(head->checkpoint));
     }
     if (checkpoints.record_count() == 0) co_return true;
     metadata::NewTopic topic =

@@ -47,7 +47,7 @@ Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
     const partition::Partition& log = *ledger.log();
     if (head.size < signable_size_min(log))
         return unexpected(std::string("its hashes are being rebuilt"));
-    const Timestamp now = core.ports.clock.wall_now();
+    const Timestamp now = core.shard.wall_now();
     proof::Checkpoint checkpoint{
         .origin = signer.verifier().name(), .tree = head, .hashing = ledger.hashing(), .time = now};
     // A SHA-256 checkpoint is for external tools, so it omits DLog's extra fields. It keeps the
@@ -94,7 +94,7 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
         DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(origin));
         const proof::TreeHead head = ledger->head();
         DLOG_CO_TRY_ASSIGN(proof::Note note, sign_alone(core, *ledger, head, signer));
-        if (!signer.local()) DLOG_CO_TRY(co_await signer.sign(&core, &note, clock.wall_now()));
+        if (!signer.local()) DLOG_CO_TRY(co_await signer.sign(&core, &note, core.shard.wall_now()));
         auto others = co_await have_signed(&core, ledger, note.to_text(), head);
         if (others) {
             SignedHead made{.head = head,

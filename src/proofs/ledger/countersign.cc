@@ -62,8 +62,7 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
     const auto log_key = signer_for(core, origin);
     if (!log_key) co_return rejection();
     const auto opened = proof::open_checkpoint(
-        checkpoint,
-        {.logs = {log_key->verifier()}, .witnesses = {}, .now = core.ports.clock.wall_now()});
+        checkpoint, {.logs = {log_key->verifier()}, .witnesses = {}, .now = core.shard.wall_now()});
     if (!opened) {
         core.ports.log.warn(
             "an invalid checkpoint was not countersigned",
@@ -93,7 +92,7 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
     if (ledger->has_diverged() || head.size < heads.countersigned_size) co_return rejection();
     heads.countersigned_size = head.size;
     proof::Note note{.text = opened->checkpoint.text(), .signatures = {}};
-    if (const auto done = co_await (*key)->sign(&core, &note, core.ports.clock.wall_now()); !done) {
+    if (const auto done = co_await (*key)->sign(&core, &note, core.shard.wall_now()); !done) {
         core.ports.log.error("cannot countersign a checkpoint", {{"reason", done.error()}});
         co_return rejection();
     }

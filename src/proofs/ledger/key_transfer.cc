@@ -92,7 +92,7 @@ Result<metadata::ImportSecrets> generate_adopted_keys(const node::Core& core) {
         if (!after) return unexpected(after.error().reason);
         key.keys.seed = as_text(seed);
         key.keys.notes.push_back(
-            proof::sign_key_rotation(before.local().value(), *after, core.ports.clock.wall_now()));
+            proof::sign_key_rotation(before.local().value(), *after, core.shard.wall_now()));
         drawn.keys.push_back({.cluster_id = cluster, .key = std::move(key)});
     }
     return drawn;

@@ -78,7 +78,7 @@ port::Task<Result<metadata::RotateLogKey>> generate_log_key(const node::Core* co
     };
     if (keys != nullptr && std::ranges::any_of(keys->notes, names_key))
         co_return unexpected("the first key in proofs.signing.key has been used: add a new one");
-    const Timestamp now = core->ports.clock.wall_now();
+    const Timestamp now = core->shard.wall_now();
     proof::Note note = proof::key_rotation_note(before.verifier(), after->verifier(), now);
     DLOG_CO_TRY(co_await before.sign(core, &note, now));
     DLOG_CO_TRY(co_await after->sign(core, &note, now));
