@@ -89,8 +89,9 @@ def raft_seeds(first: int, count: int) -> Outcome:
 
 
 def other_seeds() -> Outcome:
-    # In this seed, the leader of a verified partition has a clock that is days ahead.
-    rare = programs.seeds("brokers", 13724107420038, 1) + raft_seeds(6, 25)
+    # A verified partition's leader has a clock that is days ahead; a power loss follows a kill during retention.
+    found = programs.seeds("brokers", 13724107420038, 1) + programs.seeds("partitions", 11157084390039, 1)
+    rare = found + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
 

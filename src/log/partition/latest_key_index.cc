@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "partition/decode_offload.h"
 #include "partition/log_reader.h"
+#include "partition/partition.h"
 #include "partition/services.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -42,6 +43,7 @@ struct LogKeys::Walk {
     std::unique_ptr<storage::LatestRecords> records =
         std::make_unique<storage::LatestRecords>(strategy);
     record::ReaderScratch scratch = {};
+    bool has_batches = false;
 
     /// Indexes the next of `batches`. Returns false at the end or at an unreadable batch.
     bool step(record::BatchSplitter& batches) {
@@ -51,6 +53,7 @@ struct LogKeys::Walk {
         if (!keys) return false;
         records->add(*keys, (*batch)->header.base_offset);
         next = (*batch)->header.next_offset();
+        has_batches = true;
         return true;
     }
 };
@@ -155,6 +158,17 @@ Task<Result<void>> LogKeys::walk_piece(Walk* walk) {
     // The log start advanced, so the next chunk begins there.
     if (!bytes && from < log_.log_start_offset()) co_return Result<void>();
     if (!bytes) co_return unexpected(bytes.error());
+    // Another replica has served a corrupt range, and its compaction has merged that into a gap.
+    // This log may still have records in the rest of the gap, so continue after the range.
+    const auto first = record::read_batch_header(bytes->view());
+    if (walk->has_batches && first && first->base_offset < walk->next) {
+        if (first->record_count > 0) co_return unexpected(Error::kCorrupt);
+        walk->next = first->next_offset();
+        for (const storage::Corruption& range : state_.owner.damages()) {
+            if (range.next_offset > from) walk->next = std::min(walk->next, range.next_offset);
+        }
+        co_return Result<void>();
+    }
     record::BatchSplitter batches(bytes->view());
     if (bytes->size() <= kAtOnceBytes && is_cheap_to_decode(bytes->view(), walk->scratch)) {
         while (walk->step(batches)) {

@@ -122,6 +122,8 @@ Task<port::DiskResult<void>> repair(PartitionDirectory* dir, SegmentMarker* mark
     if (removes_segments(repairs)) {
         DLOG_CO_TRY(co_await marker->remove());
         marked.reset();
+        // A killed process may have left the checkpoint that drops these segments unsynced.
+        DLOG_CO_TRY(co_await dir->sync({}));
     }
     repairs.insert(repairs.end(), recovered->stale_indexes.begin(), recovered->stale_indexes.end());
     const bool has_unsynced = !recovered->unsynced.empty() || !repairs.empty();
