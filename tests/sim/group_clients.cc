@@ -130,6 +130,7 @@ Task<bool> join(Member& self) {
     request.protocol_type = "consumer";
     const Buffer subscription = subscription_of(self.plan);
     request.protocols.push_back({.name = "range", .metadata = subscription.view()});
+    const Instant sent = self.now();
     const auto reply = co_await Wire::call(self.wire, 9, std::move(request));
     if (!reply) {
         lose(self);
@@ -145,6 +146,8 @@ Task<bool> join(Member& self) {
     self.generation = joined.generation_id;
     const bool is_consumer_group = joined.leader.empty();
     self.groups.is_of(self.plan.group, is_consumer_group);
+    if (self.now() >= self.session_end) self.groups.session_lapsed(self.plan.group, self.id);
+    self.renew(sent);
     if (is_consumer_group) self.groups.has_epoch(self.plan.group, self.id, self.generation);
     self.followers.clear();
     if (joined.leader == self.id && !joined.skip_assignment) {

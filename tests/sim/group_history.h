@@ -8,8 +8,9 @@
 ///    gave it until the member begins to tell that it gave it up, learns that it is none any more,
 ///    or has not been heard for so long that the coordinator may have put it out.
 /// 3. What a group is told to have committed is never below what it was acknowledged before.
-/// 4. A member's epoch in a consumer group never goes back. (The generation of a classic group may:
-///    it is on the disk only when its leader has assigned it.)
+/// 4. A member's epoch in a consumer group never goes back while its session lasts. (Afterwards, a
+///    classic member can join a recreated group under its old id, as in Kafka. The generation of a
+///    classic group may go back: it is on the disk only when its leader has assigned it.)
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,10 @@ class GroupHistory {
     [[nodiscard]] bool has_settled(const std::string& group, std::int32_t partitions, Instant now);
 
     void has_epoch(const std::string& group, const std::string& member_id, std::int32_t epoch);
+    /// The coordinator may have removed the member, whose next join then begins a new membership.
+    void session_lapsed(const std::string& group, const std::string& member_id) {
+        epochs_.erase({group, member_id});
+    }
 
     /// A commit was acknowledged.
     void acknowledged(const std::string& group, std::int32_t partition, std::int64_t offset);

@@ -46,9 +46,9 @@ struct Member {
     }
     /// The coordinator answered what was sent then: it hears of its partitions' end before that.
     void renew(Instant sent) {
-        const Instant until = sent + milliseconds(std::min(kSessionTimeoutMs, kRebalanceTimeoutMs));
+        session_end = sent + milliseconds(std::min(kSessionTimeoutMs, kRebalanceTimeoutMs));
         for (const auto& [partition, offset] : positions) {
-            groups.holds(plan.group, partition, plan.name, now(), until);
+            groups.holds(plan.group, partition, plan.name, now(), session_end);
         }
     }
 
@@ -60,6 +60,7 @@ struct Member {
     bool is_consumer = false;  ///< speaks the consumer protocol in this life
     std::string id;
     std::int32_t generation = -1;  ///< or its epoch
+    Instant session_end;           ///< The coordinator does not remove it before this time.
     /// The partitions that it has, and up to where it has committed them; nothing until it knows.
     std::map<std::int32_t, std::optional<std::int64_t>> positions;
     std::vector<std::string> followers;  ///< everyone, when it leads

@@ -187,8 +187,7 @@ port::Task<void> CoordinatorShard<Machine>::write_decided(Self self) {
 template <class Machine>
 port::Task<ErrorCode> CoordinatorShard<Machine>::write(const std::vector<Effects>* decisions) {
     const partition::PartitionPtr log = log_;
-    detail::BatchWriter writer(*log, core_.ports.clock.wall_now(),
-                               detail::error_mapping_of<Machine>());
+    detail::BatchWriter writer(*log, core_.shard.wall_now(), detail::error_mapping_of<Machine>());
     for (const Effects& decision : *decisions) {
         std::optional<coordination::Producer> producer;
         if constexpr (requires { decision.producer; }) producer = decision.producer;

@@ -204,6 +204,7 @@ Task<bool> LogCleaner::clean_segments(std::vector<Segment> segments, Timestamp n
     storage::CleaningRules rules{
         .map_end = scan->end(),
         .now = now,
+        .retained_from = std::max(now, times_.clock().wall_now()),
         .delete_retention_ms = state_.config().delete_retention_ms,
         .deletions_end = deletions_end(state_),
         .index_interval_bytes = state_.config().index_interval_bytes,
@@ -376,7 +377,10 @@ Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner
     const Segment segment = cleaner->segment();
     const auto offered = co_await state_.dir.offer_swap(swap_name(segment), file);
     const std::size_t held_before = log_.tail_bytes_held();
-    if (!offered || breaks_off() || !log_.replace_segments(group, segment)) {
+    // A holder may have lowered the limit since the round began, as the tier does for an upload.
+    const auto allowed = committed_segments();
+    const bool is_allowed = !allowed.empty() && allowed.back().end_offset >= segment.end_offset;
+    if (!offered || breaks_off() || !is_allowed || !log_.replace_segments(group, segment)) {
         if (!offered) failed(offered.error());
         co_await state_.dir.remove_rewritten(swap_name(segment));
         co_return false;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "partition/hybrid_clock.h"
 #include "partition/partition.h"
 #include "partition/testing_reads.h"
 #include "partition/testing_shard.h"
@@ -404,6 +405,41 @@ TEST_CASE("an idle segment is closed and compacted when max.compaction.lag.ms ha
     harness.restart(true);
     harness.open(config);
     CHECK(harness.read_all().size() == 2);
+}
+
+TEST_CASE("a compaction round in progress replaces no segment that has been held since it began") {
+    CleanerHarness harness(7, {.io_bytes_per_second = 20'000, .backoff = milliseconds(20)});
+    harness.open(uncompacted());
+    harness.fill(20);
+    harness.restart(false);
+    harness.open();
+    REQUIRE(harness.world.run_until([&] { return harness.metrics().cleaner_removed_records > 0; },
+                                    seconds(60)));
+    harness.partition->keep_from(Holder::kLedger, Offset{0});
+    const std::uint64_t removed = harness.metrics().cleaner_removed_records;
+    REQUIRE(removed < 300);
+    harness.world.run_for(seconds(30));
+    CHECK(harness.metrics().cleaner_removed_records == removed);
+}
+
+TEST_CASE("a tombstone outlasts a compaction during which one of two clocks was days behind") {
+    CleanerHarness harness(8);
+    storage::LogConfig config = compacted();
+    config.delete_retention_ms = 3'600'000;
+    harness.open(config);
+    harness.append("deleted", std::nullopt);
+    const Duration right =
+        milliseconds(harness.shard().wall_now().ms) - (harness.world.now() - Instant{});
+    Duration peer = right - seconds(8 * 86'400);
+    harness.shard().hybrid_clock().set_peers([&peer] { return std::vector{peer}; }, true);
+    harness.world.run_for(seconds(1));
+    for (const Duration offset : {peer, right}) {
+        peer = offset;
+        harness.fill(5);
+        harness.world.run_for(seconds(5));
+    }
+    (void)harness.read_all();
+    CHECK(harness.values.contains("deleted"));
 }
 
 TEST_CASE("a throttled compaction moves no more than it may, and a stop does not wait for it") {

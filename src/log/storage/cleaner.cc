@@ -302,8 +302,8 @@ bool GroupCleaner::is_due(const record::BatchHeader& header) const {
 }
 
 Timestamp GroupCleaner::new_horizon() const {
-    const std::int64_t left = INT64_MAX - std::max<std::int64_t>(rules_.now.ms, 0);
-    return Timestamp{rules_.now.ms + std::min(left, rules_.delete_retention_ms)};
+    const std::int64_t left = INT64_MAX - std::max<std::int64_t>(rules_.retained_from.ms, 0);
+    return Timestamp{rules_.retained_from.ms + std::min(left, rules_.delete_retention_ms)};
 }
 
 void GroupCleaner::clean(const BatchWalker::Item& batch) {

@@ -175,7 +175,9 @@ using ProducerTails = std::unordered_map<ProducerId, ProducerTail, IdHash>;
 
 struct CleaningRules {
     Offset map_end;  ///< The offset map covers all records before this offset.
-    Timestamp now;
+    Timestamp now;   ///< Delete horizons up to this time have passed. It must not be too late.
+    /// New delete horizons are `delete_retention_ms` after this time. It must not be too early.
+    Timestamp retained_from;
     std::int64_t delete_retention_ms = 0;  ///< delete.retention.ms
     /// Tombstones and end markers in batches that end after this offset never expire.
     Offset deletions_end = Offset(INT64_MAX);

@@ -108,6 +108,7 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
     if (outcome.corruption) return outcome;
     CleaningRules rules{.map_end = scan.end(),
                         .now = partition.now,
+                        .retained_from = partition.now,
                         .delete_retention_ms = log.config().delete_retention_ms,
                         .index_interval_bytes = log.config().index_interval_bytes,
                         .producer_tails = producer_tails(log.producers().states()),
