@@ -104,21 +104,29 @@ port::Task<Result<std::string>> begin_arming(client::Cluster* source, RecordPlac
     co_return wanted.id;
 }
 
-/// Without a mirror the source could not fail over, and without a guard it would stop accepting
-/// writes when the target's site is lost.
+/// Returns why the source must not depend on the lease yet, or an empty string. Without a mirror
+/// that has every topic it could not fail over, and without a guard it would stop accepting writes
+/// when the target's site is lost.
+std::string_view obstacle_to_arming(const FailoverRecord& witness) {
+    if (witness.mirror_renewals == 0) {
+        return "no mirror renews the lease; start `dlog mirror --witness` with the same --topics "
+               "and --exclude";
+    }
+    if (witness.guard_renewals == 0)
+        return "no guard renews the lease; start `dlog mirror guard` at the witness's site";
+    if (witness.lag_ms >= 0) return {};
+    return "the mirror has not caught up with every topic, so a failover would halt; see its "
+           "errors, or run this again later";
+}
+
 port::Task<Result<void>> await_renewals(RecordPlace witness) {
     const Instant deadline = witness.cluster->default_deadline();
     for (;;) {
         const auto stored = at_site("witness", co_await load_record(witness));
-        const bool has_mirror = stored && stored->record.mirror_renewals > 0;
-        if (has_mirror && stored->record.guard_renewals > 0) co_return Result<void>();
+        if (stored && obstacle_to_arming(stored->record).empty()) co_return Result<void>();
         if (co_await witness.cluster->wait(kArmingPause, deadline)) continue;
         if (!stored) co_return unexpected(stored.error());
-        co_return transfer::refused(
-            has_mirror
-                ? "no guard renews the lease; start `dlog mirror guard` at the witness's site"
-                : "no mirror renews the lease; start `dlog mirror --witness` with the same "
-                  "--topics and --exclude");
+        co_return transfer::refused(std::string(obstacle_to_arming(stored->record)));
     }
 }
 

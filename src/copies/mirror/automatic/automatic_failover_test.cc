@@ -434,6 +434,19 @@ TEST_CASE("a failover halts if a topic of the source is not mirrored") {
     CHECK(three.standby().verdict().reason.contains("the lag is unknown"));
 }
 
+TEST_CASE("arming fails, and leaves the source writable, if a topic cannot be mirrored") {
+    ThreeSites three;
+    three.create(three.west, "taken");
+    three.create(three.east, "taken");
+    three.start_processes();
+    const Result<void> armed = three.arm();
+    REQUIRE_FALSE(armed.has_value());
+    CHECK(armed.error().text().contains("a failover would halt"));
+    three.isolate_east();
+    three.world.run_for(kTestLease * 4);
+    CHECK(three.write(three.east, "t", {"a"}));
+}
+
 TEST_CASE("a restarted mirror completes a failover that was killed at any step") {
     const std::uint64_t stride = 4 * number_from_environment("DLOG_MIRROR_STRIDE", 6);
     for (std::uint64_t calls = 0;; calls += stride) {
