@@ -93,6 +93,11 @@ def test_a_lost_node_is_proposed_for_repair_and_then_repaired(tmp_path):
         assert len(dlog(node, "consume", "orders").split()) == 100
         assert decisions(node, "replace-replica")
 
+        # Only the owner's socket shows the topic of decisions, and the other nodes deny it to this client.
+        cluster.nodes[4].start()
+        for one in cluster.nodes.values():
+            assert "without leader=0" in dlog_at(f"unix:{one.data}/dlog.sock", "cluster", "status", "--wait")
+
 
 def test_the_status_is_for_administrators_and_only_nodes_write_decisions(tmp_path):
     with Node(tmp_path / "node") as node:

@@ -38,24 +38,29 @@ protocol::ListOffsetsRequest ask_for_ends(NodeId node, std::span<const TopicInfo
 
 }  // namespace
 
-port::Task<Result<std::map<PartitionName, Offset>>> replica_ends(
-    Cluster& cluster, NodeId node, std::span<const TopicInfoPtr> topics, Instant deadline) {
+port::Task<Result<ReplicaEnds>> replica_ends(Cluster& cluster, NodeId node,
+                                             std::span<const TopicInfoPtr> topics,
+                                             Instant deadline) {
     protocol::ListOffsetsRequest request = ask_for_ends(node, topics);
     request.timeout_ms = wire_ms(deadline - cluster.ports().clock.now());
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.connection_to(node));
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));
-    std::map<PartitionName, Offset> ends;
+    ReplicaEnds found;
     for (const auto& topic : answer->topics) {
         for (const auto& partition : topic.partitions) {
             // An older broker treats this as a request that only the leader can serve.
             if (partition.error_code == ErrorCode::kNotLeaderOrFollower) continue;
+            if (partition.error_code == ErrorCode::kTopicAuthorizationFailed) {
+                found.denied.insert(topic.name);
+                continue;
+            }
             const bool is_there = partition.error_code == ErrorCode::kNone;
-            ends[{topic.name, partition.partition_index}] =
+            found.ends[{topic.name, partition.partition_index}] =
                 is_there ? Offset{partition.offset} : kNoOffset;
         }
     }
-    co_return ends;
+    co_return found;
 }
 
 }  // namespace dlog::client

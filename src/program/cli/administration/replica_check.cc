@@ -33,18 +33,22 @@ struct Findings {
     std::map<PartitionName, Offset> committed;
     /// For each node, the partitions whose replica is missing committed records.
     std::map<std::int32_t, std::set<PartitionName>> lacking;
+    /// The topics for which only the metadata counts. The owner's socket shows topics that the
+    /// other nodes deny to this client.
+    std::set<std::string> denied;
 };
 
 Task<client::Result<std::set<PartitionName>>> find_lacking(Session* session, NodeId node,
-                                                           const Findings* found) {
+                                                           Findings* found) {
     const Instant patience = session->ports.clock.now() + kKeepsUp;
     std::set<PartitionName> lacking;
     do {
-        DLOG_CO_TRY_ASSIGN(const auto ends,
+        DLOG_CO_TRY_ASSIGN(auto reply,
                            co_await client::replica_ends(session->cluster, node, found->topics,
                                                          session->deadline()));
+        found->denied.merge(reply.denied);
         lacking.clear();
-        for (const auto& [partition, end] : ends) {
+        for (const auto& [partition, end] : reply.ends) {
             const auto wanted = found->committed.find(partition);
             if (wanted != found->committed.end() && end < wanted->second) lacking.insert(partition);
         }
@@ -65,7 +69,8 @@ void correct(MetadataResponse& metadata, const ClusterNodes& nodes, const Findin
         if (!known.contains(name)) continue;
         for (auto& partition : topic.partitions) {
             const PartitionName place{name, partition.partition_index};
-            if (!found.committed.contains(place)) partition.leader_id = -1;
+            if (!found.committed.contains(place) && !found.denied.contains(name))
+                partition.leader_id = -1;
             std::erase_if(partition.isr_nodes, [&](std::int32_t node) {
                 const auto lacking = found.lacking.find(node);
                 return fenced.contains(node) ||
