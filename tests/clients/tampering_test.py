@@ -90,7 +90,8 @@ def test_a_node_does_not_start_with_another_identity(stopped, tmp_path):
     for _ in range(min(POSITIONS, 20)):
         position = chance.randrange(len(content))
         changed = content[position] ^ chance.randrange(1, 256)
-        meta.write_bytes(content[:position] + bytes([changed]) + content[position + 1 :])
+        for copy in (meta, meta.with_name("meta.copy")):
+            copy.write_bytes(content[:position] + bytes([changed]) + content[position + 1 :])
         with pytest.raises(RuntimeError, match="meta"):
             Node(tmp_path)
 

@@ -201,7 +201,7 @@ void make_next_batch(Producing& self) {
                     .base_sequence =
                         self.plan.is_idempotent ? static_cast<std::int32_t>(self.next_record) : -1,
                     .codec = self.plan.codec,
-                    .key_count = self.plan.key_count,
+                    .key_count = self.plan.target.key_count,
                     .keys_collide = self.clients.canary == Canary::kKeysCollide});
     self.clients.history.attempt(self.plan.target.log, batch.first, batch.count,
                                  self.plan.is_idempotent);
@@ -447,9 +447,11 @@ Task<void> probe_tail(Clients& clients, Target target, std::uint64_t seed) {
     while ((end = co_await list_offset(clients, wire, target, kLogEnd)) < 0) {
         co_await port::sleep_for(clients.ports.clock, kRetryPause);
     }
-    co_await produce(clients,
-                     {.target = target, .is_idempotent = true, .seed = seed, .records = 1});
-    for (Cursor cursor{.offset = end}; cursor.offset == end;) {
+    const bool is_idempotent = !clients.history.is_cached(target.log);
+    co_await produce(
+        clients, {.target = target, .is_idempotent = is_idempotent, .seed = seed, .records = 1});
+    // Retention may pass the offset first.
+    for (Cursor cursor{.offset = end}; cursor.offset == end && !cursor.is_out_of_range;) {
         co_await fetch_once(clients, wire, target, cursor, 1000, nullptr);
         if (!cursor.is_well) co_await port::sleep_for(clients.ports.clock, kRetryPause);
     }

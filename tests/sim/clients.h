@@ -35,6 +35,7 @@ struct Target {
     LogId log = 0;
     /// The topic's id if another topic had the name before; otherwise zero.
     TopicId topic_id = {};
+    std::uint32_t key_count = 0;  ///< above 0: records have keys, of which so many are frequent
 };
 
 /// The state that the clients share.
@@ -84,7 +85,6 @@ struct ProducerPlan {
     Target target;
     bool is_idempotent = false;
     int codec = 0;
-    std::uint32_t key_count = 0;  ///< above 0: records have keys, of which so many are frequent
     std::uint64_t seed = 0;
     /// Ends after so many records; 0: when the clients stop producing.
     std::uint64_t records = 0;

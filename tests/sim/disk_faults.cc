@@ -1,13 +1,16 @@
 #include "disk_faults.h"
 
 #include <algorithm>
+#include <array>
 #include <set>
 #include <span>
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "consensus/raft/journal.h"
 #include "encrypted_hosts.h"
 #include "partition/segment_marker.h"
+#include "port/stored_twice.h"
 #include "record/batch.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
@@ -64,8 +67,8 @@ std::optional<Offset> marked_segment(sim::Host& host, std::string_view dir) {
     return std::nullopt;
 }
 
-/// Returns a position in a batch, often in one of the last. It is neither the batch's first byte
-/// nor in its leader epoch.
+/// Returns a position in a batch, often in one of the last, and often in its leader epoch, which
+/// the batch's checksum does not cover. It is not the batch's first byte.
 std::optional<std::uint64_t> position_in_batch(const std::vector<std::uint8_t>& segment,
                                                Random& random) {
     const std::vector<BatchAt> batches = batches_of(segment);
@@ -73,9 +76,9 @@ std::optional<std::uint64_t> position_in_batch(const std::vector<std::uint8_t>& 
     const std::size_t among =
         random.chance(1, 2) ? batches.size() : std::min<std::size_t>(batches.size(), 8);
     const BatchAt& batch = batches[batches.size() - 1 - random.below(among)];
-    const std::uint64_t at = 1 + random.below(batch.size_bytes - 1);
-    const bool is_epoch = at >= record::kMagicAt - sizeof(LeaderEpoch) && at < record::kMagicAt;
-    return batch.position + (is_epoch ? record::kMagicAt : at);
+    if (random.chance(1, 4))
+        return batch.position + record::kLeaderEpochAt + random.below(sizeof(LeaderEpoch));
+    return batch.position + 1 + random.below(batch.size_bytes - 1);
 }
 
 void damage_file(sim::Host& host, Random& random, const std::string& path, Offset marked) {
@@ -87,7 +90,7 @@ void damage_file(sim::Host& host, Random& random, const std::string& path, Offse
     const auto position =
         is_segment ? position_in_batch(bytes, random) : random.below(bytes.size());
     if (!position) return;
-    const std::uint64_t kind = random.below(3);
+    const std::uint64_t kind = random.below(4);
     if (kind == 0 && (!is_segment || name->base_offset <= marked)) {
         host.log().info("FAULT: a file is lost", {{"file", path}});
         const bool was_removed = image.remove(path).has_value();
@@ -98,6 +101,10 @@ void damage_file(sim::Host& host, Random& random, const std::string& path, Offse
         const sim::InodePtr file = image.find(path).value();
         image.truncate(*file, *position);
         sim::Image::sync_file(*file, image.sequence());
+    } else if (kind == 2 && (!is_segment || name->base_offset == marked)) {
+        host.log().info("FAULT: a page cannot be read", {{"file", path}, {"position", *position}});
+        const bool was_spoiled = host.disk().corrupt_page(path, *position);
+        DLOG_ASSERT(was_spoiled, path, *position);
     } else {
         host.log().info("FAULT: a bit flips", {{"file", path}, {"position", *position}});
         const bool was_flipped =
@@ -130,6 +137,20 @@ void damage_logs(sim::Host& host, Random& random) {
     }
     for (const std::string& dir : dirs) {
         if (random.chance(1, 2)) damage_log(host, random, dir);
+    }
+}
+
+void damage_node_files(sim::Host& host, Random& random) {
+    for (const std::string& path : host.disk().image.files_under("data")) {
+        if (path != "data/meta" && !path.ends_with(".journal") && !path.ends_with(".clock"))
+            continue;
+        if (!random.chance(1, 3)) continue;
+        const std::array<std::string, 2> copies = port::copies_of(path);
+        // After a torn write or earlier damage, the node may need the other copy.
+        if (host.disk().contents(copies[0]) != host.disk().contents(copies[1])) continue;
+        const auto journal = consensus::raft::read_journal(host.disk().contents(path));
+        if (journal && journal->has_invalid_tail) continue;
+        damage_file(host, random, copies[random.below(2)], kNoOffset);
     }
 }
 

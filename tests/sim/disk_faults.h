@@ -37,6 +37,9 @@ enum class Rot : std::uint8_t {
 /// Flips bits in, truncates or removes a few files of about half of the partitions of `host`, which
 /// is down. It avoids the damage that no node can detect (README.md).
 void damage_logs(sim::Host& host, Random& random);
+/// Does the same to one copy of the files that no other node has: `meta`, the Raft journals and the
+/// clock files.
+void damage_node_files(sim::Host& host, Random& random);
 
 /// A canary: takes a batch behind the recovery point out of the partition's newest segment, and
 /// moves what follows it to its place and offsets, so that the log looks whole. False when there

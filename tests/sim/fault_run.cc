@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "broker/testing_lasting_faults.h"
 #include "disk_faults.h"
+#include "wire.h"
 
 namespace dlog::simtest {
 
@@ -174,10 +176,34 @@ void FaultRun::restart_damaged(sim::Host& victim) {
     for (sim::Host* node : others) turn_off(*node, death);
     if (death == Death::kPowerLoss) lose_unsynced();
     damage_logs(victim, level_.random);
+    damage_node_files(victim, level_.random);
     world_.network().open_all_links();
     world_.restart(victim);
     world_.run_for(milliseconds(level_.random.between(0, 4000)));
     for (sim::Host* node : others) world_.restart(*node);
+}
+
+void FaultRun::endure_lasting_fault() {
+    using broker::testing::kLastingFaults;
+    using broker::testing::kPauseMax;
+    heal();
+    if (!wait_until([this] { return all_ready() && level_.is_fully_replicated(); })) {
+        return level_.history.fail("the healed replicas did not catch up");
+    }
+    std::vector<sim::Host*> nodes = stage_.nodes;
+    shuffle(nodes, level_.random);
+    const auto fault = kLastingFaults[level_.random.below(std::size(kLastingFaults))];
+    nodes[0]->log().info("FAULT: a fault begins and lasts",
+                         {{"kind", std::to_underlying(fault)}, {"peer", nodes[1]->name()}});
+    // A client may lose one timeout at the faulty node.
+    const Duration patience = Wire::kAnswerLimit + seconds(1);
+    inflict(world_, fault, {nodes, *nodes[0], *nodes[1]}, kPauseMax + patience);
+    world_.run_for(kPauseMax);
+    level_.begin_probes();
+    if (!world_.run_until([this] { return has_failed() || level_.are_probes_done(); }, patience)) {
+        level_.history.fail("the healthy nodes made no progress during a lasting fault");
+    }
+    heal();
 }
 
 /// Answers that are on their way still reach the clients; later, if their way is blocked.

@@ -67,6 +67,11 @@ class Level {
     /// Before each fault: inflicts the level's own faults, and may run the world. Returns a node
     /// that must die at once, in place of a random fault.
     virtual sim::Host* prepare_fault(FaultRun& /*run*/) { return nullptr; }
+    /// True if the cluster can tolerate another fault: no replica is catching up after a loss.
+    [[nodiscard]] virtual bool is_fully_replicated() const { return true; }
+    /// Starts a write and a read on each partition.
+    virtual void begin_probes() {}
+    [[nodiscard]] virtual bool are_probes_done() const { return true; }
     /// The faults have ended and the clients are quiet. The final readings follow.
     virtual void settle() {}
     /// The final readings are done.
@@ -95,8 +100,10 @@ class FaultRun {
     enum class Death : std::uint8_t { kPowerLoss, kKill };
     void restart_after(sim::Host& node, Death death);
     void heal();
-    /// Restarts `victim` with damaged logs, often when only its vote can elect a lagging replica.
+    /// Restarts `victim` with damaged files, often when only its vote can elect a lagging replica.
     void restart_damaged(sim::Host& victim);
+    /// Leaves one node or link faulty, and requires the level's probes to complete meanwhile.
+    void endure_lasting_fault();
 
   private:
     [[nodiscard]] static NodeProgram& program(sim::Host& node) {

@@ -82,6 +82,14 @@ PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t nod
     return planned;
 }
 
+/// Lets the autopilot move leaders and replicas, and replace those of a node that is down briefly.
+void enable_autopilot(node::NodeConfig& config) {
+    config.settings["autopilot.mode"] = "act";
+    config.settings["autopilot.interval.ms"] = "200";
+    config.settings["autopilot.node.lost.ms"] = "1000";
+    config.settings["autopilot.balance.min.bytes.per.second"] = "0";
+}
+
 /// One node, or the nodes of a cluster.
 class NodeLevel final : public Level {
   public:
@@ -141,6 +149,7 @@ class NodeLevel final : public Level {
             config.default_replication_factor = std::min(node_count_, 3);
             config.offsets_topic_replication_factor = 3;
             config.transactions_topic_replication_factor = 3;
+            if (options.seed % 5 == 4) enable_autopilot(config);
         }
         for (std::size_t at = 0; at < nodes_.size(); ++at) {
             if (is_cluster()) {
@@ -167,6 +176,7 @@ class NodeLevel final : public Level {
         if (is_cluster() && options.seed % 5 == 3 && !times_) {
             mistimed_ = nodes_[chooser.below(nodes_.size())];
         }
+        has_lasting_fault_ = is_cluster() && options.seed % 7 == 0;
         return {.nodes = nodes_, .others = {client_host_}};
     }
 
@@ -177,8 +187,25 @@ class NodeLevel final : public Level {
             mistimed_->set_wall_skew(seconds((random.chance(1, 2) ? days : -days) * 86'400));
         }
         if (damaged_ != nullptr && random.chance(1, 2)) run.restart_damaged(*damaged_);
+        if (has_lasting_fault_ && !targets_.empty() && random.chance(1, 2)) {
+            has_lasting_fault_ = false;
+            run.endure_lasting_fault();
+        }
         return nullptr;
     }
+
+    [[nodiscard]] bool is_fully_replicated() const override {
+        return std::ranges::none_of(nodes_, [](sim::Host* node) {
+            return static_cast<BrokerProgram*>(node->program())->is_refilling();
+        });
+    }
+    void begin_probes() override {
+        probes_ = targets_.size();
+        for (const Target& target : targets_) {
+            client_spawn().spawn(probe_tail(*clients_, target, random.next()));
+        }
+    }
+    [[nodiscard]] bool are_probes_done() const override { return clients_->tail_probes == probes_; }
 
     void start() override {
         // Records that a node loses with its power may go later, under a leader without them.
@@ -368,6 +395,8 @@ class NodeLevel final : public Level {
     /// In some runs, the only node whose files are damaged, and one whose clock stays wrong.
     sim::Host* damaged_ = nullptr;
     sim::Host* mistimed_ = nullptr;
+    bool has_lasting_fault_ = false;  ///< still to come
+    std::uint64_t probes_ = 0;        ///< started so far
     std::vector<sim::Host*> nodes_;
     std::map<sim::Host*, Duration> skews_;  ///< of their clocks from the clients'
     sim::Host* client_host_ = nullptr;

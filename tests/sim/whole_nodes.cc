@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "control/cluster_side.h"
 #include "encrypted_hosts.h"
 #include "group_clients.h"
 #include "node/core.h"
 #include "node/data_directory.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "replicas/cluster.h"
+#include "replicas/member.h"
 
 namespace dlog::simtest {
 
@@ -63,6 +66,13 @@ Task<void> BrokerProgram::stop() {
     is_stopping_ = true;
     if (node_ != nullptr) co_await node_->stop();
     has_stopped_ = true;
+}
+
+bool BrokerProgram::is_refilling() const {
+    return std::ranges::any_of(cores(), [](node::Core* core) {
+        return core->shared.dir.meta.is_refilling || core->cluster_side->keeper().is_opening() ||
+               core->shared.cluster->at(core->id()).replicas().are_refilling();
+    });
 }
 
 node::NodeConfig random_node_config(Random& random, const std::string& host_name) {
@@ -125,7 +135,8 @@ Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t se
     ++clients.busy_producers;
     co_await make_topic(clients, planned.topic);
     for (std::int32_t at = 0; at < planned.topic.partitions; ++at) {
-        Target target{.topic = planned.topic.name, .partition = at};
+        Target target{
+            .topic = planned.topic.name, .partition = at, .key_count = planned.rules.key_count};
         target.log =
             clients.history.add_log(target.topic + "-" + std::to_string(at), planned.rules);
         targets.push_back(target);
@@ -136,7 +147,6 @@ Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t se
                           // A loss of power takes back what the sequence numbers stand on.
                           .is_idempotent = !planned.rules.is_cached && random.chance(3, 4),
                           .codec = random.chance(1, 4) ? static_cast<int>(random.below(5)) : 0,
-                          .key_count = planned.rules.key_count,
                           .seed = random.next()}));
         }
         clients.ports.spawn.spawn(consume(clients, target, random.next()));

@@ -31,6 +31,8 @@ class BrokerProgram final : public NodeProgram {
     void stop_soon() override { host_.ports().spawn.spawn(stop()); }
     /// Requires `is_ready()`.
     [[nodiscard]] const std::vector<node::Core*>& cores() const { return node_->cores(); }
+    /// True while a replica has yet to copy records that it may have lost. Requires `is_ready()`.
+    [[nodiscard]] bool is_refilling() const;
 
   private:
     port::Task<void> start();

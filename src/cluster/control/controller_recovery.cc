@@ -35,7 +35,6 @@ template <class T>
 using RecoveryResult = std::expected<T, std::string>;
 
 constexpr std::size_t kReadBytes = 1 << 20;
-constexpr std::uint64_t kMetaBytesMax = 1 << 20;
 /// The lost controllers may have allocated producer ids unknown to the survivor. If such an id were
 /// reused, the new producer's batches would be dropped as duplicates.
 constexpr std::int32_t kSkippedProducerIds = 1 << 26;
@@ -43,14 +42,11 @@ constexpr Duration kRescueRetryPause = milliseconds(50);
 
 Task<RecoveryResult<node::DataDirectory>> open_dir(port::Ports ports, std::string data_dir) {
     DLOG_CO_TRY(co_await node::check_data_format(&ports.disk, data_dir));
-    const std::string path = data_dir + "/meta";
-    const auto bytes = co_await port::read_file(ports.disk, path, kMetaBytesMax);
-    if (!bytes) {
-        co_return unexpected(port::disk_failure("Cannot read", path, bytes.error()) +
-                             ". Is this a node's data directory?");
+    DLOG_CO_TRY_ASSIGN(const auto meta, co_await node::read_node_meta(ports, data_dir));
+    if (!meta) {
+        co_return unexpected("The directory " + data_dir +
+                             " has no file meta. Is this a node's data directory?");
     }
-    const auto meta = node::decode_node_meta(bytes->view());
-    if (!meta) co_return unexpected("The file " + path + " is corrupt: " + meta.error() + ".");
     if (meta->members.empty()) {
         co_return unexpected("The data directory " + data_dir + " was never part of a cluster.");
     }
@@ -156,7 +152,7 @@ Task<RecoveryResult<DirectorySurvey>> survey_dir(port::Ports ports, std::string 
     DirectorySurvey survey{.node = dir.meta.node_id,
                            .cluster_id = dir.meta.cluster_id,
                            .is_refilling = dir.meta.is_refilling};
-    DLOG_CO_TRY_ASSIGN(const auto clocks, co_await partition::read_clocks(&ports.disk, data_dir));
+    DLOG_CO_TRY_ASSIGN(const auto clocks, co_await partition::read_clocks(ports, data_dir));
     partition::Shard shard(ports, {.data_dir = data_dir});
     shard.hybrid_clock().restore(clocks);
     DLOG_CO_TRY_ASSIGN(auto journals,

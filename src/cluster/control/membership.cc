@@ -14,7 +14,6 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/data_directory.h"
-#include "node/health.h"
 #include "port/clock.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
@@ -150,13 +149,6 @@ void update_learners(node::Core& home, replicas::Replica& metadata_replica) {
         if (configuration.find(node) == nullptr) learners.push_back(node);
     }
     metadata_replica.set_learners(std::move(learners));
-}
-
-Task<void> watch_disk(node::Core* home) {
-    const port::Gate::Hold hold = home->work.enter();
-    while (co_await home->stopping.pause_for(home->ports.clock, kMembershipInterval)) {
-        co_await node::check_disk(home, false);
-    }
 }
 
 Task<void> run_membership(node::Core* home) {

@@ -19,10 +19,6 @@ namespace dlog::control {
 /// keeps enough standby controllers for failover.
 [[nodiscard]] port::Task<void> run_membership(node::Core* home);
 
-/// Runs on the controller core until the node stops, and makes it leave the cluster while its disk
-/// has failed.
-[[nodiscard]] port::Task<void> watch_disk(node::Core* home);
-
 /// Runs before a node with a new data directory registers. If the cluster metadata does not list
 /// the node, it is new rather than one that lost its disk, so its rebuild flag is cleared. A new
 /// node therefore gets replicas and becomes a controller only once it can vote, even after a crash.

@@ -136,7 +136,7 @@ struct Snapshot {
     bool is_backup_overdue = false;
     /// Automatic failover is armed, and the node that took this snapshot rejects writes.
     bool lacks_site_lease = false;
-    /// What is wrong with the node that took this snapshot, if anything.
+    /// The health problem of the node that took this snapshot, or empty.
     std::string own_fault = {};
 
     [[nodiscard]] std::span<const PartitionSnapshot> partitions_of(const Topic& topic) const {

@@ -14,6 +14,7 @@
 #include "port/clock.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
+#include "port/stored_twice.h"
 
 namespace dlog::node {
 
@@ -178,10 +179,32 @@ std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
                     .is_taking_over = is_taking_over};
 }
 
+port::Task<std::expected<std::optional<NodeMeta>, std::string>> read_node_meta(port::Ports ports,
+                                                                               std::string path) {
+    std::optional<NodeMeta> found;
+    std::string damaged;
+    std::string failure;
+    for (const std::string& copy : port::copies_of(path + "/meta")) {
+        const auto contents = co_await port::read_file(ports.disk, copy, kMetaBytesMax);
+        auto meta = decode_node_meta(contents ? contents->view() : ByteView());
+        if (meta && !found) found = *std::move(meta);
+        if (meta) continue;
+        damaged = copy;
+        if (!failure.empty() || (!contents && contents.error() == port::DiskError::kNotFound))
+            continue;
+        failure = contents ? "The file " + copy + " is corrupt: " + meta.error() + "."
+                           : port::disk_failure("Cannot read", copy, contents.error()) + ".";
+    }
+    if (!found && !failure.empty()) co_return std::unexpected(std::move(failure));
+    if (found && !damaged.empty()) port::report_damaged_copy(ports.log, damaged);
+    co_return found;
+}
+
 port::Task<std::expected<void, std::string>> write_node_meta(port::Ports ports, std::string path,
                                                              NodeMeta meta) {
     const std::string meta_path = path + "/meta";
-    const auto written = co_await port::replace_file(ports.disk, meta_path, encode_node_meta(meta));
+    std::vector<port::FileContents> files{{meta_path, encode_node_meta(meta)}};
+    const auto written = co_await port::replace_copies(ports.disk, std::move(files));
     if (!written)
         co_return std::unexpected(port::disk_failure("Cannot write", meta_path, written.error()) +
                                   ".");
@@ -266,19 +289,9 @@ port::Task<std::expected<DataDirectory, std::string>> open_data_dir(port::Ports 
     }
     DataDirectory dir;
     DLOG_CO_TRY_ASSIGN(dir.lock, co_await lock_dir(disk, path, user.process_id));
-    const std::string meta_path = path + "/meta";
-    const auto contents = co_await port::read_file(disk, meta_path, kMetaBytesMax);
-    if (!contents && contents.error() != port::DiskError::kNotFound) {
-        co_return std::unexpected(port::disk_failure("Cannot read", meta_path, contents.error()) +
-                                  ".");
-    }
-    if (contents) {
-        auto meta = decode_node_meta(contents->view());
-        if (!meta) {
-            co_return std::unexpected("The file " + meta_path + " is corrupt: " + meta.error() +
-                                      ".");
-        }
-        dir.meta = *std::move(meta);
+    DLOG_CO_TRY_ASSIGN(const std::optional<NodeMeta> stored, co_await read_node_meta(ports, path));
+    if (stored) {
+        dir.meta = *stored;
         std::string fault = fault_of(dir.meta, path, user);
         if (!fault.empty()) co_return std::unexpected(std::move(fault));
         if (user.is_clustered && co_await disk.stat_path(path + kMetadataChangedFile)) {
@@ -288,6 +301,11 @@ port::Task<std::expected<DataDirectory, std::string>> open_data_dir(port::Ports 
                 "evidence, and start this node with an empty one. Partitions without another "
                 "replica then begin empty.");
         }
+    } else if (co_await disk.stat_path(path + "/topics")) {
+        co_return std::unexpected(
+            "The data directory " + path +
+            " has topics, but the file meta and its copy are missing. They held the node's "
+            "identity. Put one back, or choose another directory with --data-dir.");
     } else {
         dir.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};
         if (user.is_clustered) dir.meta.epoch = first_epoch(ports.clock.wall_now());
@@ -300,7 +318,7 @@ port::Task<std::expected<DataDirectory, std::string>> open_data_dir(port::Ports 
     // A standalone node takes its start counter from the clock, because the directory may be an old
     // copy whose next values were already used. A clustered node just increments it, so that the
     // controller can recognize an old copy by its stale value.
-    dir.meta.epoch = contents && !user.is_clustered
+    dir.meta.epoch = stored && !user.is_clustered
                          ? next_standalone_epoch(dir.meta.epoch, ports.clock.wall_now())
                          : dir.meta.epoch + 1;
     // Persist the new epoch before anything is written under it, so that it is not reused after a

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -105,7 +106,12 @@ struct DirectoryUser {
 [[nodiscard]] port::Task<std::expected<void, std::string>> mark_metadata_changed(port::Ports ports,
                                                                                  std::string path);
 
-/// Replaces the file `meta`, durably.
+/// Reads the file `meta` of the data directory `path`, or else its copy. Returns nullopt if neither
+/// exists, and an error message if neither is intact.
+[[nodiscard]] port::Task<std::expected<std::optional<NodeMeta>, std::string>> read_node_meta(
+    port::Ports ports, std::string path);
+
+/// Replaces the file `meta` and its copy, durably.
 [[nodiscard]] port::Task<std::expected<void, std::string>> write_node_meta(port::Ports ports,
                                                                            std::string path,
                                                                            NodeMeta meta);

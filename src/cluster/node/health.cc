@@ -17,6 +17,7 @@ namespace {
 constexpr Duration kDiskPatience = milliseconds(2500);
 /// Lets a write complete whose process was only paused.
 constexpr Duration kDiskRecheckDelay = milliseconds(200);
+constexpr Duration kDiskCheckInterval = milliseconds(500);
 constexpr Duration kDiskProbeInterval = seconds(5);
 constexpr Duration kLeaseWaitMax = seconds(2);
 constexpr Duration kLeasePollInterval = milliseconds(20);
@@ -26,8 +27,7 @@ port::Task<bool> has_late_write(Core* home, bool probes) {
     for (Core* const core : home->shared.cores) {
         since = std::min(since, co_await on(home, core, [probes](Core& there) {
                              partition::HybridClock& clock = there.shard.hybrid_clock();
-                             // Nothing else may repeat a failed write, once the node has no
-                             // clients.
+                             // Retry a failed write here, because an idle core never would.
                              if (clock.unstored_since() != kNever) clock.probe_disk({});
                              if (probes) clock.probe_disk(kDiskProbeInterval);
                              return clock.unstored_since();
@@ -100,6 +100,13 @@ port::Task<void> check_disk(Core* home, bool probes) {
                               {{"data_dir", home->config.data_dir}});
     } else {
         home->ports.log.info("the disk completes writes again");
+    }
+}
+
+port::Task<void> watch_disk(Core* home) {
+    const port::Gate::Hold hold = home->work.enter();
+    while (co_await home->stopping.pause_for(home->ports.clock, kDiskCheckInterval)) {
+        co_await check_disk(home, false);
     }
 }
 

@@ -40,5 +40,8 @@ enum class Health : std::uint8_t {
 /// Updates the verdict on the disk from the writes of all cores. If `probes` is set, an idle core
 /// also starts a small write, whose outcome a later call sees. Call it on the first core.
 [[nodiscard]] port::Task<void> check_disk(Core* home, bool probes);
+/// Runs on the first core until the node stops, and makes it leave the cluster while its disk has
+/// failed.
+[[nodiscard]] port::Task<void> watch_disk(Core* home);
 
 }  // namespace dlog::node

@@ -10,6 +10,7 @@
 #include "replicas/call_kinds.h"
 #include "replicas/group_journal.h"
 #include "replicas/member.h"
+#include "replicas/missing_journal.h"
 
 namespace dlog::replicas {
 
@@ -78,6 +79,13 @@ CoreId Cluster::owner_of(const consensus::raft::GroupId& group) const {
 }
 
 Task<std::expected<Membership, std::string>> Cluster::start() {
+    // A node has a journal before it joins a cluster.
+    const auto names = co_await cores_.front().ports->disk.list(config_.data_dir);
+    if (!own_.cluster_id.empty() && names && !has_journal(*names)) {
+        co_return std::unexpected("The files groups-*.journal in " + config_.data_dir +
+                                  " are missing. They held this node's Raft votes. Put them back, "
+                                  "or start this node with an empty data directory.");
+    }
     const auto core_count = static_cast<std::uint32_t>(cores_.size());
     DLOG_CO_TRY_ASSIGN(auto journals, co_await open_group_journals(
                                           *cores_.front().ports, config_.data_dir, core_count,

@@ -1,6 +1,7 @@
 #include "replicas/group_journal.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -10,6 +11,7 @@
 #include "base/result.h"
 #include "partition/flusher.h"
 #include "port/spawn.h"
+#include "port/stored_twice.h"
 
 namespace dlog::replicas {
 
@@ -112,7 +114,9 @@ Task<DiskResult<void>> GroupJournal::put(std::vector<raft::Note> notes) {
         // The disk may be too full for two files. The old one is intact, so keep appending to it.
         ++metrics_.failures;
         rewrite_at_ = 2 * size_bytes_;
-        (void)co_await ports_.disk.remove(path_ + ".tmp");
+        for (const std::string& path : port::copies_of(path_)) {
+            (void)co_await ports_.disk.remove(path + ".tmp");
+        }
     }
     const auto appended = co_await append(std::move(notes));
     // An unknown part of the failed write may be in the file.
@@ -122,8 +126,11 @@ Task<DiskResult<void>> GroupJournal::put(std::vector<raft::Note> notes) {
 
 Task<DiskResult<void>> GroupJournal::append(std::vector<raft::Note> notes) {
     DLOG_ASSERT(!is_broken_ && !notes.empty());
-    if (file_ == nullptr) {
-        DLOG_CO_TRY_ASSIGN(file_, co_await ports_.disk.open(path_, port::OpenMode::kReadWrite));
+    while (files_.size() < 2) {
+        DLOG_CO_TRY_ASSIGN(FilePtr file,
+                           co_await ports_.disk.open(port::copies_of(path_)[files_.size()],
+                                                     port::OpenMode::kReadWrite));
+        files_.push_back(std::move(file));
     }
     std::vector<Buffer> parts;
     std::uint64_t bytes = 0;
@@ -131,9 +138,10 @@ Task<DiskResult<void>> GroupJournal::append(std::vector<raft::Note> notes) {
         parts.push_back(raft::encode_note(note, size_bytes_));
         bytes += parts.back().size();
     }
-    DLOG_CO_TRY(co_await ports_.disk.write(file_, size_bytes_, std::move(parts)));
-    std::vector<FilePtr> files(1, file_);
-    DLOG_CO_TRY(co_await flusher_.sync(std::move(files), {}));
+    for (const FilePtr& file : files_) {
+        DLOG_CO_TRY(co_await ports_.disk.write(file, size_bytes_, parts));
+    }
+    DLOG_CO_TRY(co_await flusher_.sync(files_, {}));
     size_bytes_ += bytes;
     metrics_.bytes += bytes;
     ++metrics_.appends;
@@ -141,22 +149,28 @@ Task<DiskResult<void>> GroupJournal::append(std::vector<raft::Note> notes) {
 }
 
 Task<DiskResult<void>> GroupJournal::rewrite() {
-    const std::string temporary = path_ + ".tmp";
-    Buffer contents = raft::begin_journal(groups_);
+    const std::array<std::string, 2> paths = port::copies_of(path_);
+    const Buffer contents = raft::begin_journal(groups_, ++rewrites_);
     const std::uint64_t bytes = contents.size();
-    DLOG_CO_TRY_ASSIGN(const FilePtr file,
-                       co_await port::write_file(ports_.disk, temporary, std::move(contents)));
-    std::vector<FilePtr> files(1, file);
-    DLOG_CO_TRY(co_await flusher_.sync(std::move(files), {}));
-    DiskResult<void> named = co_await ports_.disk.rename(temporary, path_);
+    std::vector<FilePtr> files;
+    for (const std::string& path : paths) {
+        DLOG_CO_TRY_ASSIGN(FilePtr file,
+                           co_await port::write_file(ports_.disk, path + ".tmp", contents));
+        files.push_back(std::move(file));
+    }
+    DLOG_CO_TRY(co_await flusher_.sync(files, {}));
+    DiskResult<void> named;
+    for (const std::string& path : paths) {
+        if (named) named = co_await ports_.disk.rename(path + ".tmp", path);
+    }
     if (named) {
         std::vector<std::string> directories(1, port::parent_path(path_));
         named = co_await flusher_.sync({}, std::move(directories));
     }
     const bool was_broken = std::exchange(is_broken_, !named);
-    // If this failed, the path may refer to the old or the new file after a crash.
+    // If this failed, each path may refer to the old or the new file after a crash.
     if (!named) co_return named;
-    file_ = file;
+    files_ = std::move(files);
     size_bytes_ = bytes;
     rewrite_at_ = rewrite_limit(bytes);
     backoff_ = options_.backoff;

@@ -24,7 +24,7 @@ class Flusher;
 
 namespace dlog::replicas {
 
-/// One core's journal: its groups, and the file at `path` that stores them.
+/// One core's journal: its groups, and the file at `path` that stores them. That file has a copy.
 struct JournalPart {
     std::string path;
     consensus::raft::Groups groups;
@@ -36,9 +36,9 @@ using GroupOwner = std::function<CoreId(const consensus::raft::GroupId&)>;
 
 /// Runs at startup, on one core, with exclusive use of the data directory. Reads the previous run's
 /// journals, assigns each group to its current core, and durably writes a new file per core. Entry
-/// i is for core i. A crash at any point loses nothing. If a journal is corrupt or missing, returns
-/// an operator message that names the file: the node must not start, because it could forget a
-/// vote.
+/// i is for core i. A crash at any point loses nothing. If no copy of a journal can be trusted,
+/// returns an operator message that names the file: the node must not start, because it could
+/// forget a vote.
 [[nodiscard]] port::Task<std::expected<std::vector<JournalPart>, std::string>> open_group_journals(
     port::Ports ports, std::string data_dir, std::uint32_t cores, GroupOwner owner);
 
@@ -54,7 +54,7 @@ struct GroupJournalOptions {
 struct GroupJournalMetrics {
     std::uint64_t notes = 0;     ///< Journal entries made durable.
     std::uint64_t appends = 0;   ///< Batched writes, each with one fsync.
-    std::uint64_t bytes = 0;     ///< Bytes written, including rewrites.
+    std::uint64_t bytes = 0;     ///< Bytes written to each copy, including rewrites.
     std::uint64_t rewrites = 0;  ///< Complete file rewrites.
     std::uint64_t failures = 0;  ///< Failed appends and rewrites.
     std::uint64_t failed_notes = 0;
@@ -119,7 +119,8 @@ class GroupJournal {
     consensus::raft::Groups groups_;
     std::uint64_t size_bytes_;
     std::uint64_t rewrite_at_;
-    port::FilePtr file_;  ///< Null until the first append.
+    std::uint64_t rewrites_ = 0;        ///< Attempts, which orders the copies after a crash.
+    std::vector<port::FilePtr> files_;  ///< Both copies. Empty until the first append.
     BatchPtr gathering_;
     /// After a failed write, it is unknown which file the path names or what it contains, so the
     /// file must be rewritten before any append.

@@ -3,9 +3,10 @@
 // Each startup writes a new generation of files, `groups-<generation>-<core>-of-<cores>`. All of
 // them are durable before any note is accepted or any older file is deleted. The highest complete
 // generation is therefore authoritative. An incomplete one comes from an interrupted startup and
-// holds nothing that its predecessor lacks.
+// holds nothing that its predecessor lacks. One copy of each file makes a generation complete.
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <compare>
 #include <map>
@@ -18,6 +19,7 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "port/disk_failure.h"
+#include "port/stored_twice.h"
 #include "replicas/group_journal.h"
 #include "replicas/missing_journal.h"
 
@@ -87,7 +89,7 @@ Found sort_out(const std::vector<std::string>& names) {
         std::string_view stem = name;
         const bool is_temporary = stem.ends_with(kTemporary);
         if (is_temporary) stem.remove_suffix(kTemporary.size());
-        const auto parsed = parse(stem);
+        const auto parsed = parse(port::original_of(stem));
         if (!parsed) continue;
         found.names.push_back(name);
         if (!is_temporary) found.generations[parsed->generation].insert(parsed->core);
@@ -98,21 +100,36 @@ Found sort_out(const std::vector<std::string>& names) {
 std::string corruption(const std::string& path, std::string_view what) {
     return "The file " + path + " " + std::string(what) +
            ". It holds this node's Raft votes, and a lost vote can cause two leaders in one term: "
-           "do not delete it. If the partitions have other replicas, restart this machine with an "
-           "empty data directory and a new node.id, move the old node's replicas to it, and remove "
-           "the old node. Otherwise restore the whole data directory from a backup.";
+           "do not delete it. If the partitions have other replicas, start this node with an empty "
+           "data directory. Otherwise restore the whole data directory from a backup.";
 }
 
-Task<OpenResult<void>> read_part(port::Disk& disk, std::string path, raft::Groups& groups) {
+/// Returns nullopt if the file is missing or damaged.
+Task<OpenResult<std::optional<raft::JournalImage>>> read_copy(port::Disk& disk, std::string path) {
     const auto contents = co_await port::read_file(disk, path, kJournalBytesMax);
-    if (!contents)
+    if (!contents && !port::is_damage(contents.error()))
         co_return unexpected(port::disk_failure("Cannot read", path, contents.error()) + ".");
+    if (!contents) co_return std::nullopt;
     auto image = raft::read_journal(contents->view());
-    if (!image && image.error() == consensus::Error::kUnsupportedVersion) {
-        co_return unexpected("The file " + path +
-                             " was written by a later version of dlog. Start that version.");
+    if (image) co_return *std::move(image);
+    if (image.error() != consensus::Error::kUnsupportedVersion) co_return std::nullopt;
+    co_return unexpected("The file " + path +
+                         " was written by a later version of dlog. Start that version.");
+}
+
+Task<OpenResult<void>> read_part(port::Ports ports, std::string path, raft::Groups& groups) {
+    const std::array<std::string, 2> paths = port::copies_of(path);
+    std::array<std::optional<raft::JournalImage>, 2> copies;
+    DLOG_CO_TRY_ASSIGN(copies[0], co_await read_copy(ports.disk, paths[0]));
+    DLOG_CO_TRY_ASSIGN(copies[1], co_await read_copy(ports.disk, paths[1]));
+    const std::optional<std::size_t> chosen = raft::choose_copy(copies);
+    if (!chosen)
+        co_return unexpected(corruption(path, "is corrupt or incomplete, and so is its copy"));
+    std::optional<raft::JournalImage>& image = copies[*chosen];
+    if (const auto& other = copies[1 - *chosen];
+        !other || (other->rewrites == image->rewrites && !raft::is_complete(*other, *image))) {
+        port::report_damaged_copy(ports.log, paths[1 - *chosen]);
     }
-    if (!image) co_return unexpected(corruption(path, "is corrupt"));
     const std::size_t count = groups.size() + image->groups.size();
     groups.merge(image->groups);
     if (groups.size() < count) {
@@ -139,39 +156,28 @@ std::string missing_file(const Found& found) {
 }
 
 /// Reads the newest complete generation. The result is empty if no journal exists yet.
-Task<OpenResult<raft::Groups>> read_all(port::Disk& disk, std::string data_dir, Found found) {
+Task<OpenResult<raft::Groups>> read_all(port::Ports ports, std::string data_dir, Found found) {
     raft::Groups groups;
     if (found.generations.empty()) co_return groups;
     const std::optional<Generation> whole = whole_generation(found);
     if (!whole) {
-        co_return unexpected(corruption(data_dir + "/" + missing_file(found), "is missing"));
+        co_return unexpected(
+            corruption(data_dir + "/" + missing_file(found), "is missing, and so is its copy"));
     }
     for (std::uint32_t core = 0; core < whole->cores; ++core) {
-        DLOG_CO_TRY(co_await read_part(disk, data_dir + "/" + file_name({*whole, core}), groups));
+        DLOG_CO_TRY(co_await read_part(ports, data_dir + "/" + file_name({*whole, core}), groups));
     }
     co_return groups;
 }
 
 /// Writes the files of one generation and makes them durable together.
 Task<OpenResult<void>> write_parts(port::Disk& disk, std::vector<JournalPart>& parts) {
-    std::vector<port::FilePtr> files;
+    std::vector<port::FileContents> files;
     for (JournalPart& part : parts) {
-        Buffer contents = raft::begin_journal(part.groups);
-        part.size_bytes = contents.size();
-        auto file = co_await port::write_file(disk, part.path + std::string(kTemporary),
-                                              std::move(contents));
-        if (!file)
-            co_return unexpected(port::disk_failure("Cannot write", part.path, file.error()) + ".");
-        files.push_back(*std::move(file));
+        files.push_back({part.path, raft::begin_journal(part.groups)});
+        part.size_bytes = files.back().bytes.size();
     }
-    port::DiskResult<void> done = co_await disk.sync(std::move(files), {});
-    for (const JournalPart& part : parts) {
-        if (done) done = co_await disk.rename(part.path + std::string(kTemporary), part.path);
-    }
-    if (done) {
-        std::vector<std::string> directories(1, port::parent_path(parts.front().path));
-        done = co_await disk.sync({}, std::move(directories));
-    }
+    const port::DiskResult<void> done = co_await port::replace_copies(disk, std::move(files));
     if (!done)
         co_return unexpected(port::disk_failure("Cannot write", parts.front().path, done.error()) +
                              ".");
@@ -183,7 +189,8 @@ Task<OpenResult<void>> remove_all(port::Disk& disk, std::string data_dir,
     for (const std::string& name : names) {
         const std::string path = data_dir + "/" + name;
         const auto removed = co_await disk.remove(path);
-        if (!removed)
+        // A temporary file may have been reused for the new generation.
+        if (!removed && removed.error() != port::DiskError::kNotFound)
             co_return unexpected(port::disk_failure("Cannot remove", path, removed.error()) + ".");
     }
     // Without fsync, an old file could reappear after a power loss and be used if a new one is
@@ -196,6 +203,10 @@ Task<OpenResult<void>> remove_all(port::Disk& disk, std::string data_dir,
 }
 
 }  // namespace
+
+bool has_journal(const std::vector<std::string>& names) {
+    return !sort_out(names).generations.empty();
+}
 
 std::string missing_journal(const std::vector<std::string>& names) {
     const Found found = sort_out(names);
@@ -213,7 +224,7 @@ Task<OpenResult<std::vector<JournalPart>>> open_group_journals(port::Ports ports
     if (!names)
         co_return unexpected(port::disk_failure("Cannot read", data_dir, names.error()) + ".");
     const Found found = sort_out(*names);
-    DLOG_CO_TRY_ASSIGN(raft::Groups groups, co_await read_all(disk, data_dir, found));
+    DLOG_CO_TRY_ASSIGN(raft::Groups groups, co_await read_all(ports, data_dir, found));
     std::vector<std::string> old = found.names;
     std::uint64_t number = 1;
     if (found.generations.empty()) {
@@ -223,17 +234,14 @@ Task<OpenResult<std::vector<JournalPart>>> open_group_journals(port::Ports ports
         std::vector<JournalPart> empty(1);
         empty[0].path = data_dir + "/" + file_name(first);
         DLOG_CO_TRY(co_await write_parts(disk, empty));
-        std::erase(old, file_name(first) + std::string(kTemporary));
-        old.push_back(file_name(first));
+        for (const std::string& name : port::copies_of(file_name(first))) old.push_back(name);
     } else {
         number = found.generations.rbegin()->first.number;
     }
     std::vector<JournalPart> parts(cores);
     const Generation generation{.number = number + 1, .cores = cores};
     for (std::uint32_t core = 0; core < cores; ++core) {
-        const std::string name = file_name({generation, core});
-        parts[core].path = data_dir + "/" + name;
-        std::erase(old, name + std::string(kTemporary));
+        parts[core].path = data_dir + "/" + file_name({generation, core});
     }
     while (!groups.empty()) {
         auto group = groups.extract(groups.begin());

@@ -274,7 +274,7 @@ TEST_CASE("a start with other cores gives every group to the one that has it now
         harness.crash();
         REQUIRE(harness.open(cores).empty());
         CHECK(harness.all() == before);
-        CHECK(harness.files().size() == cores);
+        CHECK(harness.files().size() == 2 * cores);
         for (std::uint32_t core = 0; core < cores; ++core) {
             for (const auto& [id, state] : harness.journal(core).groups()) {
                 CHECK(id.topic.low % cores == core);
@@ -315,25 +315,70 @@ TEST_CASE("a loss of power at any instant of a start leaves the next what this o
         const std::string error = harness.open(2);
         REQUIRE_MESSAGE(error.empty(), error);
         REQUIRE(harness.all() == before);
-        REQUIRE(harness.files().size() == 2);
+        REQUIRE(harness.files().size() == 4);
     }
 }
 
-TEST_CASE("a damaged or missing journal refuses the start with its name and what to do") {
+enum class Damage : std::uint8_t { kFlip, kTruncation, kLoss, kBadPage };
+
+void damage(sim::HostDisk& disk, const std::string& path, Damage kind, std::uint64_t position) {
+    if (kind == Damage::kFlip) REQUIRE(disk.flip_bit(path, position, position % 8));
+    if (kind == Damage::kTruncation) disk.image.truncate(**disk.image.find(path), position);
+    if (kind == Damage::kLoss) REQUIRE(disk.image.remove(path));
+    if (kind == Damage::kBadPage) REQUIRE(disk.corrupt_page(path, position));
+}
+
+/// Journals three votes, restarts, and returns the paths of both copies.
+std::vector<std::string> vote_and_crash(JournalHarness& harness) {
+    REQUIRE(harness.open().empty());
+    REQUIRE(harness.note(new_group(1)));
+    for (int term = 1; term <= 3; ++term) REQUIRE(harness.note(vote(1, term, term)));
+    harness.crash();
+    std::vector<std::string> paths = harness.files();
+    for (std::string& path : paths) path = "data/" + path;
+    REQUIRE(paths.size() == 2);
+    return paths;
+}
+
+TEST_CASE("no damage to one copy of a journal loses a vote") {
+    for (const Damage kind :
+         {Damage::kFlip, Damage::kTruncation, Damage::kLoss, Damage::kBadPage}) {
+        const std::uint64_t step = kind == Damage::kFlip || kind == Damage::kTruncation ? 1 : 101;
+        for (std::uint64_t position = 0;; position += step) {
+            CAPTURE(kind);
+            CAPTURE(position);
+            JournalHarness harness(position);
+            const std::string path = vote_and_crash(harness)[position % 2];
+            if (position >= harness.disk().contents(path).size()) break;
+            damage(harness.disk(), path, kind, position);
+            REQUIRE(harness.open(2) == "");
+            REQUIRE(harness.all().at(group(1)).ballot.vote == NodeId(3));
+        }
+    }
+}
+
+TEST_CASE("a node without an intact copy of its journal does not start, and says what to do") {
+    for (const Damage first : {Damage::kFlip, Damage::kTruncation, Damage::kLoss}) {
+        for (const Damage second : {Damage::kFlip, Damage::kTruncation}) {
+            CAPTURE(first);
+            CAPTURE(second);
+            JournalHarness harness(6);
+            const std::vector<std::string> paths = vote_and_crash(harness);
+            damage(harness.disk(), paths[0], first, 30);
+            // Alone, this would pass for a torn write.
+            damage(harness.disk(), paths[1], second, harness.disk().contents(paths[1]).size() - 2);
+            const std::string error = harness.open();
+            CHECK(error.contains(paths[0] + " is corrupt"));
+            CHECK(error.contains("do not delete it"));
+        }
+    }
     JournalHarness harness(6);
     REQUIRE(harness.open(2).empty());
-    for (std::uint32_t i = 0; i < 6; ++i) {
-        REQUIRE(harness.note(new_group(static_cast<int>(i)), i % 2));
-    }
     harness.crash();
-    const std::string path = "data/" + harness.files().back();
-    REQUIRE(harness.disk().flip_bit(path, 30, 3));
-    const std::string error = harness.open(2);
-    CHECK(error.find(path + " is corrupt") != std::string::npos);
-    CHECK(error.find("do not delete it") != std::string::npos);
-    REQUIRE(harness.disk().flip_bit(path, 30, 3));
-    REQUIRE(harness.disk().image.remove(path));
-    CHECK(harness.open(1).find(path + " is missing") != std::string::npos);
+    const std::string path = "data/" + harness.files().front();
+    for (const std::string& copy : {path, path + ".copy"})
+        REQUIRE(harness.disk().image.remove(copy));
+    CHECK(harness.open(1).contains(path + " is missing"));
 }
 
 /// The calls of one core in their order, with their results.

@@ -83,9 +83,7 @@ raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart&
 /// Prepares the state of a replica whose log may have lost its end.
 void suspect(const GroupServices& services, const partition::PartitionKey& key,
              raft::GroupState& state) {
-    // The replica may have acknowledged epochs that are dropped with the records before them.
-    const LeaderEpoch last = state.epochs.back().term;
-    if (state.ballot.term < last) state.ballot = {.term = last, .vote = {}};
+    state.raise_term_to_epochs();
     if (state.is_newcomer || !has_other_voters(state, services.self)) return;
     services.ports.log.warn(
         "a replica may have lost acknowledged records: until it has caught up, its vote counts "

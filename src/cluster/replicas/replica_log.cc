@@ -37,7 +37,6 @@ bool contradicts(const consensus::raft::GroupState& state, const partition::Part
     const auto history =
         consensus::raft::recover_history(state, log.first_offset(), log.log_end_offset());
     if (!history) return true;
-    // A batch's checksum does not cover its leader epoch.
     const bool has_records = log.first_offset() < log.log_end_offset() && !log.epochs().empty();
     if (has_records && log.epochs().back().epoch > history->end().term) return true;
     // A log that has lost the addition of the other voters would elect itself.
@@ -52,16 +51,23 @@ port::Task<partition::Result<partition::PartitionPtr>> open_replica_log(ReplicaL
                                                                         storage::LogConfig config) {
     const consensus::raft::GroupId group = group_id_of(key);
     const consensus::raft::GroupState* const known = logs.journal.find(group);
+    partition::RaftEvidence evidence;
+    if (known != nullptr) {
+        for (const auto& epoch : known->epochs) evidence.epochs.append(epoch.term, epoch.start);
+    }
     if (known == nullptr || !has_other_voters(*known, logs.self)) {
-        co_return co_await logs.shard.open(std::move(key), config, kNoEpoch);
+        co_return co_await logs.shard.open(std::move(key), config, kNoEpoch, std::move(evidence));
     }
     // A log with the only copy of records must not be replaced.
     const bool has_only_copies =
         config.spreads_records && known->epochs.back().configuration.voters.write_quorum == 1;
     const LogIntegrity worst = has_only_copies ? LogIntegrity::kSuspect : LogIntegrity::kDamaged;
-    DLOG_CO_TRY_ASSIGN(partition::PartitionPtr log,
-                       co_await logs.shard.open(key, config, kNoEpoch,
-                                                std::bind_front(distrust, logs, key, worst)));
+    evidence.on_damage = std::bind_front(distrust, logs, key, worst);
+    auto opened = co_await logs.shard.open(key, config, kNoEpoch, std::move(evidence));
+    if (!opened && opened.error() == partition::Error::kCorrupt && has_only_copies) {
+        co_return unexpected(partition::Error::kStorageFailed);
+    }
+    DLOG_CO_TRY_ASSIGN(partition::PartitionPtr log, std::move(opened));
     const consensus::raft::GroupState& state = *logs.journal.find(group);
     if (state.integrity == LogIntegrity::kDamaged || !contradicts(state, *log, logs.self)) {
         co_return log;

@@ -26,7 +26,8 @@ struct ReplicaLogs {
 
 /// Runs crash recovery, like `Shard::open`. If the group has other voters, a finding that the log
 /// is suspect or damaged is journaled before any file changes, because the repairs erase the
-/// evidence. A cluster node must therefore open its logs only through this function.
+/// evidence. A cluster node must therefore open its logs only through this function. Returns
+/// kCorrupt if the log cannot be read, and other replicas can replace it.
 [[nodiscard]] port::Task<partition::Result<partition::PartitionPtr>> open_replica_log(
     ReplicaLogs logs, partition::PartitionKey key, storage::LogConfig config);
 

@@ -26,15 +26,10 @@ namespace {
 /// The maximum number of unopened groups whose latest message is kept.
 constexpr std::size_t kEarlyMax = 100'000;
 
-LeaderEpoch latest_term(const raft::GroupState& state) {
-    return std::max(state.ballot.term, state.epochs.back().term);
-}
-
 /// Returns the state of a replica whose log has been removed. It has no vote until it has copied
 /// the log, because the configurations in that log are outdated.
 raft::GroupState without_log(raft::GroupState state) {
-    if (state.ballot.term < latest_term(state))
-        state.ballot = {.term = latest_term(state), .vote = {}};
+    state.raise_term_to_epochs();
     state.epochs = {
         {.term = kNoEpoch, .start = Offset{0}, .configuration = state.epochs.back().configuration}};
     state.is_newcomer = true;
@@ -49,8 +44,17 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     const raft::GroupId group{.topic = key.topic_id, .partition = key.partition};
     DLOG_ASSERT(!replicas_.contains(group));
     PartitionPtr partition = shard_.find(key.topic_id, key.partition);
-    if (partition == nullptr && !is_damaged(group, start.rescue.id)) {
-        DLOG_CO_TRY_ASSIGN(partition, co_await open_log(key, config));
+    // A read error may pass, so it is not journaled, and the log is tried again.
+    if (partition == nullptr &&
+        (unreadable_.contains(group) || !is_damaged(group, start.rescue.id))) {
+        const auto opened = co_await open_log(key, config);
+        if (!opened && opened.error() == Error::kCorrupt) {
+            unreadable_.insert(group);
+        } else if (unreadable_.erase(group) > 0) {
+            replaceable_.erase(group);
+        }
+        if (opened) partition = *opened;
+        if (!opened && !is_damaged(group, start.rescue.id)) co_return unexpected(opened.error());
     }
     if (is_damaged(group, start.rescue.id)) {
         DLOG_CO_TRY(co_await discard_damaged(key));
@@ -76,8 +80,8 @@ Task<Result<PartitionPtr>> Replicas::open_log(PartitionKey key, storage::LogConf
 
 bool Replicas::is_damaged(const raft::GroupId& group, raft::RecoveryId rescue) const {
     const raft::GroupState* const state = services_.journal.find(group);
-    return state != nullptr && state->integrity == LogIntegrity::kDamaged &&
-           state->rescue == rescue;
+    return state != nullptr && state->rescue == rescue &&
+           (state->integrity == LogIntegrity::kDamaged || unreadable_.contains(group));
 }
 
 /// Keeps the files until another replica leads, because an unclean recovery may need them.
@@ -87,11 +91,18 @@ Task<Result<void>> Replicas::discard_damaged(PartitionKey key) {
     if (!replaceable_.contains(group)) co_return unexpected(Error::kDamaged);
     // The journal must durably say that the log is damaged for as long as a part of it exists.
     const raft::IntegrityNote damaged{.group = group, .integrity = LogIntegrity::kDamaged};
+    const bool is_unreadable = unreadable_.erase(group) > 0;
     if (!co_await services_.journal.note(damaged)) co_return unexpected(Error::kStorageFailed);
-    DLOG_CO_TRY(co_await shard_.remove_dir(key));
+    const std::string dir = partition::partition_dir(services_.data_dir, key);
+    // A log that could not be read may be intact, so the operator gets to keep it.
+    auto removing =
+        is_unreadable
+            ? move_dir(key, dir,
+                       partition::partition_dir(services_.data_dir + "/lost/unreadable", key))
+            : shard_.remove_dir(key);
+    DLOG_CO_TRY(co_await std::move(removing));
     port::Disk& disk = services_.ports.disk;
-    std::vector<std::string> parents{
-        port::parent_path(partition::partition_dir(services_.data_dir, key))};
+    std::vector<std::string> parents{port::parent_path(dir)};
     const auto synced = co_await disk.sync({}, std::move(parents));
     if (!synced && synced.error() != port::DiskError::kNotFound)
         co_return unexpected(Error::kStorageFailed);
@@ -108,7 +119,7 @@ Task<Result<void>> Replicas::discard_damaged(PartitionKey key) {
 /// elections, and waits for a leader whose term shows that it knows all committed records.
 void Replicas::answer_for_damaged(NodeId from, const raft::GroupId& group,
                                   const raft::Message& message) {
-    const LeaderEpoch term = latest_term(*services_.journal.find(group));
+    const LeaderEpoch term = services_.journal.find(group)->term();
     const raft::RecoveryId rescue = raft::rescue_of(message);
     if (const auto* request = std::get_if<raft::VoteRequest>(&message)) {
         raft::VoteReply reply = raft::abstention(*request, term);
@@ -148,6 +159,7 @@ Task<void> Replicas::close(raft::GroupId group) {
 /// must never exist without that state.
 Task<Result<void>> Replicas::forget_votes(raft::GroupId group) {
     replaceable_.erase(group);
+    unreadable_.erase(group);
     if (services_.journal.find(group) == nullptr) co_return {};
     const auto noted = co_await services_.journal.note(raft::RemovedNote{.group = group});
     if (!noted) co_return unexpected(Error::kStorageFailed);

@@ -113,6 +113,8 @@ class Replicas {
     std::map<consensus::raft::GroupId, std::pair<NodeId, consensus::raft::Message>> early_;
     /// The groups with a damaged log that are known to have a leader.
     std::set<consensus::raft::GroupId> replaceable_;
+    /// The groups whose log could not be read at the last attempt. They count as damaged.
+    std::set<consensus::raft::GroupId> unreadable_;
     RecoveryLosses losses_;
 };
 

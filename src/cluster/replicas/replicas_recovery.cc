@@ -138,7 +138,7 @@ Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
         if (state.integrity == LogIntegrity::kDamaged)
             history = history_without_terms(state, history->end().end);
         report = raft::report_of(services_.self, state, *history);
-        report->term = std::max(report->term, state.epochs.back().term);
+        report->term = std::max(report->term, state.term());
         report->open_transaction = first_open_transaction(**partition);
     }
     co_await shard_.close(group.topic, group.partition);

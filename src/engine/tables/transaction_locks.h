@@ -104,7 +104,7 @@ class TransactionLocks {
     [[nodiscard]] bool are_enforced();
 
     /// Throws 40001 if a lock was lost. It then releases the others, so that a retry takes all
-    /// anew.
+    /// again.
     void confirm();
 
     /// Makes `end_attempt` report the running statement as stale.

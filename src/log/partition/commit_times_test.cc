@@ -36,7 +36,7 @@ struct TimedNode {
 
     port::Task<void> restore_clock() {
         REQUIRE(co_await host.ports().disk.make_directories("data"));
-        const auto stored = co_await read_clocks(&host.ports().disk, "data");
+        const auto stored = co_await read_clocks(host.ports(), "data");
         clock().restore(stored.value());
     }
     port::Task<void> open_log() { REQUIRE(co_await shard_on(host).open(kKey, config, ++epoch)); }

@@ -1,6 +1,9 @@
 #include "partition/hybrid_clock.h"
 
+#include <array>
 #include <cstdlib>
+#include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -10,6 +13,7 @@
 #include "port/clock.h"
 #include "port/disk_failure.h"
 #include "port/spawn.h"
+#include "port/stored_twice.h"
 #include "storage/timestamps/commit_index.h"
 
 namespace dlog::partition {
@@ -67,27 +71,63 @@ Duration exact_wall_offset(const port::Clock& clock, Duration known) {
     return offset;
 }
 
+int count_valid_slots(ByteView file) {
+    int count = 0;
+    for (; file.size() >= storage::kClockSlotBytes; file = file.subspan(storage::kClockSlotBytes)) {
+        const auto state = storage::decode_clock_file(file.first(storage::kClockSlotBytes));
+        count += state && state->sequence > 0 ? 1 : 0;
+    }
+    return count;
+}
+
+/// Returns the later state of the two copies, and makes them equal: an idle core never writes them.
+Task<std::expected<storage::ClockState, std::string>> read_clock(port::Ports ports,
+                                                                 std::string path) {
+    const std::array<std::string, 2> paths = port::copies_of(path);
+    std::array<Buffer, 2> bytes;
+    std::array<std::optional<storage::ClockState>, 2> states;
+    for (std::size_t at = 0; at < paths.size(); ++at) {
+        auto file = co_await port::read_file(ports.disk, paths[at], 2 * storage::kClockSlotBytes);
+        if (!file && !port::is_damage(file.error()))
+            co_return unexpected(port::disk_failure("Cannot read", paths[at], file.error()) + ".");
+        if (!file) continue;
+        bytes[at] = *std::move(file);
+        if (auto state = storage::decode_clock_file(bytes[at].view()))
+            states[at] = *std::move(state);
+    }
+    const auto rank = [&](std::size_t at) {
+        return std::tuple(states[at].has_value(), states[at] ? states[at]->sequence : 0,
+                          count_valid_slots(bytes[at].view()), bytes[at].size());
+    };
+    const std::size_t best = rank(1) > rank(0) ? 1 : 0;
+    if (!states[best]) {
+        co_return unexpected("The file " + path +
+                             " and its copy are corrupt. Check that the system clock is correct, "
+                             "then delete both and start the node again.");
+    }
+    if (!std::ranges::equal(bytes[0].view(), bytes[1].view())) {
+        // A crash can leave a copy one write behind, or with one torn slot.
+        if (std::get<1>(rank(1 - best)) + 1 < states[best]->sequence)
+            port::report_damaged_copy(ports.log, paths[1 - best]);
+        // A node must start on a full disk too.
+        (void)co_await port::replace_file(ports.disk, paths[1 - best], bytes[best]);
+    }
+    co_return *std::move(states[best]);
+}
+
 }  // namespace
 
-Task<std::expected<StoredClocks, std::string>> read_clocks(port::Disk* disk, std::string data_dir) {
-    const auto names = co_await disk->list(data_dir);
+Task<std::expected<StoredClocks, std::string>> read_clocks(port::Ports ports,
+                                                           std::string data_dir) {
+    const auto names = co_await ports.disk.list(data_dir);
     if (!names) {
         co_return unexpected(port::disk_failure("Cannot read", data_dir, names.error()) + ".");
     }
     StoredClocks stored;
-    for (const std::string& name : *names) {
-        if (!name.ends_with(storage::kClockFileSuffix)) continue;
-        const std::string path = data_dir + "/" + name;
-        const auto file = co_await port::read_file(*disk, path, 2 * storage::kClockSlotBytes);
-        if (!file)
-            co_return unexpected(port::disk_failure("Cannot read", path, file.error()) + ".");
-        auto state = storage::decode_clock_file(file->view());
-        if (!state) {
-            co_return unexpected("The file " + path +
-                                 " is corrupt. Check that the system clock is correct, then delete "
-                                 "the file and start the node again.");
-        }
-        stored.emplace(name, *std::move(state));
+    for (const std::string& listed : *names) {
+        const std::string name(port::original_of(listed));
+        if (!name.ends_with(storage::kClockFileSuffix) || stored.contains(name)) continue;
+        DLOG_CO_TRY_ASSIGN(stored[name], co_await read_clock(ports, data_dir + "/" + name));
     }
     co_return stored;
 }
@@ -278,7 +318,7 @@ Task<DiskResult<void>> HybridClock::store(ClockWindow window) {
         state_ = std::move(next);
         co_return written;
     }
-    file_.reset();
+    files_.clear();
     if (renewal_) {
         ports_.log.error(
             "cannot write the clock file; appends and snapshot reads fail until it can be written",
@@ -289,11 +329,14 @@ Task<DiskResult<void>> HybridClock::store(ClockWindow window) {
 
 Task<DiskResult<void>> HybridClock::write_slot(storage::ClockState state) {
     port::Disk& disk = ports_.disk;
-    std::vector<std::string> directories;
-    if (file_ == nullptr) {
+    const bool is_opening = files_.empty();
+    if (is_opening) {
         DLOG_CO_TRY(co_await disk.make_directories(dir_));
-        DLOG_CO_TRY_ASSIGN(file_, co_await disk.open(dir_ + "/" + name_, port::OpenMode::kCreate));
-        directories.push_back(dir_);
+        for (const std::string& path : port::copies_of(dir_ + "/" + name_)) {
+            DLOG_CO_TRY_ASSIGN(port::FilePtr file,
+                               co_await disk.open(path, port::OpenMode::kCreate));
+            files_.push_back(std::move(file));
+        }
     }
     std::vector<Buffer> parts{storage::encode_clock_slot(state)};
     if (state.sequence == 1) {
@@ -302,10 +345,14 @@ Task<DiskResult<void>> HybridClock::write_slot(storage::ClockState state) {
         std::ranges::fill(parts.back().mutable_view(), std::uint8_t{0});
     }
     const std::uint64_t position = (state.sequence - 1) % 2 * storage::kClockSlotBytes;
-    DLOG_CO_TRY(co_await disk.write(file_, position, std::move(parts)));
-    // This bypasses the flusher, where it would wait for the syncs of large segments.
-    std::vector<port::FilePtr> files{file_};
-    co_return co_await disk.sync(std::move(files), std::move(directories));
+    for (const port::FilePtr& file : files_)
+        DLOG_CO_TRY(co_await disk.write(file, position, parts));
+    // This bypasses the flusher, where it would wait for the syncs of large segments. So would one
+    // call for both files and their directory, which syncs the whole file system.
+    DLOG_CO_TRY(co_await disk.sync(files_, {}));
+    if (!is_opening) co_return {};
+    std::vector<std::string> directories(1, dir_);
+    co_return co_await disk.sync({}, std::move(directories));
 }
 
 HybridTime HybridClock::earliest_unsaved() const {
@@ -332,7 +379,7 @@ Task<void> HybridClock::stop() {
     if (!has_stored_) co_return;
     // After a failure the previous window stays valid.
     (void)co_await store({.floor = earliest_unsaved(), .ceiling = bound()});
-    file_.reset();
+    files_.clear();
 }
 
 }  // namespace dlog::partition

@@ -28,9 +28,10 @@ struct PartitionKey;
 /// The clock files that the previous process left, by file name.
 using StoredClocks = std::map<std::string, storage::ClockState>;
 
-/// Reads the clock files of all cores. The error is a message for the operator.
+/// Reads the clock files of all cores, and restores a damaged copy from the other. The error is a
+/// message for the operator.
 [[nodiscard]] port::Task<std::expected<StoredClocks, std::string>> read_clocks(
-    port::Disk* disk, std::string data_dir);
+    port::Ports ports, std::string data_dir);
 
 /// Owned by one core; the clocks of a node's cores share nothing.
 ///
@@ -153,7 +154,7 @@ class HybridClock {
     std::set<const storage::CommitIndex*> indexes_;
     HybridTime pinned_floor_ = kHybridTimeMax;
     HybridTime unsaved_ceiling_;
-    port::FilePtr file_;
+    std::vector<port::FilePtr> files_;  ///< Both copies, or none.
     bool has_stored_ = false;
     bool is_renewing_ = false;
     Instant stored_at_ = ports_.clock.now();

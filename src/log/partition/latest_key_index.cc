@@ -158,7 +158,7 @@ Task<Result<void>> LogKeys::walk_piece(Walk* walk) {
     // The log start advanced, so the next chunk begins there.
     if (!bytes && from < log_.log_start_offset()) co_return Result<void>();
     if (!bytes) co_return unexpected(bytes.error());
-    // Another replica has served a corrupt range, and its compaction has merged that into a gap.
+    // A corrupt range was read from another replica, where compaction merged it into a gap.
     // This log may still have records in the rest of the gap, so continue after the range.
     const auto first = record::read_batch_header(bytes->view());
     if (walk->has_batches && first && first->base_offset < walk->next) {

@@ -17,6 +17,7 @@
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "record/batch.h"
+#include "storage/batches.h"
 #include "storage/cleaner.h"
 #include "storage/log.h"
 #include "storage/offset_map.h"
@@ -270,6 +271,7 @@ Task<std::optional<Buffer>> LogCleaner::read(storage::NeedBytes need) {
     auto bytes = co_await state_.dir.read_segment(need.segment, need.position, need.size_bytes);
     if (bytes) {
         services_.metrics.cleaner_read_bytes += bytes->size();
+        storage::restore_leader_epochs(bytes->mutable_view(), log_.epochs());
         co_return *std::move(bytes);
     }
     // Retention deleted the segment during the read.

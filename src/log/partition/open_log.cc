@@ -138,8 +138,13 @@ Task<port::DiskResult<void>> repair(PartitionDirectory* dir, SegmentMarker* mark
 
 Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
                                                      PartitionDirectory& dir, SegmentMarker marker,
-                                                     storage::LogConfig config,
-                                                     DamageHandler on_damage) {
+                                                     storage::LogConfig config, LeaderEpoch epoch,
+                                                     RaftEvidence evidence) {
+    const DamageHandler& on_damage = evidence.on_damage;
+    const auto cannot_read = [&](DiskError error) {
+        const Error failure = cannot_open(services, dir, error);
+        return unexpected(error == DiskError::kIo && on_damage ? Error::kCorrupt : failure);
+    };
     auto names = co_await dir.names();
     if (!names) co_return unexpected(cannot_open(services, dir, names.error()));
     auto marked = co_await marker.read();
@@ -153,7 +158,7 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
                                                  storage::SegmentIndex(Offset{0}), false, seed);
     }
     const auto checkpoint = co_await dir.read_checkpoint();
-    if (!checkpoint) co_return unexpected(cannot_open(services, dir, checkpoint.error()));
+    if (!checkpoint) co_return cannot_read(checkpoint.error());
 
     if (const auto repaired = co_await repair_swaps(services, dir, **names, *checkpoint);
         !repaired) {
@@ -163,7 +168,11 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
         if (!names) co_return unexpected(cannot_open(services, dir, names.error()));
     }
 
-    storage::RecoveryInput input{.config = config, .now = services.hybrid_clock.wall_now()};
+    storage::RecoveryInput input{.config = config,
+                                 .now = services.hybrid_clock.wall_now(),
+                                 .epochs = std::move(evidence.epochs),
+                                 .epoch_max = epoch,
+                                 .is_only_copy = !on_damage};
     if (checkpoint->has_value()) input.checkpoint = (*checkpoint)->view();
     input.names = **std::move(names);
     port::DiskResult<Buffer> tiered;
@@ -175,9 +184,7 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     storage::Recovery machine(input);
     DLOG_CO_TRY_ASSIGN(storage::RecoveredLog recovered, co_await recover(services, dir, machine));
     report(services, dir, recovered);
-    if (recovered.must_stay_offline) {
-        co_return unexpected(cannot_open(services, dir, DiskError::kIo));
-    }
+    if (recovered.must_stay_offline) co_return cannot_read(DiskError::kIo);
     // Retention and compaction can also remove the segment that the marker file names, but then the
     // log extends past it.
     if (*marked && recovered.image.segments.back().end_offset <= **marked &&

@@ -18,12 +18,12 @@ namespace dlog::partition {
 struct ShardServices;
 
 /// Logs each recovery finding with its file and position. Deletes only a torn tail, and logs that.
-/// Returns kStorageFailed on an I/O error. Without `on_damage`, returns kFilesMissing, with nothing
-/// changed, if the log ends before the segment that `marker` names.
-[[nodiscard]] port::Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
-                                                                         PartitionDirectory& dir,
-                                                                         SegmentMarker marker,
-                                                                         storage::LogConfig config,
-                                                                         DamageHandler on_damage);
+/// Returns kStorageFailed on an I/O error. With `evidence.on_damage`, returns kCorrupt if the
+/// checkpoint or the last segment cannot be read. Without, returns kFilesMissing, with nothing
+/// changed, if the log ends before the segment that `marker` names. `epoch` is the leader epoch of
+/// new records, or kNoEpoch.
+[[nodiscard]] port::Task<Result<std::unique_ptr<storage::Log>>> open_log(
+    ShardServices& services, PartitionDirectory& dir, SegmentMarker marker,
+    storage::LogConfig config, LeaderEpoch epoch, RaftEvidence evidence);
 
 }  // namespace dlog::partition

@@ -18,6 +18,7 @@
 #include "port/net.h"
 #include "port/task.h"
 #include "storage/aborted_transactions.h"
+#include "storage/leader_epochs.h"
 
 namespace dlog::partition {
 
@@ -54,6 +55,14 @@ using Result = std::expected<T, Error>;
 /// Persists crash recovery's finding that a replicated log is not intact. Returns false if it
 /// cannot, and the log then stays unchanged and closed.
 using DamageHandler = std::function<port::Task<bool>(LogIntegrity)>;
+
+/// What a Raft group contributes to the crash recovery of its log.
+struct RaftEvidence {
+    /// The journaled leader epochs. A batch's checksum does not cover its own.
+    storage::EpochList epochs = {};
+    /// Set if other replicas can make up for lost records.
+    DamageHandler on_damage = {};
+};
 
 /// Identifies a partition and determines its directory.
 struct PartitionKey {

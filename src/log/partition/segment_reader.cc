@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
+#include "storage/batches.h"
 #include "storage/file_fetch.h"
 #include "storage/log.h"
 
@@ -31,7 +32,15 @@ Task<Result<storage::FileSlice>> SegmentReader::fetch(storage::FileRead plan) {
         }
         const auto& need = std::get<storage::NeedBytes>(step);
         DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await read_bytes(need));
+        const bool has_wrong_epoch =
+            storage::restore_leader_epochs(bytes.mutable_view(), log_.epochs());
         machine.feed(std::move(bytes), log_.verified());
+        if (!has_wrong_epoch) continue;
+        // Only the bytes in memory are right, so the file must not be sent unread.
+        log_.verified().doubt(need.segment);
+        services_.ports.log.error(
+            "a batch's leader epoch is corrupt, and is corrected when it is read",
+            {{"file", state_.dir.file_path(need.segment, storage::FileKind::kLog)}});
     }
     co_return unexpected(Error::kClosed);
 }

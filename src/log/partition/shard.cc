@@ -77,22 +77,22 @@ void Shard::start() {
 }
 
 Task<Result<PartitionPtr>> Shard::open(PartitionKey key, storage::LogConfig config,
-                                       LeaderEpoch epoch, DamageHandler on_damage) {
+                                       LeaderEpoch epoch, RaftEvidence evidence) {
     DLOG_ASSERT(!services_->stopping.is_raised());
-    auto opened = co_await try_open(key, config, epoch, std::move(on_damage));
+    auto opened = co_await try_open(key, config, epoch, std::move(evidence));
     const bool is_mine_to_retry = !opened && epoch != kNoEpoch;
     if (is_mine_to_retry) offline_.push_back({std::move(key), config, epoch});
     co_return opened;
 }
 
 Task<Result<PartitionPtr>> Shard::try_open(PartitionKey key, storage::LogConfig config,
-                                           LeaderEpoch epoch, DamageHandler on_damage) {
+                                           LeaderEpoch epoch, RaftEvidence evidence) {
     const Key id{key.topic_id, key.partition};
     DLOG_ASSERT(!partitions_.contains(id), key.topic, key.partition);
     PartitionDirectory dir(*services_, partition_dir(services_->config.data_dir, key));
     DLOG_CO_TRY_ASSIGN(std::unique_ptr<storage::Log> log,
                        co_await open_log(*services_, dir, SegmentMarker(*services_, key), config,
-                                         std::move(on_damage)));
+                                         epoch, std::move(evidence)));
     auto partition = std::make_shared<Partition>(*services_, std::move(key), std::move(dir),
                                                  std::move(log), epoch);
     partitions_.emplace(id, partition);

@@ -96,11 +96,10 @@ class Shard {
     /// Opens the partition and runs crash recovery. A partition without a directory is empty, and
     /// its first append creates the directory. New records get leader epoch `epoch`. A failed open
     /// is retried until it succeeds or the partition is removed. With kNoEpoch, there is no leader
-    /// until a Consensus sets one, and the caller must retry. If other replicas can make up for
-    /// lost records, pass `on_damage`.
+    /// until a Consensus sets one, and the caller must retry.
     [[nodiscard]] port::Task<Result<PartitionPtr>> open(PartitionKey key, storage::LogConfig config,
                                                         LeaderEpoch epoch,
-                                                        DamageHandler on_damage = {});
+                                                        RaftEvidence evidence = {});
     /// Returns nullptr if the partition is not open on this core.
     [[nodiscard]] PartitionPtr find(TopicId topic, PartitionId partition) const;
     /// Configures a partition that is open, or that waits to be opened.
@@ -161,7 +160,7 @@ class Shard {
     [[nodiscard]] port::Task<Result<PartitionPtr>> try_open(PartitionKey key,
                                                             storage::LogConfig config,
                                                             LeaderEpoch epoch,
-                                                            DamageHandler on_damage = {});
+                                                            RaftEvidence evidence = {});
     [[nodiscard]] port::Task<void> reopen(Key id);
     [[nodiscard]] std::vector<Closed>::iterator find_offline(const Key& id);
     std::unique_ptr<ShardServices> services_;

@@ -112,7 +112,7 @@ class TierHarness {
     void open() {
         shard_on(host).set_remote_log(tier);
         REQUIRE(run(host.ports().disk.make_directories("data")));
-        const StoredClocks clocks = run(read_clocks(&host.ports().disk, "data")).value();
+        const StoredClocks clocks = run(read_clocks(host.ports(), "data")).value();
         shard_on(host).hybrid_clock().restore(clocks);
         log = run(shard_on(host).open(kKey, config, LeaderEpoch(0))).value();
     }

@@ -1,6 +1,9 @@
 #include "storage/batches.h"
 
+#include <bit>
+
 #include "base/assert.h"
+#include "codec/crc32c.h"
 
 namespace dlog::storage {
 
@@ -78,6 +81,52 @@ Verified verify_range(ByteView bytes, Offset expected) {
             .bytes_needed = walker.bytes_needed(),
             .stop = walker.stop(),
             .reason = walker.corruption_reason()};
+}
+
+bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs) {
+    bool was_wrong = false;
+    while (const auto header = record::read_batch_header(bytes)) {
+        if (header->size_bytes() > bytes.size() || header->base_offset > kOffsetMax) break;
+        const MutableBytes batch = bytes.first(header->size_bytes());
+        const LeaderEpoch epoch = epochs.epoch_of(header->last_offset());
+        if (epoch != kNoEpoch && epoch != header->leader_epoch) {
+            record::set_leader_epoch(batch, epoch);
+            was_wrong = true;
+        }
+        bytes = bytes.subspan(batch.size());
+    }
+    return was_wrong;
+}
+
+std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
+    constexpr std::uint32_t kCrc32cPolynomial = 0x82f63b78;  // reflected (RFC 3720 §12.1)
+    if (bytes.size() < record::kBatchHeaderSize ||
+        load_big_endian<std::int64_t>(bytes.data()) != expected.value) {
+        return std::nullopt;
+    }
+    const std::size_t size =
+        record::kLogOverhead +
+        std::size_t{load_big_endian<std::uint32_t>(bytes.data() + sizeof(Offset))};
+    if (size < record::kBatchHeaderSize || size > bytes.size()) return std::nullopt;
+    const std::uint32_t syndrome =
+        load_big_endian<std::uint32_t>(bytes.data() + record::kCrcAt) ^
+        codec::crc32c(bytes.subspan(record::kAttributesAt, size - record::kAttributesAt));
+    const auto unless_zero = [&](std::size_t at) {
+        return bytes[at] == 0 ? std::nullopt : std::optional(size);
+    };
+    if (syndrome == 0) return unless_zero(record::kMagicAt);
+    if (std::has_single_bit(syndrome)) {
+        return unless_zero(record::kCrcAt +
+                           static_cast<std::size_t>(std::countl_zero(syndrome)) / 8);
+    }
+    // A CRC is linear: a flipped bit changes it by a value that depends only on the bit's distance
+    // from the end. Generate these values, from the last bit backwards.
+    std::uint32_t change = 1;
+    for (std::size_t bit = size * 8; bit-- > record::kAttributesAt * 8;) {
+        change = (change >> 1) ^ (change % 2 == 1 ? kCrc32cPolynomial : 0);
+        if (change == syndrome) return unless_zero(bit / 8);
+    }
+    return std::nullopt;
 }
 
 Cut cut_batches(ByteView bytes, const CutLimits& limits) {

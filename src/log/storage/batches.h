@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "record/batch.h"
+#include "storage/leader_epochs.h"
 #include "storage/segment.h"
 
 namespace dlog::storage {
@@ -88,6 +89,15 @@ struct Verified {
     CorruptionReason reason = CorruptionReason::kBadCrc;  ///< when stop is kCorrupt
 };
 [[nodiscard]] Verified verify_range(ByteView bytes, Offset expected);
+
+/// A batch's checksum does not cover its leader epoch, but that of the checkpoint covers `epochs`.
+/// Corrects the batches in `bytes`, which starts at a batch boundary. Returns true if one was
+/// wrong.
+bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs);
+
+/// Returns the size of the invalid batch at the start of `bytes` if its CRC shows that one bit has
+/// flipped. Returns nullopt if a torn write may have left it, which turns any bytes into zeros.
+[[nodiscard]] std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected);
 
 /// Limits for `cut_batches`: batches must end at or before `limit` and fit in `max_bytes`. The
 /// first batch may be larger if `at_least_one` is set.

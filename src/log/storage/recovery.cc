@@ -44,7 +44,12 @@ std::string_view recovery_note_text(RecoveryNote::Kind kind) {
     DLOG_UNREACHABLE();
 }
 
-Recovery::Recovery(const RecoveryInput& input) : config_(input.config), now_(input.now) {
+Recovery::Recovery(const RecoveryInput& input)
+    : config_(input.config),
+      now_(input.now),
+      known_epochs_(input.epochs),
+      epoch_max_(input.epoch_max),
+      is_only_copy_(input.is_only_copy) {
     if (input.checkpoint) {
         auto image = decode_checkpoint(*input.checkpoint);
         has_checkpoint_ = image.has_value();
@@ -375,13 +380,24 @@ void Recovery::drain() {
             }
             continue;
         }
-        const Corruption& corruption = std::get<Corruption>(*event);
-        const bool reaches_end =
-            !scanner_->need() && corruption.end_position == scanner_->end_position();
-        if (!first_corruption_) first_corruption_ = corruption;
+        Corruption corruption = std::get<Corruption>(*event);
+        bool reaches_end = !scanner_->need() && corruption.end_position == scanner_->end_position();
+        const bool is_kept =
+            !has_checkpoint_ || (is_only_copy_ && !first_corruption_ && !scanner_->looks_torn());
+        const Offset next_segment = next_listed(corruption.first_offset);
+        if (has_checkpoint_ && is_kept && reaches_end && next_segment != kUnknownEndEntry.offset) {
+            corruption.next_offset = next_segment;
+            reaches_end = false;
+        }
+        if (!first_corruption_ && (reaches_end || !is_kept)) first_corruption_ = corruption;
         if (reaches_end) {
             end_corruption_ = corruption;
-        } else if (!has_checkpoint_) {
+            // The offsets of the last batch are unknown, so it is truncated, but not silently.
+            if (has_checkpoint_ && is_kept) {
+                add_note(RecoveryNote::Kind::kCorruption, corruption.segment, corruption.position,
+                         corruption.end_position - corruption.position, corruption.reason);
+            }
+        } else if (is_kept) {
             note_corruption(corruption);
             index_.skip_to({corruption.next_offset, corruption.end_position});
             active().skip_to(corruption.next_offset, corruption.end_position);
@@ -410,7 +426,12 @@ void Recovery::apply(const SegmentScanner::Batch& batch) {
                 segment.size_bytes);
     segment.add(header);
     segment.last_append = now_;
-    epochs_.append(header.leader_epoch, header.base_offset);
+    const LeaderEpoch known = known_epochs_.epoch_of(header.last_offset());
+    const LeaderEpoch epoch = known == kNoEpoch ? header.leader_epoch : known;
+    // Either the batch is corrupt, or the epochs are those of an older copy of the journal.
+    if (known != kNoEpoch && header.leader_epoch > known_epochs_.latest())
+        distrust(LogIntegrity::kDamaged);
+    if (epoch_max_ == kNoEpoch || epoch <= epoch_max_) epochs_.append(epoch, header.base_offset);
     if (is_remote_batch(header)) out_.image.remote_end = header.next_offset();
     const Timestamp written = header.max_timestamp.ms >= 0 ? header.max_timestamp : now_;
     if (batch.end_marker) {

@@ -8,7 +8,8 @@
 /// 3. Scan from the recovery point, checking CRCs and offsets, and replay each batch into that
 ///    state. Continue with the next segment if it starts where this one ends.
 /// 4. Truncate at the first invalid batch, and rename later segments to .aside. It is usually a
-///    torn write, but may be a corrupt batch that was acknowledged, so the log is suspect.
+///    torn write, but may be a corrupt batch that was acknowledged, so the log is suspect. The only
+///    copy of a log keeps an invalid batch as a gap instead, if its CRC rules out a torn write.
 /// 5. Without a valid checkpoint, acknowledged data cannot be told from a torn write. Scan all
 ///    segments instead, and truncate only after the last intact batch of the last segment. The
 ///    log start is then a guess, so the log is damaged.
@@ -108,6 +109,12 @@ struct RecoveredLog {
 struct RecoveryInput {
     LogConfig config;
     Timestamp now;
+    /// A batch's checksum does not cover its leader epoch. These epochs, if any, override it.
+    EpochList epochs = {};
+    /// No batch was written with a greater leader epoch, unless this is kNoEpoch.
+    LeaderEpoch epoch_max = kNoEpoch;
+    /// No other replica can restore what is truncated.
+    bool is_only_copy = false;
     /// The contents of log.checkpoint, if it exists.
     std::optional<ByteView> checkpoint;
     /// The contents of log.tiered, which is a copy of a recent checkpoint or empty.
@@ -157,6 +164,9 @@ class Recovery {
 
     LogConfig config_;
     Timestamp now_;
+    EpochList known_epochs_;
+    LeaderEpoch epoch_max_;
+    bool is_only_copy_;
     bool has_checkpoint_ = false;
     bool is_checkpoint_corrupt_ = false;
     std::vector<Offset> listed_;  ///< Base offsets of the existing .log files, ascending.

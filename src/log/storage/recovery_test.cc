@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/random.h"
 #include "storage/batches.h"
 #include "storage/testing_partition.h"
 
@@ -189,6 +190,81 @@ TEST_CASE("a bit that flipped behind the recovery point ends the log there and s
         CHECK(partition.log().log_end_offset() == Offset{static_cast<std::int64_t>(at / batch)});
         REQUIRE(count(partition.recovered, NoteKind::kTornTail) == 1);
         CHECK(partition.recovered.notes[0].has_intact_after);
+    }
+}
+
+TEST_CASE("the only copy of a log keeps what follows a flipped bit, and reports the bit") {
+    const std::size_t batch =
+        checkpointed_partition(3, 3).dir.logs.begin()->second.bytes.size() / 6;
+    for (std::size_t bit = batch * 3 * 8; bit < batch * 5 * 8; bit += 3) {
+        const std::size_t at = bit / 8;
+        // A torn write can leave a wrong offset or length too, or a zero.
+        if (at % batch < record::kMagicAt) continue;
+        // In every second case, the corrupt batch may end a segment.
+        TestPartition partition = checkpointed_partition(
+            3, 3, bit % 2 == 0 ? 1'000 : static_cast<std::int64_t>(batch) * 5);
+        partition.dir.logs.begin()->second.bytes[at] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+        if (partition.dir.logs.begin()->second.bytes[at] == 0) continue;
+        CAPTURE(bit);
+        partition.recover({.is_only_copy = true});
+        REQUIRE(partition.log().log_end_offset() == Offset{6});
+        CHECK(count(partition.recovered, NoteKind::kCorruption) == 1);
+        const Offset corrupt{static_cast<std::int64_t>(at / batch)};
+        CHECK(partition.read_all(corrupt, kFar).corruption.has_value());
+        CHECK(partition.read_all(corrupt + 1, kFar).next_offset == Offset{6});
+    }
+}
+
+TEST_CASE("the only copy of a log ends at any bytes that a torn write has left zero") {
+    const std::size_t batch =
+        checkpointed_partition(3, 0).dir.logs.begin()->second.bytes.size() / 3;
+    Random random(1);
+    for (std::size_t round = 0; round < 4 * batch; ++round) {
+        CAPTURE(round);
+        TestPartition partition = checkpointed_partition(3, 12, 10'000);
+        Bytes& file = partition.dir.logs.begin()->second.bytes;
+        const std::size_t begin = batch * 3 + round % batch;
+        const std::size_t end = begin + 1 + random.below(round < 2 * batch ? 3 : 512);
+        for (std::size_t at = begin; at < end; ++at) file[at] = 0;
+        const Offset intact_end = verify_range(file, Offset{0}).next_offset;
+        partition.recover({.is_only_copy = true});
+        CHECK(partition.log().log_end_offset() == intact_end);
+        CHECK(count(partition.recovered, NoteKind::kCorruption) == 0);
+    }
+}
+
+TEST_CASE("a batch inside the value of a torn one does not become part of the log") {
+    TestPartition partition = checkpointed_partition(3, 0);
+    REQUIRE(partition.append({.value_bytes = 400}));
+    partition.flush();
+    Bytes& file = partition.dir.logs.begin()->second.bytes;
+    const Buffer forged = testing::make_batch({.base_offset = Offset{7}});
+    std::ranges::copy(forged.view(), file.end() - 300);
+    file.resize(file.size() - 10);
+    partition.recover({.is_only_copy = true});
+    CHECK(partition.log().log_end_offset() == Offset{3});
+}
+
+TEST_CASE("a flipped leader epoch after the recovery point does not enter the log's epochs") {
+    const Bytes intact = checkpointed_partition(3, 3).dir.logs.begin()->second.bytes;
+    const std::size_t batch = intact.size() / 6;
+    EpochList journaled;
+    journaled.append(LeaderEpoch{1}, Offset{0});
+    journaled.append(LeaderEpoch{2}, Offset{3});
+    for (std::size_t bit = 0; bit < 3 * 32; ++bit) {
+        CAPTURE(bit);
+        TestPartition replica = checkpointed_partition(3, 3);
+        TestPartition standalone = checkpointed_partition(3, 3);
+        for (TestPartition* one : {&replica, &standalone}) {
+            const std::size_t at = batch * (3 + bit / 32) + record::kLeaderEpochAt + bit % 32 / 8;
+            one->dir.logs.begin()->second.bytes[at] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+        }
+        replica.recover({.epochs = journaled});
+        Bytes read = replica.dir.logs.begin()->second.bytes;
+        CHECK(restore_leader_epochs(read, replica.log().epochs()));
+        CHECK(read == intact);
+        standalone.recover({.epoch_max = LeaderEpoch{3}});
+        CHECK(standalone.log().epochs().latest() <= LeaderEpoch{3});
     }
 }
 

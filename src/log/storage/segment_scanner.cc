@@ -105,6 +105,10 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
     is_corrupt_ = true;
     corruption_position_ = position_;
     corruption_reason_ = reason;
+    const std::optional<std::size_t> size = size_unless_torn(bytes, expected_);
+    looks_torn_ = !size;
+    // A record's value can look like a batch, so do not search a batch whose size is known.
+    position_ += size.value_or(0);
     return std::nullopt;
 }
 
@@ -125,6 +129,8 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_after_corruption() {
     const std::uint64_t begin = position_ + skip;
     const std::uint64_t left = end_.position > begin ? end_.position - begin : 0;
     const Resync found = find_intact_batch(bytes, expected_, end_.offset, left);
+    // The next batch is invalid too, so what is found may be inside a torn one.
+    if (found.position > 0) looks_torn_ = true;
     switch (found.outcome) {
         case Resync::Outcome::kFound: {
             position_ = begin + found.position;

@@ -52,6 +52,8 @@ class SegmentScanner {
 
     /// Returns the end of the last intact batch: its file position and next offset.
     [[nodiscard]] IndexEntry intact_to() const { return intact_to_; }
+    /// True if the latest corrupt range begins with a batch that a torn write could have left.
+    [[nodiscard]] bool looks_torn() const { return looks_torn_; }
     /// The file's size, once the end is reached.
     [[nodiscard]] std::uint64_t end_position() const { return end_.position; }
     [[nodiscard]] std::uint64_t scanned_bytes() const { return position_ - begin_; }
@@ -77,6 +79,7 @@ class SegmentScanner {
     bool is_done_ = false;
 
     bool is_corrupt_ = false;
+    bool looks_torn_ = false;
     std::uint64_t corruption_position_ = 0;
     CorruptionReason corruption_reason_ = CorruptionReason::kBadHeader;
 };

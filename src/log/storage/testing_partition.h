@@ -74,9 +74,10 @@ class TestPartition {
         log_->checkpointed(image);
     }
 
-    /// Simulates a restart on the same directory.
-    void recover() {
-        RecoveryInput input{.config = config_, .now = now};
+    /// Simulates a restart on the same directory, which supplies the rest of `input`.
+    void recover(RecoveryInput input = {}) {
+        input.config = config_;
+        input.now = now;
         if (dir.checkpoint) input.checkpoint = dir.checkpoint->view();
         input.names = dir.names();
         Recovery recovery(input);

@@ -31,6 +31,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/disk_reserve.h"
+#include "node/health.h"
 #include "node/metric_sums.h"
 #include "node/metrics.h"
 #include "node/parts.h"
@@ -82,7 +83,7 @@ void start_shard(node::Core& core) {
 
 port::Task<std::expected<void, std::string>> restore_clocks(node::Core* home) {
     DLOG_CO_TRY_ASSIGN(const auto clocks,
-                       co_await partition::read_clocks(&home->ports.disk, home->config.data_dir));
+                       co_await partition::read_clocks(home->ports, home->config.data_dir));
     for (node::Core* const core : home->shared.cores) {
         co_await node::on(home, core,
                           [&](node::Core& there) { there.shard.hybrid_clock().restore(clocks); });
@@ -344,7 +345,7 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     if (self.cluster != nullptr) {
         home.ports.spawn.spawn(control::move_replicas(&home));
         home.ports.spawn.spawn(control::run_membership(&home));
-        home.ports.spawn.spawn(control::watch_disk(&home));
+        home.ports.spawn.spawn(node::watch_disk(&home));
         for (const auto& each : self.cores) {
             co_await node::on(&home, each.get(), [](node::Core& core) {
                 core.ports.spawn.spawn(control::repair_replicas(&core));

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/testing_environment.h"
+#include "broker/testing_lasting_faults.h"
 #include "broker/testing_nodes.h"
 #include "control/controller.h"
 #include "control/metadata_leases.h"
@@ -19,20 +20,7 @@
 namespace dlog::broker::testing {
 namespace {
 
-enum class LastingFault : std::uint8_t {
-    kStalledDisk,
-    kFailedDisk,
-    kLink,
-    kOneWay,
-    kMtu,
-    kIsolation
-};
-constexpr LastingFault kLastingFaults[] = {LastingFault::kStalledDisk, LastingFault::kFailedDisk,
-                                           LastingFault::kLink,        LastingFault::kOneWay,
-                                           LastingFault::kMtu,         LastingFault::kIsolation};
 constexpr Duration kFaultDuration = seconds(12);
-/// The longest pause of the healthy nodes.
-constexpr Duration kPauseMax = seconds(5);
 
 /// Has the topic "t", with one partition per node. Odd seeds hit the controller.
 struct FaultyCluster : Nodes {
@@ -53,23 +41,7 @@ struct FaultyCluster : Nodes {
     node::Core& core(std::int32_t node) { return *program(node).node->cores().front(); }
 
     void inflict(LastingFault fault) {
-        sim::Network& network = world.network();
-        if (fault == LastingFault::kStalledDisk)
-            host(victim).disk().stall(world.now() + kFaultDuration);
-        if (fault == LastingFault::kFailedDisk) host(victim).disk().options.write_error = {1};
-        const std::uint32_t own = host(victim).number();
-        for (std::int32_t node = 1; node <= count; ++node) {
-            if (node == victim) continue;
-            const std::uint32_t other = host(node).number();
-            const bool is_cut =
-                fault == LastingFault::kIsolation || (fault == LastingFault::kLink && node == peer);
-            network.set_blocked(own, other,
-                                is_cut || (fault == LastingFault::kOneWay && node == peer));
-            network.set_blocked(other, own, is_cut);
-            if (fault != LastingFault::kMtu) continue;
-            network.set_mtu(own, other, 300);
-            network.set_mtu(other, own, 300);
-        }
+        testing::inflict(world, fault, {hosts, host(victim), host(peer)}, kFaultDuration);
     }
 
     /// Writes to each partition at the leader that `node` names. Returns the failures.
@@ -236,6 +208,7 @@ TEST_CASE("no node serves a topic once a DENY or its deletion is acknowledged") 
                         co_await (Random(seed).chance(1, 2) ? deny_topic(wire) : drop_topic(wire));
                 });
             }
+            CHECK(is_done);
             CHECK(cluster.world.now() - began < control::kMetadataLease + kPauseMax);
             CHECK(cluster.count_served() == 0);
         }

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 
@@ -11,6 +12,7 @@
 #include "base/result.h"
 #include "datafile/file.h"
 #include "node/data_directory.h"
+#include "port/stored_twice.h"
 #include "reactor/reactor.h"
 #include "server/encryption.h"
 
@@ -57,11 +59,12 @@ std::expected<envelope::DataKeysPtr, std::string> unlock_directory(const Invocat
     std::error_code ignored;  // The command reports an unreadable path itself.
     fs::path dir = fs::weakly_canonical(fs::absolute(path, ignored), ignored);
     const auto has = [&](std::string_view name) { return fs::exists(dir / name, ignored); };
-    while (!has("meta") && !has(atrest::kKeysPrefix) && dir != dir.parent_path())
+    const auto has_meta = [&] { return std::ranges::any_of(port::copies_of("meta"), has); };
+    while (!has_meta() && !has(atrest::kKeysPrefix) && dir != dir.parent_path())
         dir = dir.parent_path();
     atrest::KeyStore::Keys keys;
     if (has(atrest::kKeysPrefix)) {
-        if (!has("meta")) {
+        if (!has_meta()) {
             return unexpected(dir.string() +
                               " is an encrypted backup or tier, which this command cannot read\n  "
                               "use `dlog backup verify` or `dlog tier verify`, or restore it");
@@ -73,7 +76,7 @@ std::expected<envelope::DataKeysPtr, std::string> unlock_directory(const Invocat
         reactor.stop();
     }
     if (!keys) return unexpected(keys.error().text + "\n  " + keys.error().hint);
-    if (has("meta")) DLOG_TRY(check_directory_format(dir, *keys));
+    if (has_meta()) DLOG_TRY(check_directory_format(dir, *keys));
     datafile::set_keys(*keys);
     return *keys;
 }

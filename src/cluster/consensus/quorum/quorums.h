@@ -19,7 +19,7 @@ namespace dlog::consensus {
 struct Votes {
     /// The nodes that granted their vote.
     std::vector<NodeId> granted;
-    /// Those of `granted` that have every record that they have acknowledged.
+    /// The nodes in `granted` whose logs are not suspect.
     std::vector<NodeId> intact;
     /// All of `granted`, and the nodes that abstained because they have lost their log.
     std::vector<NodeId> responded;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -17,10 +18,9 @@ namespace {
 
 using Entry = std::variant<BallotEntry, EpochsEntry, GroupEntry, RemovedEntry, IntegrityEntry>;
 
-/// File header: magic, version, CRC-32C of the rest of the header, initial file size.
+/// File header: magic, CRC-32C of the rest of the header, initial file size, number of rewrites.
 constexpr std::uint32_t kJournalMagic = 0x4a474c44;  // "DLGJ"
-constexpr std::uint32_t kJournalVersion = 1;
-constexpr std::size_t kHeadBytes = 20;
+constexpr std::size_t kHeadBytes = 24;
 /// Entry header: body length, CRC-32C of the rest of the entry, bytes synced before the entry.
 constexpr std::size_t kEntryHeadBytes = 16;
 constexpr std::uint32_t kBodyBytesMax = 1 << 26;
@@ -211,7 +211,7 @@ Buffer encode_note(const Note& note, std::uint64_t synced_bytes) {
     return bytes;
 }
 
-Buffer begin_journal(const Groups& groups) {
+Buffer begin_journal(const Groups& groups, std::uint64_t rewrites) {
     std::vector<Buffer> notes;
     std::size_t size = kHeadBytes;
     for (const auto& [id, state] : groups) {
@@ -221,9 +221,9 @@ Buffer begin_journal(const Groups& groups) {
     Buffer file = Buffer::allocate(size);
     std::uint8_t* at = file.mutable_data();
     store_little_endian(at, kJournalMagic);
-    store_little_endian(at + 4, kJournalVersion);
-    store_little_endian(at + 12, static_cast<std::uint64_t>(size));
-    store_little_endian(at + 8, codec::crc32c(file.view().subspan(12, 8)));
+    store_little_endian(at + 8, static_cast<std::uint64_t>(size));
+    store_little_endian(at + 16, rewrites);
+    store_little_endian(at + 4, codec::crc32c(file.view().subspan(8, 16)));
     at += kHeadBytes;
     for (const Buffer& note : notes) at = std::ranges::copy(note.view(), at).out;
     return file;
@@ -234,22 +234,23 @@ Result<JournalImage> read_journal(ByteView file) {
         load_little_endian<std::uint32_t>(file.data()) != kJournalMagic) {
         return std::unexpected(Error::kCorrupt);
     }
-    if (load_little_endian<std::uint32_t>(file.data() + 4) != kJournalVersion) {
-        return std::unexpected(Error::kUnsupportedVersion);
-    }
-    const auto head_crc = load_little_endian<std::uint32_t>(file.data() + 8);
-    if (codec::crc32c(file.subspan(12, 8)) != head_crc) return std::unexpected(Error::kCorrupt);
-    const auto begun_bytes = load_little_endian<std::uint64_t>(file.data() + 12);
+    const auto head_crc = load_little_endian<std::uint32_t>(file.data() + 4);
+    if (codec::crc32c(file.subspan(8, 16)) != head_crc) return std::unexpected(Error::kCorrupt);
+    const auto begun_bytes = load_little_endian<std::uint64_t>(file.data() + 8);
     if (begun_bytes < kHeadBytes || begun_bytes > file.size()) {
         return std::unexpected(Error::kCorrupt);
     }
-    JournalImage image{.groups = {}, .size_bytes = kHeadBytes};
+    JournalImage image{.groups = {},
+                       .rewrites = load_little_endian<std::uint64_t>(file.data() + 16),
+                       .size_bytes = kHeadBytes,
+                       .synced_bytes = begun_bytes};
     while (image.size_bytes < file.size()) {
         const std::optional<Framed> framed = entry_at(file, image.size_bytes);
         if (!framed) {
             const bool was_there =
                 image.size_bytes < begun_bytes || was_synced(file, image.size_bytes);
             if (was_there) return std::unexpected(Error::kCorrupt);
+            image.has_invalid_tail = true;
             return image;
         }
         // The checksum is valid, so an undecodable entry was written by a newer or faulty version.
@@ -257,8 +258,25 @@ Result<JournalImage> read_journal(ByteView file) {
         if (!note) return std::unexpected(Error::kUnsupportedVersion);
         if (!fold(image.groups, *note)) return std::unexpected(Error::kCorrupt);
         image.size_bytes += framed->size_bytes;
+        image.synced_bytes = std::max(image.synced_bytes, framed->synced_bytes);
     }
     return image;
+}
+
+bool is_complete(const JournalImage& copy, const JournalImage& other) {
+    return copy.rewrites == other.rewrites && copy.size_bytes >= other.synced_bytes;
+}
+
+std::optional<std::size_t> choose_copy(std::span<const std::optional<JournalImage>, 2> copies) {
+    const auto rank = [](const std::optional<JournalImage>& copy) {
+        return copy ? std::tuple(copy->rewrites, copy->size_bytes, !copy->has_invalid_tail)
+                    : std::tuple<std::uint64_t, std::uint64_t, bool>();
+    };
+    const std::size_t best = rank(copies[1]) > rank(copies[0]) ? 1 : 0;
+    const std::optional<JournalImage>& other = copies[1 - best];
+    if (!copies[best]) return std::nullopt;
+    const bool is_confirmed = other && is_complete(*other, *copies[best]);
+    return !copies[best]->has_invalid_tail || is_confirmed ? std::optional(best) : std::nullopt;
 }
 
 Result<History> recover_history(const GroupState& state, Offset start, Offset end) {

@@ -149,9 +149,6 @@ TEST_CASE("no bytes, however hostile, make a journal that contradicts itself") {
         for (const auto& [id, state] : image->groups) CHECK(!state.epochs.empty());
     }
     CHECK(read_journal({}).error() == Error::kCorrupt);
-    std::vector<std::uint8_t> newer = journal.file;
-    newer[4] = 2;
-    CHECK(read_journal(newer).error() == Error::kUnsupportedVersion);
 }
 
 TEST_CASE("notes that do not follow from what is known are refused") {

@@ -121,7 +121,7 @@ int rescue_dir(const Invocation& invocation, RecoveryMode mode) {
         return tell(kUsage, "--data-dir recovers the whole cluster and takes no topics");
     }
     const std::string dir = invocation.option("data-dir");
-    if (const auto owned = check_same_owner(dir + "/meta"); !owned)
+    if (const auto owned = check_same_owner(dir + "/topics"); !owned)
         return tell(kFailed, owned.error());
     const auto keys = unlock_directory(invocation, dir);
     if (!keys) return tell(kFailed, keys.error());

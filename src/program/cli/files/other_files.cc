@@ -11,6 +11,7 @@
 #include "ledger/signed_file.h"
 #include "ledger/tree_files.h"
 #include "node/data_directory.h"
+#include "port/stored_twice.h"
 #include "proof/keys.h"
 #include "sealing/keyring.h"
 #include "storage/segment.h"
@@ -33,7 +34,7 @@ std::string fault_of_meta(ByteView bytes) {
 
 std::string fault_of_journal(ByteView bytes) {
     if (consensus::raft::read_journal(bytes)) return {};
-    return "the node's Raft votes are corrupt; the node cannot start without them";
+    return "the node's Raft votes are corrupt; the node starts only if the other copy is intact";
 }
 
 std::string fault_of_keyring(ByteView bytes) {
@@ -61,7 +62,7 @@ std::string fault_of_signed_file(ByteView bytes) {
 
 std::string fault_of_clock(ByteView bytes) {
     if (storage::decode_clock_file(bytes)) return {};
-    return "is corrupt; check that the system clock is correct, then delete the file";
+    return "is corrupt; the node starts only if the other copy is intact";
 }
 
 std::string no_fault(ByteView /*bytes*/) {
@@ -128,8 +129,9 @@ FileCondition check_other_file(const std::string& path) {
         return {.state = FileState::kLeftover,
                 .text = "contains corrupt data that was set aside earlier and is never read"};
     }
-    const auto* const known = std::ranges::find_if(
-        kKnownFiles, [&](const KnownFile& file) { return is_named(name, file); });
+    const auto* const known = std::ranges::find_if(kKnownFiles, [&](const KnownFile& file) {
+        return is_named(port::original_of(name), file);
+    });
     if (known == kKnownFiles.end()) {
         return {.state = FileState::kUnknown, .text = "is not a dlog file and was not checked"};
     }
