@@ -8,23 +8,26 @@ DLOG_CLUSTER_FAULTS=100 for a long run, with five nodes too.
 import collections
 import os
 import random
-import signal
 import time
 import uuid
 
 import confluent_kafka
 import confluent_kafka.admin
+import fault_injection as faults
 import pytest
-from disks import SmallDiskCluster
 from load import JavaLoad, LibrdkafkaLoad, Load
+from machines import MachineCluster
 from networks import SeparateCluster
-from node import NodeCluster, suspend
+from node import NodeCluster
 from waiting import PATIENCE_S, eventually
 from wire import Connection
 
 FAULTS = int(os.environ.get("DLOG_CLUSTER_FAULTS", "6"))
 PARTITIONS = 4
 CLIENTS = [LibrdkafkaLoad, JavaLoad]
+# How long each fault lasts, in seconds. A kill may be shorter than the failure detection, and the others outlast it.
+PROCESS_FAULTS = [(faults.kill, 0, 1), (faults.freeze, 0.4, 1.5), (faults.restart, 0, 0)]
+NETWORK_FAULTS = [(fault, 0.3, 2) for fault in (faults.partition, faults.drop_outgoing, faults.drop_incoming)]
 
 
 def leaders(bootstrap: str, topic: str) -> dict[int, int]:
@@ -79,51 +82,7 @@ def check(cluster: NodeCluster, topic: str, loads: list[Load]) -> int:
     return len(places)
 
 
-def kill(cluster: NodeCluster, number: int, rng: random.Random) -> None:
-    cluster.nodes[number].kill()
-    time.sleep(rng.uniform(0, 1))
-    cluster.nodes[number].start()
-
-
-def freeze(cluster: NodeCluster, number: int, rng: random.Random) -> None:
-    """Longer than others wait for it: it wakes up as a leader that was deposed."""
-    suspend(cluster.nodes[number].pid)
-    time.sleep(rng.uniform(0.4, 1.5))
-    os.kill(cluster.nodes[number].pid, signal.SIGCONT)
-
-
-def restart(cluster: NodeCluster, number: int, rng: random.Random) -> None:
-    assert cluster.nodes[number].stop() == 0
-    cluster.nodes[number].start()
-
-
-def cut(cluster: SeparateCluster, number: int, rng: random.Random) -> None:
-    """Clients still reach it, and it may think for a while that it leads."""
-    cluster.cut(number)
-    time.sleep(rng.uniform(0.3, 2))
-    cluster.join(number)
-
-
-def mute(cluster: SeparateCluster, number: int, rng: random.Random) -> None:
-    cluster.one_way("add", number, is_mute=True)
-    time.sleep(rng.uniform(0.3, 2))
-    cluster.one_way("delete", number, is_mute=True)
-
-
-def deafen(cluster: SeparateCluster, number: int, rng: random.Random) -> None:
-    cluster.one_way("add", number, is_mute=False)
-    time.sleep(rng.uniform(0.3, 2))
-    cluster.one_way("delete", number, is_mute=False)
-
-
-def fill(cluster: SmallDiskCluster, number: int, rng: random.Random) -> None:
-    """Others lead meanwhile."""
-    cluster.fill(number)
-    time.sleep(rng.uniform(0.5, 2))
-    cluster.make_room(number)
-
-
-def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic_options) -> None:
+def hurt_leaders(cluster: NodeCluster, plan: list, rng: random.Random, **topic_options) -> None:
     """FAULTS of them, in turn, each at the leader of some partition, under load."""
     topic = f"load-{uuid.uuid4().hex[:8]}"
     admin = confluent_kafka.admin.AdminClient({"bootstrap.servers": cluster.bootstrap})
@@ -134,7 +93,9 @@ def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic
         for number in range(FAULTS):
             time.sleep(rng.uniform(0.3, 1.0))
             leader = await_leaders(cluster.bootstrap, topic)[rng.randrange(PARTITIONS)]
-            faults[number % len(faults)](cluster, leader, rng)
+            fault, *seconds = plan[number % len(plan)]
+            with fault(cluster, leader, rng):
+                time.sleep(rng.uniform(*seconds))
             cluster.nodes[leader].wait_until_ready()
             for load in loads:
                 load.await_writes(100)
@@ -150,14 +111,14 @@ def hurt_leaders(cluster: NodeCluster, faults: list, rng: random.Random, **topic
 
 def test_nothing_acknowledged_is_lost_whatever_becomes_of_the_leaders(tmp_path):
     with NodeCluster(tmp_path, steady_leaders=False) as cluster:
-        hurt_leaders(cluster, [kill, freeze, restart], random.Random("processes"))
+        hurt_leaders(cluster, PROCESS_FAULTS, random.Random("processes"))
 
 
 @pytest.mark.full
 def test_nothing_acknowledged_is_lost_where_records_are_spread(tmp_path):
     spread = {"replication_factor": 5, "config": {"replication.mode": "record"}}
     with NodeCluster(tmp_path, 5, steady_leaders=False) as cluster:
-        hurt_leaders(cluster, [kill, freeze, restart], random.Random("spread"), **spread)
+        hurt_leaders(cluster, PROCESS_FAULTS, random.Random("spread"), **spread)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="root is required to create network namespaces")
@@ -165,7 +126,7 @@ def test_nothing_acknowledged_is_lost_where_records_are_spread(tmp_path):
 @pytest.mark.full
 def test_nothing_acknowledged_is_lost_when_leaders_are_cut_off(tmp_path, size):
     with SeparateCluster(tmp_path, size) as cluster:
-        hurt_leaders(cluster, [cut, mute, deafen], random.Random(f"networks-{size}"))
+        hurt_leaders(cluster, NETWORK_FAULTS, random.Random(f"networks-{size}"))
         lost = sum(node.log.count("a node missed its heartbeats") for node in cluster.nodes.values())
         assert lost >= FAULTS, "the faults were none"
 
@@ -173,7 +134,7 @@ def test_nothing_acknowledged_is_lost_when_leaders_are_cut_off(tmp_path, size):
 @pytest.mark.skipif(os.geteuid() != 0, reason="root is required to mount a file system")
 @pytest.mark.full
 def test_nothing_acknowledged_is_lost_when_disks_are_full(tmp_path):
-    with SmallDiskCluster(tmp_path, steady_leaders=False) as cluster:
-        hurt_leaders(cluster, [fill], random.Random("disks"))
+    with MachineCluster(tmp_path) as cluster:
+        hurt_leaders(cluster, [(faults.fill_disk, 0.5, 2)], random.Random("disks"))
         refused = sum(node.log.count("no space left on device") for node in cluster.nodes.values())
         assert refused >= FAULTS, "the disks were not full"

@@ -2,7 +2,7 @@
 
 import random
 
-from histories import ABORTED, COMMITTED, Transaction, problems
+from histories import ABORTED, COMMITTED, LEVELS, READ_COMMITTED, SERIALIZABLE, Transaction, problems
 
 
 def made(*steps, begin: float = 0, end: float = 100, outcome: str = COMMITTED) -> Transaction:
@@ -55,6 +55,23 @@ def test_a_read_that_misses_what_was_acknowledged_is_found():
 def test_a_read_that_changes_within_a_transaction_is_found():
     only(problems([made(("x", 1)), made(("x", []), ("x", [1]))]), "twice")
     only(problems([made(("x", 1), ("x", []))]), "appended")
+
+
+def test_write_skew_is_found_only_under_serializable():
+    skew = [made(("x", []), ("y", 1)), made(("y", []), ("x", 2)), made(("x", [2]), ("y", [1]))]
+    assert [level for level in LEVELS if problems(skew, level)] == [SERIALIZABLE]
+
+
+def test_only_read_committed_allows_a_commit_between_two_reads():
+    for reader in made(("x", []), ("y", [2])), made(("x", []), ("x", [1])):
+        history = [made(("x", 1), ("y", 2)), reader, made(("x", [1]), ("y", [2]))]
+        assert [level for level in LEVELS if not problems(history, level)] == [READ_COMMITTED]
+
+
+def test_read_committed_forbids_write_cycles_and_stale_reads():
+    crossed = [made(("x", 1), ("y", 2)), made(("x", 3), ("y", 4)), made(("x", [1, 3]), ("y", [4, 2]))]
+    only(problems(crossed, READ_COMMITTED), "cycle")
+    only(problems([made(("x", 1), end=10), made(("x", []), ("x", [1]), begin=20)], READ_COMMITTED), "stale")
 
 
 class Lists:

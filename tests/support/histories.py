@@ -1,4 +1,4 @@
-"""Whether a history of transactions is one that snapshot isolation allows.
+"""Whether a history of transactions is one that its isolation level allows.
 
 Transactions append numbers to lists and read whole lists. Since no number is written twice, a list that was read tells
 who wrote before whom (Kingsbury and Alvaro: "Elle", VLDB 2020). From that follow the edges of a graph:
@@ -7,7 +7,8 @@ who wrote before whom (Kingsbury and Alvaro: "Elle", VLDB 2020). From that follo
     overwritten  what a transaction read, another changed
 
 Snapshot isolation forbids just the cycles in which no two edges "overwritten" follow each other (Cerone and Gotsman:
-"Analysing Snapshot Isolation", JACM 2018).
+"Analysing Snapshot Isolation", JACM 2018). Serializability forbids all cycles. READ COMMITTED forbids those without an
+edge "overwritten" (Adya's G1c), and here also a read that misses a commit acknowledged before its transaction began.
 """
 
 import bisect
@@ -17,6 +18,7 @@ import math
 from collections.abc import Iterable
 
 COMMITTED, ABORTED, UNKNOWN = "committed", "aborted", "unknown"
+LEVELS = READ_COMMITTED, REPEATABLE_READ, SERIALIZABLE = "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"
 
 
 @dataclasses.dataclass
@@ -39,13 +41,14 @@ class Transaction:
         return [step[2] for step in self.steps if step[0] == "append" and step[1] == key]
 
 
-def problems(history: list[Transaction]) -> list[str]:
-    """One line for each thing that no snapshot explains; none if all is well."""
-    return History(history).problems()
+def problems(history: list[Transaction], level: str = REPEATABLE_READ) -> list[str]:
+    """Returns one line for each anomaly that `level` forbids."""
+    return History(history, level).problems()
 
 
 class History:
-    def __init__(self, history: list[Transaction]):
+    def __init__(self, history: list[Transaction], level: str):
+        self.level = level
         self.found: list[str] = []
         self.writers = {step[2]: t for t in history for step in t.steps if step[0] == "append"}
         read = {number for t in history for step in t.steps if step[0] == "read" for number in step[2]}
@@ -62,6 +65,7 @@ class History:
     def states(self, t: Transaction) -> list[tuple]:
         """What it found of each list that it read, without what it had appended itself."""
         before: dict = {}
+        states = []
         own = collections.defaultdict(list)
         for kind, key, value in t.steps:
             if kind == "append":
@@ -70,9 +74,11 @@ class History:
             rest = value[: len(value) - len(own[key])]
             if list(value[len(rest) :]) != own[key]:
                 self.found.append(f"{t.name} read {value} of {key}, where it had appended {own[key]}")
-            elif before.setdefault(key, rest) != rest:
+            elif self.level != READ_COMMITTED and before.setdefault(key, rest) != rest:
                 self.found.append(f"{t.name} read {key} twice, {before[key]} and then {rest}")
-        return list(before.items())
+            else:
+                states.append((key, rest))
+        return list(dict.fromkeys(states))
 
     def problems(self) -> list[str]:
         for t, key, state in self.reads:
@@ -94,6 +100,10 @@ class History:
             writer = self.writers[state[-1]]
             if writer is not t and writer.appended(key)[-1] != state[-1]:
                 self.found.append(f"{t.name} read {state} of {key}, amid what {writer.name} wrote")
+        if self.level == READ_COMMITTED:  # At the other levels, a stale read closes a cycle.
+            missed = (self.writers[number] for number in self.orders[key][len(state) :] if number in self.writers)
+            if stale := [writer.name for writer in missed if writer.end < t.begin]:
+                self.found.append(f"{t.name} read {state} of {key}, which is stale since {stale[0]}")
 
     def check_lost(self) -> None:
         """A number that no read knows has no place in the order."""
@@ -137,11 +147,12 @@ class History:
         return edges
 
     def check_order(self) -> None:
-        """Walks over pairs of a place and whether an edge "overwritten" led there: from such no other one leaves."""
+        """Walks over pairs of a place and whether an edge "overwritten" led there, which limits the next edge."""
         edges = self.edges()
 
         def next_of(pair):
-            return [(end, by) for end, by in edges.get(pair[0], ()) if not (by and pair[1])]
+            may_overwrite = self.level == SERIALIZABLE or (self.level == REPEATABLE_READ and not pair[1])
+            return [(end, by) for end, by in edges.get(pair[0], ()) if may_overwrite or not by]
 
         done, path, on_path = set(), [], {}
         for start in [(t.name, False) for t in self.transactions]:
@@ -173,4 +184,4 @@ def told(cycle: list[tuple]) -> str:
     for place, is_overwritten in cycle[1:]:
         if isinstance(place, str):
             text += f"{', overwritten by ' if is_overwritten else ', before '}{place}"
-    return "no snapshots explain this cycle: " + text
+    return "the isolation level forbids this cycle: " + text

@@ -49,19 +49,28 @@ class Networks:
             ip("-n", space, "link", "set", plane, "up")
 
     def place(self, number: int) -> dict:
-        return {"host": self.address("clients", number), "within": ["ip", "netns", "exec", self.namespace(number)]}
+        return {"host": self.address("clients", number), "within": self.within(number)}
 
-    # Faults between the nodes; clients go on to reach them all.
+    def within(self, number: int) -> list[str]:
+        # `ip netns exec` would also copy the mounts, and so keep other nodes' disks mounted.
+        return ["nsenter", f"--net=/run/netns/{self.namespace(number)}"]
 
-    def cut(self, number: int) -> None:
-        ip("link", "set", self.link("peers", number), "down")
+    def cut(self, number: int, plane: str = "peers") -> None:
+        ip("link", "set", self.link(plane, number), "down")
 
-    def join(self, number: int) -> None:
-        ip("link", "set", self.link("peers", number), "up")
+    def join(self, number: int, plane: str = "peers") -> None:
+        ip("link", "set", self.link(plane, number), "up")
 
     def blackhole(self, verb: str, sender: int, receiver: int) -> None:
-        """`add` or `delete` a route that drops what one node sends to another."""
-        ip("-n", self.namespace(sender), "route", verb, "blackhole", f"{self.address('peers', receiver)}/32")
+        """`add` or `delete` a wrong hardware address, which drops what one node sends to another without an error."""
+        entry = (self.address("peers", receiver), "dev", "peers", "lladdr", "02:00:00:00:ff:ff")
+        ip("-n", self.namespace(sender), "neighbour", "replace" if verb == "add" else verb, *entry)
+
+    def filter(self, number: int, match: str | None) -> None:
+        """Drops the packets from other nodes that match an nftables expression. It replaces the previous one."""
+        chain = f"chain input {{ type filter hook input priority 0; iifname peers {match} drop; }}"
+        rules = "flush ruleset\n" + (f"table ip faults {{ {chain}; }}\n" if match else "")
+        subprocess.run([*self.within(number), "nft", "-f", "-"], input=rules, text=True, check=True)
 
     def close(self) -> None:
         numbers = range(1, self.count + 1)
@@ -81,11 +90,6 @@ class SeparateCluster(Networks, NodeCluster):
 
     def peer_address(self, number: int) -> str:
         return f"{self.address('peers', number)}:9190"
-
-    def one_way(self, verb: str, number: int, is_mute: bool) -> None:
-        """`add`: what the node sends to the others is dropped, or, if it is not mute, what they send to it."""
-        for other in set(self.nodes) - {number}:
-            self.blackhole(verb, *((number, other) if is_mute else (other, number)))
 
     def close(self) -> None:
         try:

@@ -3,18 +3,23 @@
 from dataclasses import replace
 
 import pytest
-from histories import ABORTED, COMMITTED, UNKNOWN
+from histories import ABORTED, COMMITTED, LEVELS, READ_COMMITTED, SERIALIZABLE, UNKNOWN, Transaction
 from shop.checks import CHECKS
 from shop.history import History, Operation, Source, outcome_of_error
+from shop.kafka import Record
 from shop.workloads.accounts import ACCOUNTS, OPENING_BALANCE, TOTAL, Books, Transfer
 from shop.workloads.deliveries import PARCELS, Report
 from shop.workloads.jobs import Claim
 from shop.workloads.kafka_transaction import OVERTAKING_TRANSFERS
+from shop.workloads.leases import Grant
 from shop.workloads.migrations import COUPONS, PRICES
 from shop.workloads.orders import OrderBook
+from shop.workloads.records import ATOMIC, PARTITIONS, PLAIN
 
 FIRST, SECOND, FAILED, IN_DOUBT = (Transfer(number, number, 0, 10) for number in (1, 2, 3, 4))
 DELIVERED = Report({1: PARCELS}, {1: PARCELS - 1}, failed={0}, listed={0})
+PRODUCED = [Record(PLAIN, 0, offset, number) for offset, number in enumerate((1, 2, 4))]
+STORED = [Record(ATOMIC, partition, 0, 5) for partition in PARTITIONS] + PRODUCED
 
 
 def books(*transfers: Transfer, off_by: int = 0) -> Books:
@@ -32,6 +37,39 @@ def write(kind: str, value, outcome: str = COMMITTED, begin: float = 1, **fields
 
 def read(kind: str, value, source: Source = Source.STATEMENT, begin: float = 10) -> Operation:
     return Operation(kind, value, begin, begin + 1, COMMITTED, source=source)
+
+
+def counters(first: int) -> list[tuple[int, int]]:
+    return [(1, first), (2, 0), (3, 0), (4, 0), (5, 0)]
+
+
+def lists(level: str, *steps: tuple, outcome: str = COMMITTED, begin: float = 1) -> Operation:
+    """The step ("x", 1) appends 1 to x, and ("x", [1]) reads x."""
+    transaction = Transaction("", 0)
+    for key, value in steps:
+        transaction.read(key, value) if isinstance(value, list) else transaction.append(key, value)
+    return write(f"lists at {level}", transaction, outcome, begin)
+
+
+def correct_nemesis_operations() -> list[Operation]:
+    operations = [
+        write("count", 1, node=1), write("count", 2, ABORTED, node=1), write("count", 3, UNKNOWN, node=1),
+        read("counters", counters(0), begin=1.5), read("counters", counters(1)), read("counters", counters(3)),
+        write("produce", PRODUCED[0]), write("produce", Record(PLAIN, 0, None, 2)),
+        write("produce", Record(PLAIN, 0, None, 3), UNKNOWN), write("produce", Record(PLAIN, 0, None, 4), UNKNOWN),
+        write("Kafka transaction", 5), write("Kafka transaction", 6, ABORTED), write("Kafka transaction", 7, UNKNOWN),
+        write("poll", PRODUCED[:1] * 2), read("torn Kafka transactions", []), read("records", STORED, Source.FINAL),
+        write("event", 3), write("event", 6, UNKNOWN), write("event", 9), write("event", 12, UNKNOWN),
+        write("event poll", [3, 9, 3, 6]), read("events", [3, 6, 9], Source.FINAL),
+        read("lease", Grant(2, until=13)), read("lease", Grant(None, until=13)),
+        read("lease", Grant(4, until=15), begin=12.5), read("id", 5), replace(read("id", 4), node=2),
+    ]
+    for level in LEVELS:
+        operations += [
+            lists(level, ("x", 1), ("y", 2)), lists(level, ("x", 3), outcome=ABORTED, begin=2),
+            lists(level, ("x", 4), ("y", 5), outcome=UNKNOWN, begin=3), lists(level, ("x", [1]), ("y", [2]), begin=10),
+        ]
+    return operations
 
 
 def correct_history() -> History:
@@ -59,7 +97,7 @@ def correct_history() -> History:
             read("company", [TOTAL], source), read("prices", PRICES, source), read("imports", {"idle"}, source),
             read("deliveries", DELIVERED, source),
         ]
-    return History(operations, calm_periods=[(0, 20)])
+    return History(operations + correct_nemesis_operations(), calm_periods=[(0, 20)])
 
 
 TORN = books(FIRST, SECOND, off_by=10)
@@ -126,6 +164,35 @@ PLANTED = {
         read("stock", ({2}, {1})), read("stock", ({2}, {2, -1})),
     ],
     "the_open_transaction_of_a_lost_node_is_aborted": [read("imports", {"abandoned"}, Source.FINAL)],
+    "a_read_sees_each_acknowledged_update_whole_and_no_failed_one": [
+        read("counters", rows) for rows in (counters(0), counters(2), [(1, 3), *counters(1)], counters(1)[1:])
+    ],
+    "a_produced_record_is_stored_once_at_its_acknowledged_offset": [
+        write("produce", Record(PLAIN, 0, None, 8)), write("produce", Record(PLAIN, 0, 7, 4)),
+        *(read("records", [*STORED, Record(PLAIN, 0, 3, number)], Source.FINAL) for number in (4, 99)),
+    ],
+    "a_kafka_transaction_is_all_or_nothing": [
+        write("Kafka transaction", 8), write("Kafka transaction", 5, ABORTED), read("torn Kafka transactions", [(5,)]),
+        read("records", [*STORED, Record(ATOMIC, 0, 2, 7)], Source.FINAL),
+    ],
+    "a_partition_keeps_the_order_of_its_producer": [read("records", [*STORED, Record(PLAIN, 0, 3, 3)], Source.FINAL)],
+    "a_consumer_group_gets_exactly_the_stored_records": [
+        write("poll", PRODUCED[2:]), write("poll", [Record(PLAIN, 0, 1, 3)]),
+    ],
+    "sql_on_every_node_and_a_consumer_read_the_same_records": [read("records", STORED[1:], Source.FINAL)],
+    "splits_and_merges_lose_and_repeat_no_record": [write("event", 15), read("events", [3, 9, 9], Source.FINAL)],
+    "a_consumer_group_gets_each_key_in_order_across_splits_and_merges": [write("event", 15), write("event", 6)],
+    "a_lease_has_one_holder_and_increasing_tokens": [
+        read("lease", Grant(token, until=30), begin=begin) for token, begin in ((5, 13), (4, 20), (3, 20))
+    ],
+    "ids_are_unique_and_increase_on_each_node": [read("id", 3), replace(read("id", 5), node=2)],
+    "no_transaction_shows_an_anomaly_that_its_level_forbids": [
+        *(lists(level, ("x", found), begin=20) for level in LEVELS for found in ([], [1, 3])),
+        *(lists(level, ("x", []), ("y", [2]), begin=1.5) for level in LEVELS if level != READ_COMMITTED),
+    ],
+    "the_lists_have_all_or_none_of_a_transactions_appends": [
+        lists(SERIALIZABLE, ("x", found), ("y", [2]), begin=20) for found in ([], [1, 1], [1, 3], [1, 4])
+    ],
 }
 PROGRESS = "clients_make_progress_during_and_after_faults"
 

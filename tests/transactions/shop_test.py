@@ -3,31 +3,32 @@
 import os
 
 import pytest
+from fault_injection import drop_incoming, drop_outgoing, freeze, kill, partition
 from networks import SeparateCluster
 from node import NodeCluster
 from selection import require_root
-from shop import faults
-from shop.checks import CHECKS, Check
+from shop.checks import Check, checks_of
 from shop.history import History
 from shop.runner import SETTINGS, Plan, Shop, summary
-from shop.workloads import WORKLOADS
+from shop.workloads import SHOP_WORKLOADS
 
 SEED = int(os.environ.get("DLOG_SEED", "1"))
+CHECKS = checks_of(SHOP_WORKLOADS)
 
-QUICK = Plan((faults.kill, faults.freeze, faults.lose), calm_steps=4, background_steps=1)
-PROCESSES = Plan((faults.kill, faults.freeze) * 6 + (faults.lose,), calm_steps=10, background_steps=5)
-NETWORKS = Plan((*faults.NETWORK_FAULTS, faults.kill) * 3 + (faults.lose,), calm_steps=10, background_steps=5)
+QUICK = Plan((kill, freeze), calm_steps=4, background_steps=1)
+PROCESSES = Plan((kill, freeze) * 6, calm_steps=10, background_steps=5)
+NETWORKS = Plan((partition, drop_outgoing, drop_incoming, kill) * 3, calm_steps=10, background_steps=5)
 
 
 def run(directory, plan: Plan) -> History:
-    if set(plan.faults) & set(faults.NETWORK_FAULTS):
+    if plan is NETWORKS:
         require_root("create network namespaces")
         cluster = SeparateCluster(directory, settings=SETTINGS)
     else:
         # At the default of 300 ms, a machine that runs other tests too would have few calm periods.
         patient = {"failure-detection-ms": "1000"} if plan is QUICK else {}
         cluster = NodeCluster(directory, settings=SETTINGS | patient, steady_leaders=False)
-    workloads = [kind() for kind in WORKLOADS]
+    workloads = [kind() for kind in SHOP_WORKLOADS]
     history = Shop(cluster, workloads, SEED).run(plan)
     print(f"seed {SEED}\n{summary(history)}")
     return history

@@ -1,9 +1,12 @@
 """The registry of checks, and the checks that apply to every workload."""
 
+import collections
 import dataclasses
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
-from shop.history import History
+from histories import ABORTED, COMMITTED
+
+from shop.history import History, Operation
 
 
 @dataclasses.dataclass(frozen=True)
@@ -32,6 +35,28 @@ def check() -> Callable:
         return function
 
     return register
+
+
+def checks_of(workloads: Iterable[type]) -> dict[str, Check]:
+    """Returns the checks in the modules of these workloads, and those of this module."""
+    modules = {__name__, *(workload.__module__ for workload in workloads)}
+    return {name: one for name, one in CHECKS.items() if one.function.__module__ in modules}
+
+
+def wrong_outcomes(writes: list[Operation], found: Iterable, items: Callable = lambda value: [value]) -> Iterator[str]:
+    """Compares a final state with the writes, each of which has atomically added the `items` of its value."""
+    counts = collections.Counter(found)
+    for write in writes:
+        present = [item in counts for item in items(write.value)]
+        if write.outcome == COMMITTED and not all(present):
+            yield f"{write} is lost"
+        elif write.outcome == ABORTED and any(present):
+            yield f"{write} has failed, but exists"
+        elif any(present) and not all(present):
+            yield f"{write} exists in part"
+    written = {item for write in writes for item in items(write.value)}
+    yield from (f"{item} exists {count} times" for item, count in counts.items() if count > 1)
+    yield from (f"{item} exists, but nobody wrote it" for item in counts.keys() - written)
 
 
 @check()

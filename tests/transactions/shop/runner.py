@@ -5,7 +5,8 @@ Operation counts drive a run, not the clock, so a busy machine only makes it slo
 1. The workloads create their tables, and all clients start.
 2. A calm period lasts until each foreground client has completed its steps.
 3. A fault lasts until a transfer has committed in spite of it. After it is healed, each foreground client completes a
-   step, which ends all transactions that the fault has touched. Steps 2 and 3 repeat for each fault.
+   step, which ends all transactions that the fault has touched. Steps 2 and 3 repeat for each fault. The last
+   fault is the loss of a node for good.
 4. The clients stop, and the workloads read their final state.
 """
 
@@ -19,12 +20,13 @@ import time
 from collections.abc import Callable
 
 import psycopg
+from fault_injection import Fault, others
 from histories import COMMITTED
 from node import NodeCluster
 from waiting import PATIENCE_S, eventually
 
 from shop.history import History, Source
-from shop.workload import Client, Workload, connect
+from shop.workload import Client, Role, Workload, connect
 
 # The deadline for the first progress after a fault. It is below the shortest transaction timeout, 60 s, so that a
 # cluster that only recovers by that timeout fails.
@@ -35,7 +37,7 @@ SETTINGS = {"auto-leader-rebalance-enable": "false"}
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    faults: tuple[Callable, ...]
+    faults: tuple[Fault, ...]
     calm_steps: int  # of each foreground client in each calm period
     background_steps: int  # of each background client in the whole run
 
@@ -44,14 +46,23 @@ class Shop:
     def __init__(self, cluster: NodeCluster, workloads: list[Workload], seed: int):
         self.cluster, self.workloads, self.seed = cluster, workloads, seed
         self.history = History()
+        self.random = random.Random(seed)
         self.lost: set[int] = set()
         self.ends = threading.Event()
         self.clients = [
             Client(self, f"{type(workload).__name__}.{role.step.__name__} {number}", role)
             for workload in workloads
-            for number, role in enumerate(workload.roles())
+            for number, role in enumerate(self.placed_roles(workload))
         ]
         self.foreground = [client for client in self.clients if not client.role.is_background]
+
+    def placed_roles(self, workload: Workload) -> list[Role]:
+        return [dataclasses.replace(role, home=home) for role in workload.roles()
+                for home in (self.cluster.nodes if role.is_on_every_node else [role.home])]
+
+    def pause(self, role: Role, pause_s: float) -> None:
+        """Each client calls this between its steps."""
+        self.ends.wait(pause_s)
 
     @property
     def directory(self) -> pathlib.Path:
@@ -84,8 +95,11 @@ class Shop:
         with connect(self.cluster.nodes[1]) as sql:
             for workload in self.workloads:
                 workload.set_up(sql)
+                workload.set_up_kafka(self.cluster)
         for client in self.clients:
             client.thread.start()
+        self.await_steps(self.foreground, 1, since=0)
+        eventually(lambda: self.run_calm_period(plan.calm_steps), "a period passes in which no node is suspected")
         self.inject_faults(plan)
         if self.history.stalls:
             # A restart ends what the node has left behind, so that the other checks still get a final state.
@@ -101,13 +115,11 @@ class Shop:
 
     def inject_faults(self, plan: Plan) -> None:
         victims = list(self.cluster.nodes)
-        random.Random(self.seed).shuffle(victims)
-        self.await_steps(self.foreground, 1, since=0)
-        eventually(lambda: self.run_calm_period(plan.calm_steps), "a period passes in which no node is suspected")
-        for number, fault in enumerate(plan.faults):
+        self.random.shuffle(victims)
+        for number, fault in enumerate((*plan.faults, self.lose)):
             victim = victims[number % len(victims)]
             name = f"{fault.__name__} of node {victim}"
-            with fault(self, victim):
+            with fault(self.cluster, victim, self.random):
                 begin = time.monotonic()
                 with self.recording_stall(f"during {name}"):
                     self.await_transfer(since=begin)
@@ -119,6 +131,15 @@ class Shop:
             self.run_calm_period(plan.calm_steps)
             with self.recording_stall(f"after {name}"):
                 self.await_steps([one for one in self.clients if one.role.follows_faults], 1, since=healed)
+
+    @contextlib.contextmanager
+    def lose(self, cluster: NodeCluster, victim: int, _rng: random.Random):
+        with contextlib.closing(Client(self, "loss")) as client, contextlib.ExitStack() as hooks:
+            for workload in self.workloads:
+                hooks.enter_context(workload.around_node_loss(client, victim))
+            cluster.nodes[victim].kill()
+            self.lost.add(victim)
+        yield others(cluster, victim)
 
     def run_calm_period(self, steps: int) -> bool:
         """Returns false if the period does not count, because the machine was so busy that a node seemed dead."""

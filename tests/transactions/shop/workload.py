@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 import psycopg
-from histories import ABORTED, COMMITTED
-from node import BINARY, Node
+from histories import ABORTED, COMMITTED, READ_COMMITTED
+from node import BINARY, Node, NodeCluster
 from waiting import PATIENCE_S
 
 from shop.history import Operation, Source, outcome_of_error
@@ -19,7 +19,6 @@ from shop.history import Operation, Source, outcome_of_error
 if TYPE_CHECKING:
     from shop.runner import Shop
 
-READ_COMMITTED, REPEATABLE_READ = "READ COMMITTED", "REPEATABLE READ"
 RETRY_PAUSE_S = 0.05
 # The target of a restore or a mirror. Only a super user may copy a materialized view.
 TARGET_SETTINGS = {"cores": "1", "super-users": "User:ANONYMOUS"}
@@ -54,6 +53,9 @@ class Role:
     is_background: bool = False
     # A background client with this flag must also complete a step between each fault and the next.
     follows_faults: bool = False
+    is_on_every_node: bool = False  # Each node is the home of one such client.
+    # A client with a timeout of its own is a probe: nemesis measures the pauses between its completed steps.
+    timeout_s: float | None = None
 
 
 class Workload:
@@ -61,9 +63,14 @@ class Workload:
 
     # A regular expression for the topics that backups and mirrors copy. `observe` must be able to read the copies.
     copied_topics: str | None = None
+    # The shop's tests leave it out, to stay within their time budget.
+    is_nemesis_only = False
 
     def set_up(self, sql: psycopg.Connection) -> None:
         """Creates the tables."""
+
+    def set_up_kafka(self, cluster: NodeCluster) -> None:
+        """Creates the topics, and the Kafka clients that last for the whole run."""
 
     def roles(self) -> list[Role]:
         return []
@@ -85,6 +92,7 @@ class Client:
         self.random = random.Random(f"{shop.seed} {name}")
         self.sessions: dict[int, psycopg.Connection] = {}
         self.completed: list[float] = []  # the start time of each completed step
+        self.completion_times: list[float] = []
         self.last_error = ""
         self.crash: Exception | None = None
         self.thread = threading.Thread(target=self.run, name=name, daemon=True)
@@ -100,15 +108,19 @@ class Client:
             self.sessions[node] = connect(self.shop.cluster.nodes[node])
         return self.sessions[node]
 
+    def begin(self, operation: Operation) -> Operation:
+        """Adds an operation to the history. The caller sets its outcome and its end."""
+        operation.begin = time.monotonic()
+        self.shop.history.operations.append(operation)
+        return operation
+
     @contextlib.contextmanager
     def record(self, operation: Operation, sql: psycopg.Connection) -> Iterator[Operation]:
         """Adds an operation to the history. The body sets its outcome."""
         nodes = self.shop.cluster.nodes.items()
         operation.node = next((number for number, node in nodes if node.postgres_port == sql.info.port), 0)
-        operation.begin = time.monotonic()
-        self.shop.history.operations.append(operation)
         try:
-            yield operation
+            yield self.begin(operation)
         except psycopg.Error as error:
             operation.sqlstate, operation.error = error.sqlstate, str(error).partition("\n")[0]
             raise
@@ -157,10 +169,11 @@ class Client:
                 begin, pause_s = time.monotonic(), self.role.pause_s
                 try:
                     self.role.step(self)
+                    self.completion_times.append(time.monotonic())
                     self.completed.append(begin)
                 except (psycopg.Error, CommandError) as error:
                     self.last_error, pause_s = repr(error), max(pause_s, RETRY_PAUSE_S)
-                self.shop.ends.wait(pause_s)
+                self.shop.pause(self.role, pause_s)
         except Exception as error:  # The runner raises it in the test's thread.
             self.crash = error
         finally:

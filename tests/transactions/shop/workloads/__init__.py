@@ -1,4 +1,4 @@
-"""Each module here defines a Workload and its checks. Adding a module adds it to every run."""
+"""Each module here defines a Workload and its checks. Adding a module adds it to the shop and to nemesis."""
 
 import importlib
 import pkgutil
@@ -9,3 +9,4 @@ for module in pkgutil.iter_modules(__path__):
     importlib.import_module(f"{__name__}.{module.name}")
 
 WORKLOADS: list[type[Workload]] = Workload.__subclasses__()
+SHOP_WORKLOADS = [workload for workload in WORKLOADS if not workload.is_nemesis_only]

@@ -6,11 +6,11 @@ import itertools
 from collections.abc import Iterator
 
 import psycopg
-from histories import ABORTED, COMMITTED
+from histories import ABORTED, COMMITTED, READ_COMMITTED, REPEATABLE_READ
 
 from shop.checks import check
 from shop.history import LIVE, History, Operation, Source
-from shop.workload import READ_COMMITTED, REPEATABLE_READ, Client, Role, Workload
+from shop.workload import Client, Role, Workload
 
 ACCOUNTS = 8
 OPENING_BALANCE = 100
@@ -60,7 +60,7 @@ class Accounts(Workload):
         sql.execute(f"INSERT INTO accounts SELECT range, {OPENING_BALANCE} FROM range({ACCOUNTS})")
 
     def roles(self):
-        return [Role(step, home) for step in (self.transfer, self.audit) for home in (1, 2, 3)]
+        return [Role(step, is_on_every_node=True) for step in (self.transfer, self.audit)]
 
     def transfer(self, client: Client) -> None:
         sql, random = client.session(), client.random
@@ -78,7 +78,7 @@ class Accounts(Workload):
             sql.execute(f"INSERT INTO ledger VALUES ({transfer.id}, {transfer.amount})")
             if random.random() < 0.1:
                 raise psycopg.Rollback
-        # Always the next node, so that one of the three clients never waits for a frozen node.
+        # Always the next node, so that one of the clients never waits for a frozen node.
         self.observe(client, client.session(client.node(1)), Source.STATEMENT)
 
     def audit(self, client: Client) -> None:

@@ -4,14 +4,15 @@ import collections
 import dataclasses
 import itertools
 
-from histories import ABORTED, COMMITTED, UNKNOWN
+from histories import COMMITTED, UNKNOWN
 
-from shop.checks import check
+from shop.checks import check, wrong_outcomes
 from shop.history import History
 from shop.workload import Client, Role, Workload
 
 # More than there are workers, so that they compete for the same jobs and still each find one.
 BACKLOG = 6
+INITIAL_JOBS = range(-BACKLOG, 0)
 
 
 @dataclasses.dataclass
@@ -22,14 +23,14 @@ class Claim:
 
 class Jobs(Workload):
     def __init__(self):
-        self.ids = itertools.count(BACKLOG)
+        self.ids = itertools.count()
 
     def set_up(self, sql):
         sql.execute("CREATE TABLE jobs (id INT PRIMARY KEY, claim INT) WITH (partitions = 2)")
-        sql.execute(f"INSERT INTO jobs SELECT range, NULL FROM range({BACKLOG})")
+        sql.execute(f"INSERT INTO jobs SELECT range, NULL FROM range({-BACKLOG}, 0)")
 
     def roles(self):
-        return [Role(self.work, home) for home in (1, 2, 3)]
+        return [Role(self.work, is_on_every_node=True)]
 
     def work(self, client: Client) -> None:
         sql, number = client.session(), next(self.ids)
@@ -62,6 +63,4 @@ def each_job_is_taken_once(history: History):
 
 @check()
 def the_queue_has_the_acknowledged_jobs_and_no_failed_ones(history: History):
-    final = history.final("jobs")
-    yield from (f"{one} is lost" for one in history.of("job", COMMITTED) if one.value not in final)
-    yield from (f"{one} has failed, but exists" for one in history.of("job", ABORTED) if one.value in final)
+    return wrong_outcomes(history.of("job"), history.final("jobs").keys() - INITIAL_JOBS)

@@ -7,7 +7,7 @@ import itertools
 import psycopg
 from histories import ABORTED, COMMITTED
 
-from shop.checks import check
+from shop.checks import check, wrong_outcomes
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
 
@@ -104,9 +104,7 @@ def renaming_a_column_is_atomic(history: History):
 
 @check()
 def concurrent_alters_take_effect_exactly_if_they_succeed(history: History):
-    columns = history.final("columns")
-    yield from (f"{one} is lost" for one in history.of("add column", COMMITTED) if one.value not in columns)
-    yield from (f"{one} has failed, but exists" for one in history.of("add column", ABORTED) if one.value in columns)
+    return wrong_outcomes(history.of("add column"), set(history.final("columns")) - {"id"})
 
 
 @check()

@@ -40,7 +40,7 @@ class Orders(Workload):
                     " quantity INT NOT NULL CHECK (quantity > 0)) WITH (partitions = 2)")
 
     def roles(self):
-        return [Role(self.change, home) for home in (1, 2, 3)]
+        return [Role(self.change, is_on_every_node=True)]
 
     def change(self, client: Client) -> None:
         sql, random = client.session(), client.random
