@@ -30,8 +30,10 @@ from shop.timed_runner import PAUSE_S_MAX, Pause, TimedPlan, TimedShop, longest_
 from shop.workloads import WORKLOADS
 
 PAUSE_TOO_LONG = 3
-# AbandonedImport needs a node that is lost for good. The other two start further nodes, which distorts the pauses.
-LEFT_OUT, COPIES = {"AbandonedImport"}, {"Backups", "Mirrors"}
+# AbandonedImport needs a node that is lost for good.
+CHOICES = {workload.__name__: workload for workload in WORKLOADS if workload.__name__ != "AbandonedImport"}
+# These start further nodes, whose load would distort the pauses.
+COPIES = ("Backups", "Mirrors")
 
 
 def parse_options() -> argparse.Namespace:
@@ -44,7 +46,8 @@ def parse_options() -> argparse.Namespace:
     add("--faults", nargs="+", choices=FAULTS, metavar="FAULT", help=f"in this order; of: {', '.join(FAULTS)}")
     add("--fault-seconds", type=float, default=10, help="the default outlasts a node's metadata lease")
     add("--period-seconds", type=float, default=1, help="between a client's steps; more seconds give less load")
-    add("--copies", action="store_true", help="also take backups, run mirrors, and check them")
+    add("--workloads", nargs="+", choices=CHOICES, default=[name for name in CHOICES if name not in COPIES],
+        metavar="NAME", help=f"of: {', '.join(CHOICES)}; by default all but {' and '.join(COPIES)}")
     add("--set", nargs="+", default=[], metavar="FLAG=VALUE", help="for dlog serve, such as write-caching=true")
     add("--keep", type=pathlib.Path, help="keep the logs and the history of all rounds here, not only of a failed one")
     add("--isolated", action="store_true", help=argparse.SUPPRESS)
@@ -83,7 +86,7 @@ def run_round(options: argparse.Namespace, seed: int, deadline: float, pauses: l
     names = options.faults or random.Random(seed).sample(list(FAULTS), len(FAULTS))
     plan = TimedPlan(tuple(FAULTS[name] for name in names), calm_steps=2, background_steps=1,
                      fault_s=options.fault_seconds, deadline=deadline)
-    workloads = [one for one in WORKLOADS if one.__name__ not in LEFT_OUT | (set() if options.copies else COPIES)]
+    workloads = [workload for name, workload in CHOICES.items() if name in options.workloads]
     settings = SETTINGS | {"cores": str(options.cores)} | dict(flag.split("=", 1) for flag in options.set)
     cluster = MachineCluster(directory, options.nodes, settings)
     shop = TimedShop(cluster, [workload() for workload in workloads], seed, period_s=options.period_seconds)

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -34,8 +35,9 @@ def test_no_fault_violates_a_check(tmp_path, nodes, cores):
 @pytest.mark.full
 def test_a_power_loss_is_found_to_lose_writes_that_were_not_synced(tmp_path):
     """This is the canary for the disks: a power loss that lost nothing would test nothing."""
-    ran = nemesis(tmp_path, "--set", "write-caching=true", "--faults", "power_loss_of_all", "--fault-seconds", 0)
-    assert ran.returncode == 1 and "a_produced_record_is_stored_once" in ran.stdout
+    ran = nemesis(tmp_path, "--set", "write-caching=true", "--faults", "power_loss_of_all", "--fault-seconds", 0,
+                  "--workloads", "Counters", "Records")
+    assert ran.returncode == 1 and re.search(r"produce Record.* is lost", ran.stdout)
 
 
 @pytest.mark.parametrize(("times", "gap"), [([], 10), ([1, 12, 19, 40], 7), ([18, 19], 8), ([11, 14], 6)])

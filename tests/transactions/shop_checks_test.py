@@ -67,7 +67,8 @@ def correct_nemesis_operations() -> list[Operation]:
     for level in LEVELS:
         operations += [
             lists(level, ("x", 1), ("y", 2)), lists(level, ("x", 3), outcome=ABORTED, begin=2),
-            lists(level, ("x", 4), ("y", 5), outcome=UNKNOWN, begin=3), lists(level, ("x", [1]), ("y", [2]), begin=10),
+            lists(level, ("x", 4), ("y", 5), outcome=UNKNOWN, begin=3),
+            replace(lists(level, ("x", [1]), ("y", [2]), begin=10), source=Source.FINAL),
         ]
     return operations
 
@@ -171,6 +172,7 @@ PLANTED = {
         write("produce", Record(PLAIN, 0, None, 8)), write("produce", Record(PLAIN, 0, 7, 4)),
         *(read("records", [*STORED, Record(PLAIN, 0, 3, number)], Source.FINAL) for number in (4, 99)),
     ],
+    "an_idempotent_producer_has_no_fatal_error": [write("producer failure", None, UNKNOWN)],
     "a_kafka_transaction_is_all_or_nothing": [
         write("Kafka transaction", 8), write("Kafka transaction", 5, ABORTED), read("torn Kafka transactions", [(5,)]),
         read("records", [*STORED, Record(ATOMIC, 0, 2, 7)], Source.FINAL),
@@ -191,7 +193,8 @@ PLANTED = {
         *(lists(level, ("x", []), ("y", [2]), begin=1.5) for level in LEVELS if level != READ_COMMITTED),
     ],
     "the_lists_have_all_or_none_of_a_transactions_appends": [
-        lists(SERIALIZABLE, ("x", found), ("y", [2]), begin=20) for found in ([], [1, 1], [1, 3], [1, 4])
+        replace(lists(SERIALIZABLE, ("x", found), ("y", [2]), begin=20), source=Source.FINAL)
+        for found in ([], [1, 1], [1, 3], [1, 4])
     ],
 }
 PROGRESS = "clients_make_progress_during_and_after_faults"

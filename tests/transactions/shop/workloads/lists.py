@@ -61,7 +61,8 @@ class Lists(Workload):
     def observe(self, client, sql, source):
         for level, node in itertools.product(LEVELS, client.shop.cluster.nodes):
             sql = client.session(node)
-            with client.transaction(sql, f"lists at {level}", steps := Transaction("", 0), REPEATABLE_READ):
+            with client.transaction(sql, f"lists at {level}", steps := Transaction("", 0), REPEATABLE_READ) as read:
+                read.source = source
                 query = " UNION ALL ".join(f"SELECT id, numbers FROM {table_of(level, key)}" for key in (0, 1))
                 lists = dict(sql.execute(query).fetchall())
                 for key in range(self.transactions[level] // TRANSACTIONS_PER_KEY + KEYS_IN_USE):
@@ -85,6 +86,6 @@ def no_transaction_shows_an_anomaly_that_its_level_forbids(history: History):
 @check()
 def the_lists_have_all_or_none_of_a_transactions_appends(history: History):
     for level in LEVELS:
-        final = history.of(f"lists at {level}", COMMITTED)[-1].value
+        final = history.final(f"lists at {level}")
         numbers = [number for _, _, numbers in final.steps for number in numbers]
         yield from wrong_outcomes(history.of(f"lists at {level}"), numbers, appended)

@@ -8,7 +8,7 @@ from waiting import eventually
 
 from shop import kafka
 from shop.checks import check, wrong_outcomes
-from shop.history import History, Operation, Source
+from shop.history import History, Operation
 from shop.runner import RECOVERY_S
 from shop.workload import Client, Role, Workload, command
 

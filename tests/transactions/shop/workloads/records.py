@@ -16,6 +16,7 @@ from shop.workload import Client, CommandError, Role, Workload, command
 
 PLAIN, ATOMIC = TOPICS = "plain", "atomic"
 PARTITIONS = range(5)  # so that each of five nodes leads one
+IDEMPOTENT = {"enable.idempotence": True}
 # confluent-kafka raises SystemError if an error event arrives during another call.
 ERRORS = (confluent_kafka.KafkaException, SystemError)
 
@@ -36,7 +37,7 @@ class Records(Workload):
         for topic in TOPICS:
             command("topic", "create", topic, "--partitions", len(PARTITIONS), "--bootstrap", cluster.bootstrap)
         self.numbers = itertools.count(1)
-        self.idempotent = kafka.producer(cluster, {"enable.idempotence": True})
+        self.idempotent = kafka.producer(cluster, IDEMPOTENT)
         self.transactional = None
         self.group = kafka.consumer(cluster, "records")
         self.group.subscribe(list(TOPICS))
@@ -47,6 +48,15 @@ class Records(Workload):
         return [*probes, Role(self.query, home=3, pause_s=2, is_background=True)]
 
     def produce(self, client: Client) -> None:
+        try:
+            self.produce_to_all_partitions(client)
+        except ERRORS as error:
+            # A producer ends for good if the broker has lost its records. The run goes on, to show which ones.
+            client.begin(Operation("producer failure", error=str(error.__cause__ or error)))
+            self.idempotent = kafka.producer(client.shop.cluster, IDEMPOTENT)
+            raise CommandError(error) from error
+
+    def produce_to_all_partitions(self, client: Client) -> None:
         for partition in PARTITIONS:
             operation = client.begin(Operation("produce", Record(PLAIN, partition, None, next(self.numbers))))
 
@@ -129,6 +139,11 @@ def a_produced_record_is_stored_once_at_its_acknowledged_offset(history: History
     # A producer may learn no offset for a batch that it has sent twice.
     placed = [one for one in history.of("produce", COMMITTED) if one.value.offset is not None]
     yield from (f"{one} is not at its offset" for one in placed if one.value not in stored)
+
+
+@check()
+def an_idempotent_producer_has_no_fatal_error(history: History):
+    return map(str, history.of("producer failure"))
 
 
 @check()
