@@ -15,7 +15,7 @@ from shop.kafka import TIMEOUT_S, Record
 from shop.workload import Client, CommandError, Role, Workload, command
 
 PLAIN, ATOMIC = TOPICS = "plain", "atomic"
-PARTITIONS = range(5)  # so that each of five nodes leads one
+PARTITIONS = range(10)  # Leaders are balanced across all topics, so five would leave some of five nodes without one.
 IDEMPOTENT = {"enable.idempotence": True}
 # confluent-kafka raises SystemError if an error event arrives during another call.
 ERRORS = (confluent_kafka.KafkaException, SystemError)
