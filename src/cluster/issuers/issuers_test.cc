@@ -121,6 +121,8 @@ TEST_CASE("a timestamp follows earlier commits, and a client's timestamp moves n
 TEST_CASE("a full disk has its own error, and leases can still be renewed") {
     Deployment one({1});
     const std::int64_t token = one.acquire("a", "ann")->token;
+    // Otherwise the first checkpoint could meet the full disk, and free the reserve for the lease.
+    one.nodes.world.run_for(milliseconds(100));
     sim::HostDisk& disk = one.nodes.host(1).disk();
     disk.set_capacity(disk.image.used_bytes());
     const LeaseRequest large{Operation::kAcquire, "b", "bob", std::string(4096, 'x'), seconds(1)};

@@ -135,8 +135,9 @@ Task<bool> drop_topic(Wire& wire) {
     protocol::DeleteTopicsRequest request;
     request.topic_names = {"t"};
     request.timeout_ms = 20'000;
-    co_return (co_await call(wire, 5, request)).message.responses.at(0).error_code ==
-        ErrorCode::kNone;
+    const ErrorCode error = (co_await call(wire, 5, request)).message.responses.at(0).error_code;
+    // An earlier attempt with an unknown outcome may have deleted it.
+    co_return error == ErrorCode::kNone || error == ErrorCode::kUnknownTopicOrPartition;
 }
 
 /// Returns the seeds of one case. `DLOG_SEED` and `DLOG_ROUNDS` select others.
