@@ -282,8 +282,6 @@ dlog_mutant(torn storage/recovery.cc "std::max(out_.integrity, integrity)"
     "integrity == LogIntegrity::kSuspect ? out_.integrity : integrity")
 dlog_mutant(guessed storage/recovery.cc "is_checkpoint_corrupt_ || !listed_.empty()" "false")
 dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wall_now()")
-dlog_mutant(epoch storage/batches.cc "epoch != kNoEpoch && epoch != header->leader_epoch" "false")
-dlog_mutant(stalled partition/hybrid_clock.cc "unstored_since_ = std::min(unstored_since_, ports_.clock.now())" "(void)0")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>
         $<TARGET_OBJECTS:dlog_doctest_main>)

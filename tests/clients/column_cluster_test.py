@@ -60,6 +60,7 @@ def check_sum(node: Node, end: int) -> None:
         assert connection.execute("SELECT count(n), sum(n) FROM events").fetchone() == (end, end * (end - 1) // 2)
 
 
+@pytest.mark.full
 def test_the_leader_makes_files_the_others_copy_them_and_a_new_leader_goes_on(tmp_path):
     with NodeCluster(tmp_path, 3, SETTINGS) as cluster:
         nodes = list(cluster.nodes.values())

@@ -204,6 +204,7 @@ def test_no_command_is_missing_here():
     assert timed == tried | ENDLESS
 
 
+@pytest.mark.full
 def test_a_node_that_never_answers_is_not_waited_for(run_all):
     with socket.create_server(("127.0.0.1", 0), backlog=1000) as one, socket.create_server(("127.0.0.1", 0)) as other:
         ended = run_all(",".join(f"127.0.0.1:{server.getsockname()[1]}" for server in (one, other)))

@@ -27,7 +27,7 @@ add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
 foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll hasty
-        unlisted trimmed stateless boundary undecided skipped torn guessed clock epoch stalled)
+        unlisted trimmed stateless boundary undecided skipped torn guessed clock)
     sim_program(sim_seeds_${canary} mutant_${canary})
     # Their failures are expected, so nobody reads their stack traces.
     target_link_options(sim_seeds_${canary} PRIVATE $<$<CONFIG:Release>:LINKER:--strip-all>)

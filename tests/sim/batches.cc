@@ -63,6 +63,7 @@ std::int64_t note_batches(History& history, LogId log, ByteView bytes, std::int6
     record::BatchSplitter splitter(bytes);
     record::ReaderScratch scratch;
     std::int64_t next = from;
+    LeaderEpoch epoch = kNoEpoch;
     while (true) {
         const auto item = splitter.next();
         if (!item) {
@@ -77,6 +78,9 @@ std::int64_t note_batches(History& history, LogId log, ByteView bytes, std::int6
         if (next > from && header.base_offset.value < next) {
             history.fail("a batch of offset " + std::to_string(header.base_offset.value) +
                          " was served behind offset " + std::to_string(next - 1));
+        }
+        if (std::exchange(epoch, header.leader_epoch) > header.leader_epoch) {
+            history.fail("the leader epoch goes back at offset " + std::to_string(next));
         }
         std::int64_t before = header.base_offset.value - 1;
         if (!record::verify_crc((*item)->bytes)) {

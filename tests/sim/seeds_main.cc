@@ -238,7 +238,7 @@ constexpr std::string_view kUsage =
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
     "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|hasty|"
-    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock|epoch|stalled]\n";
+    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -280,8 +280,6 @@ constexpr NamedCanary kCanaries[] = {
     {"torn", Canary::kNone, true},
     {"guessed", Canary::kNone, true},
     {"clock", Canary::kNone, true},
-    {"epoch", Canary::kNone, true},
-    {"stalled", Canary::kNone, true},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {

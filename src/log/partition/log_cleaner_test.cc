@@ -108,7 +108,8 @@ class CleanerHarness {
     Records read;
     std::map<std::string, std::string> values;
     std::vector<Error> errors;
-    Offset stopped_at;  ///< Where the last read with an error began.
+    LeaderEpoch highest_epoch = kNoEpoch;  ///< of all batches that were read
+    Offset stopped_at;                     ///< Where the last read with an error began.
     int reads_in_vain = 0;
 
   private:
@@ -170,6 +171,7 @@ class CleanerHarness {
             const auto item = splitter.next();
             if (!item || !item->has_value()) break;
             REQUIRE(record::verify_crc((*item)->bytes).has_value());
+            highest_epoch = std::max(highest_epoch, (*item)->header.leader_epoch);
             auto reader = record::BatchReader::open((*item)->bytes, scratch);
             record::Record record;
             while (*reader->next(record)) {
@@ -440,6 +442,26 @@ TEST_CASE("a tombstone outlasts a compaction during which one of two clocks was 
     }
     (void)harness.read_all();
     CHECK(harness.values.contains("deleted"));
+}
+
+TEST_CASE("a corrupt leader epoch is not served, neither by a later read nor after a compaction") {
+    CleanerHarness harness(9);
+    harness.open(uncompacted());
+    harness.append("kept", "value");
+    harness.fill(5);
+    harness.world.run_for(seconds(30));
+    harness.restart(true);
+    const std::string path = harness.disk().image.files_under("data/topics").front();
+    const std::string segment = port::parent_path(path) + "/00000000000000000000.log";
+    REQUIRE(harness.disk().flip_bit(segment, record::kLeaderEpochAt, 3));
+    harness.open(uncompacted());
+    for (int round = 0; round < 2; ++round) (void)harness.read_all();
+    harness.restart(false);
+    harness.open();
+    harness.wait_for_rounds(1);
+    (void)harness.read_all();
+    CHECK(harness.values.contains("kept"));
+    CHECK(harness.highest_epoch == LeaderEpoch(1));
 }
 
 TEST_CASE("a throttled compaction moves no more than it may, and a stop does not wait for it") {
