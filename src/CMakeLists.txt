@@ -7,7 +7,8 @@ include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
-        cluster/snapshots/push.cc log/storage/batches.cc
+        cluster/metadata/catalog/changes.cc cluster/node/health.cc cluster/replicas/replica.cc
+        cluster/snapshots/push.cc query/lockmanager/transaction.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/storage/recovery.cc
         log/partition/hybrid_clock.cc log/partition/tiered_log.cc
         copies/tiermanager/store_job.cc federation/bft/machine.cc federation/bft/tally.cc
@@ -282,6 +283,10 @@ dlog_mutant(torn storage/recovery.cc "std::max(out_.integrity, integrity)"
     "integrity == LogIntegrity::kSuspect ? out_.integrity : integrity")
 dlog_mutant(guessed storage/recovery.cc "is_checkpoint_corrupt_ || !listed_.empty()" "false")
 dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wall_now()")
+dlog_mutant(cached replicas/replica.cc "is_suspect ? LogIntegrity::kSuspect : " "")
+dlog_mutant(stale node/health.cc "end == kNever || core" "true || end == kNever || core")
+dlog_mutant(unlocked lockmanager/transaction.cc "send_confirm(node, &request))" "send_confirm(node, &request) || true)")
+dlog_mutant(roles metadata/catalog/changes.cc "access_records(state, pending.access)" "access_records(state, {})")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>
         $<TARGET_OBJECTS:dlog_doctest_main>)

@@ -203,24 +203,18 @@ port::Task<Result<std::vector<User>>> describe_users(Cluster& cluster, Instant d
 port::Task<Result<void>> set_password(Cluster& cluster, std::string user, std::string password,
                                       Instant deadline) {
     protocol::AlterUserScramCredentialsRequest request;
-    const std::string prepared = sasl::saslprep(password);
     // Owns the bytes that the request refers to.
     std::vector<digest::Bytes> kept;
     kept.reserve(2 * std::size(kMechanisms));
     for (const ScramMechanism mechanism : kMechanisms) {
         digest::Bytes& salt = kept.emplace_back(sasl::kSaltBytes);
         fill_random(salt, cluster.ports().entropy);
-        const auto salted_form = [&](const std::string& form) {
-            return digest::pbkdf2(sasl::hash_of(mechanism), as_bytes(form), salt,
-                                  sasl::kScramIterationsMin);
-        };
         digest::Bytes& salted = kept.emplace_back();
-        const bool is_dual = mechanism == ScramMechanism::kSha256 && prepared != password;
         // Hashing takes milliseconds, and the console calls this on a node's event loop.
         co_await cluster.ports().spawn.offload([&] {
-            salted = salted_form(password);
-            if (is_dual) std::ranges::copy(salted_form(prepared), std::back_inserter(salted));
+            salted = sasl::salt_password(mechanism, password, salt, sasl::kScramIterationsMin);
         });
+        const bool is_dual = sasl::is_dual(mechanism, salted);
         request.upsertions.push_back({.name = user,
                                       .mechanism = is_dual ? sasl::kDualSha256 : number(mechanism),
                                       .iterations = sasl::kScramIterationsMin,

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "control/controller.h"
 #include "control/messages/catalog_calls.h"
+#include "metadata/catalog/access_changes.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"
@@ -82,8 +83,13 @@ Task<CatalogReply> run_catalog_call(Controller* controller, CreateHiddenCall cal
 }
 
 Task<CatalogReply> run_catalog_call(Controller* controller, PrepareCall call) {
+    auto access = metadata::decode_access(call.access);
+    if (!access) {
+        co_return catalog_reply({ErrorCode::kInvalidRequest, "An access change is corrupt."});
+    }
     metadata::Prepare request{.id = call.change_id,
                               .topics = {},
+                              .access = *std::move(access),
                               .author = author_in(call),
                               .committer = {.process = process_in(call),
                                             .transactional_id = call.transactional_id,
@@ -255,6 +261,7 @@ Task<metadata::PrepareReply> prepare_change(node::Core* home, metadata::Prepare 
     call.transactional_id = std::move(request.committer.transactional_id);
     call.producer_id = request.committer.producer_id;
     call.producer_epoch = request.committer.producer_epoch;
+    call.access = metadata::encode_access(request.access);
     for (metadata::TopicChange& change : request.topics) {
         auto& called = call.topics.emplace_back();
         called.topic_id = change.id;

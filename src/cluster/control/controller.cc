@@ -15,6 +15,7 @@
 #include "control/metadata_install.h"
 #include "control/unclean_recovery.h"
 #include "metadata/acls.h"
+#include "metadata/catalog/access_changes.h"
 #include "metadata/catalog/former_names.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/records.h"
@@ -106,10 +107,7 @@ bool is_exempt_change(const metadata::CreateAcls& request) {
 }
 
 bool is_exempt_change(const metadata::AlterConfigs& request) {
-    const std::string principal = request.author.principal();
-    const bool is_operator = request.author.is_super ||
-                             (!principal.empty() && access::tenant_of_principal(principal).empty());
-    return is_operator &&
+    return request.author.is_operator() &&
            std::ranges::all_of(request.resources, [](const metadata::AlteredResource& resource) {
                return resource.type == metadata::ConfigResource::kRole;
            });
@@ -117,6 +115,18 @@ bool is_exempt_change(const metadata::AlterConfigs& request) {
 
 bool is_exempt_change(const auto& /*request*/) {
     return false;
+}
+
+/// Finishing a change must not fail, so its access records must fit into a batch with room to
+/// spare.
+Rejection check_access_size(const metadata::Prepare& request, std::int64_t snapshot_max) {
+    constexpr std::int64_t kFramingBytes = 16;
+    std::int64_t bytes = 0;
+    for (const std::string& one : metadata::encode_access(request.access))
+        bytes += kFramingBytes + std::ssize(one);
+    if (bytes <= snapshot_max / 8) return {};
+    return {ErrorCode::kRecordListTooLarge,
+            "The transaction changes too many roles and privileges: split it into several."};
 }
 
 /// Encodes a change as one record batch. The buffer is empty if there are no records.
@@ -158,6 +168,7 @@ std::size_t change_count(const Part& part) {
     if constexpr (requires { part.configs; }) add(part.configs);
     if constexpr (requires { part.resources; }) add(part.resources);
     if constexpr (requires { part.changes; }) add(part.changes);
+    if constexpr (requires { part.access; }) count += part.access.size();
     if constexpr (requires { part.creations; }) add(part.creations);
     // Each filter is matched against all ACLs.
     if constexpr (requires { part.filters; }) count += 16 * part.filters.size();
@@ -242,13 +253,16 @@ port::Task<void> Controller::close() {
     log_.reset();
 }
 
+bool Controller::may_publish(Offset end) const {
+    return end >= publishes_from_ && replayer_.is_whole();
+}
+
 port::Task<void> Controller::follow(Controller* self) {
     const port::Gate::Hold hold = self->following_.enter();
     const partition::PartitionPtr log = self->log_;
     port::Clock& clock = self->core_.ports.clock;
     while (!self->is_closing_ && !log->is_closed()) {
-        const bool is_first_view_due =
-            self->view_ == nullptr && self->folded_ >= self->publishes_from_;
+        const bool is_first_view_due = self->view_ == nullptr && self->may_publish(self->folded_);
         // The high watermark can decrease if this replica loses records that other replicas still
         // have.
         if (self->folded_ >= log->high_watermark() && !is_first_view_due) {
@@ -275,8 +289,7 @@ port::Task<std::expected<void, std::string>> Controller::catch_up() {
         [this](const record::BatchHeader&, const record::Record& one) { return fold(one); });
     before_fold_.reset();
     // Publish the replayed records even if the rest of the log could not be read.
-    const bool may_publish = next >= publishes_from_ && replayer_.is_whole();
-    if (may_publish && (view_ == nullptr || unpublished_records_ > 0)) co_await publish(next);
+    if (may_publish(next) && (view_ == nullptr || unpublished_records_ > 0)) co_await publish(next);
     folded_ = next;
     has_folded_.notify_all();
     // Records deleted during the read are not an error: a later snapshot contains their changes.
@@ -659,13 +672,20 @@ port::Task<Rejection> Controller::change(metadata::CreateHidden request) {
 port::Task<metadata::PrepareReply> Controller::change(metadata::Prepare request) {
     const metadata::BrokerRules rules = broker_rules();
     co_return told(co_await decide_and_commit(
-        [&](const auto& known, const auto&) { return metadata::decide(known, request, rules); },
+        [&](const auto& known, const auto&) -> metadata::Decision<metadata::PrepareReply> {
+            Rejection size = check_access_size(request, snapshot_bytes_max(core_.config));
+            if (size.code != ErrorCode::kNone) return {{}, std::unexpected(std::move(size))};
+            return metadata::decide(known, request, rules);
+        },
         is_large_change(request), &request.now));
 }
 
 port::Task<metadata::FinishReply> Controller::change(metadata::Finish request) {
+    const auto pending = state().pending_changes().find(request.id);
+    const bool is_large =
+        pending != state().pending_changes().end() && is_large_change(*pending->second);
     co_return told(co_await decide_and_commit(
-        [&](const auto& known, const auto&) { return metadata::decide(known, request); }, false,
+        [&](const auto& known, const auto&) { return metadata::decide(known, request); }, is_large,
         &request.now));
 }
 

@@ -112,6 +112,7 @@ class Controller {
     [[nodiscard]] bool is_snapshot_due() const;
     static port::Task<void> take_snapshot(Controller* self);
     [[nodiscard]] port::Task<void> publish(Offset end);
+    [[nodiscard]] bool may_publish(Offset end) const;
 
     /// Returns true if every record in the log is committed and applied to the state.
     [[nodiscard]] bool knows_all() const;

@@ -197,6 +197,22 @@ Task<void> ReplicaReconciler::renew(TopicId topic, std::int32_t partition, std::
     if (!is_stopping_) co_await open_now(group, described);
 }
 
+Task<void> ReplicaReconciler::replace(ReplicaPtr replica) {
+    if (is_stopping_) co_return;
+    const port::Gate::Hold hold = work_.enter();
+    const GroupId group = replicas::group_id_of(replica->partition()->key());
+    const Turn turn = co_await turn_of(group);
+    const node::MetadataPtr view = core_.view;
+    const node::TopicView* const described = view == nullptr ? nullptr : view->find(group.topic);
+    const bool is_held = described != nullptr && described->is_held(group.partition.value);
+    if (replicas().find(group) != replica || !is_held || is_stopping_) co_return;
+    core_.ports.log.error("a replica's log is damaged, and will be copied from the leader",
+                          {{"topic", described->topic->name}, {"partition", group.partition}});
+    co_await replicas().distrust(group);
+    renewed_.insert(group);
+    if (!is_stopping_) co_await open_now(group, described);
+}
+
 // The functions below remove replicas. Files are not deleted at once: a later metadata snapshot may
 // assign the partition back, and its local votes and records then still count.
 

@@ -1,5 +1,6 @@
 #include "control/replica_repair.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <tuple>
@@ -7,7 +8,9 @@
 
 #include "base/log.h"
 #include "control/replica_fetch.h"
+#include "control/replica_reconciler.h"
 #include "node/core.h"
+#include "partition/commit_times.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "record/batch.h"
@@ -45,10 +48,24 @@ bool piece_fits(const storage::Corruption& piece, ByteView bytes,
     return piece.next_offset < range.next_offset && piece.end_position < range.end_position;
 }
 
+/// True if `node` can read a batch with this offset, which may extend beyond a corrupt range.
+Task<bool> has_offset(node::Core* core, PartitionPtr partition, NodeId node, Offset offset) {
+    const Offset end = partition->high_watermark();
+    const RecordRange range{
+        .first = offset, .next = end, .last_epoch = partition->epoch_of(end - 1), .max_bytes = 1};
+    co_return (co_await fetch_from_replica(*core, node, partition->key(), range)).has_value();
+}
+
+bool is_compacted_at(const partition::Partition& partition, const storage::Corruption& range) {
+    return partition.config().compacts ||
+           range.first_offset < partition.commit_times().compacted_end();
+}
+
 /// Copies the range from `node` in pieces, since it can be a whole segment.
 Task<RepairOutcome> repair_from(node::Core* core, PartitionPtr partition, NodeId node,
                                 storage::Corruption corruption) {
     const LeaderEpoch last_epoch = partition->epoch_of(corruption.next_offset - 1);
+    const bool is_compacted = is_compacted_at(*partition, corruption);
     storage::Corruption piece = corruption;
     while (!core->stopping.is_raised()) {
         const RecordRange rest{.first = piece.first_offset,
@@ -56,9 +73,14 @@ Task<RepairOutcome> repair_from(node::Core* core, PartitionPtr partition, NodeId
                                .last_epoch = last_epoch,
                                .max_bytes = kRecordsCallBytes};
         auto bytes = co_await fetch_from_replica(*core, node, partition->key(), rest);
+        if (!bytes && is_compacted && co_await has_offset(core, partition, node, rest.first))
+            co_return RepairOutcome::kIncompatible;
         if (!bytes) break;
         piece.next_offset = record::first_uniform_span(bytes->view()).next_offset;
         piece.end_position = piece.position + bytes->size();
+        // A piece must not be written unless all are known to fit, because it would be served.
+        if (is_compacted && piece.next_offset != corruption.next_offset)
+            co_return RepairOutcome::kIncompatible;
         if (!co_await partition->repair(piece, *bytes)) {
             if (piece_fits(piece, bytes->view(), corruption)) break;
             co_return RepairOutcome::kIncompatible;
@@ -68,6 +90,10 @@ Task<RepairOutcome> repair_from(node::Core* core, PartitionPtr partition, NodeId
         piece.position = piece.end_position;
     }
     co_return RepairOutcome::kFailed;
+}
+
+std::size_t other_voters(const replicas::Replica& replica) {
+    return replica.group().history().configuration().nodes().size() - 1;
 }
 
 /// Repairs the range from the first voter that has the records.
@@ -81,6 +107,7 @@ Task<bool> repair(node::Core* core, ReplicaPtr replica, storage::Corruption corr
         const RepairOutcome outcome = co_await repair_from(core, partition, node, corruption);
         if (outcome == RepairOutcome::kIncompatible) {
             incompatible->insert(node);
+            if (is_compacted_at(*partition, corruption) && other_voters(*replica) > 1) continue;
             core->ports.log.error(
                 "cannot repair corrupt records: the other replica's file layout differs; if no "
                 "replica can repair them, move the partition off this node, or start the node with "
@@ -103,26 +130,42 @@ Task<bool> repair(node::Core* core, ReplicaPtr replica, storage::Corruption corr
     co_return false;
 }
 
-/// Returns false if some corruption remains.
-Task<bool> repair_all(node::Core* core, IncompatibleNodes* incompatible) {
+/// Gives up a compacted log if all other voters have the corrupt records in another form. There
+/// must be two of them, because one could have corruption elsewhere that only this log can replace.
+Task<void> replace_compacted(node::Core* core, ReplicaReconciler* reconciler, ReplicaPtr replica,
+                             std::set<NodeId> incompatible) {
+    const std::optional<NodeId> leader = replica->group().leader();
+    if (leader == core->config.node_id && !incompatible.empty()) (void)replica->hand_over();
+    const bool is_redundant = incompatible.size() >= std::max(other_voters(*replica), 2UZ);
+    if (is_redundant && leader && incompatible.contains(*leader))
+        co_await reconciler->replace(std::move(replica));
+}
+
+/// Returns the pause before the next attempt, if some corruption remains.
+Task<std::optional<Duration>> repair_all(node::Core* core, ReplicaReconciler* reconciler,
+                                         IncompatibleNodes* incompatible) {
     IncompatibleNodes earlier = std::exchange(*incompatible, {});
-    bool is_done = true;
+    std::optional<Duration> pause;
     for (const ReplicaPtr& replica : core->shared.cluster->at(core->id()).replicas().all()) {
         for (const storage::Corruption& corruption : replica->partition()->damages()) {
-            if (core->stopping.is_raised()) co_return false;
+            if (core->stopping.is_raised() || replica->partition()->is_closed()) break;
             const std::tuple range(replicas::group_id_of(replica->partition()->key()),
                                    corruption.first_offset, corruption.next_offset);
             if (co_await repair(core, replica, corruption, &earlier[range])) continue;
-            incompatible->insert(earlier.extract(range));
-            is_done = false;
+            const auto tried = incompatible->insert(earlier.extract(range)).position;
+            pause = pause.value_or(kRepairRetryPause);
+            if (!is_compacted_at(*replica->partition(), corruption)) continue;
+            // No other replica can serve the range meanwhile.
+            pause = kRepairInterval;
+            co_await replace_compacted(core, reconciler, replica, tried->second);
         }
     }
-    co_return is_done;
+    co_return pause;
 }
 
 }  // namespace
 
-Task<void> repair_replicas(node::Core* core) {
+Task<void> repair_replicas(node::Core* core, ReplicaReconciler* reconciler) {
     const port::Gate::Hold hold = core->work.enter();
     port::Clock& clock = core->ports.clock;
     IncompatibleNodes incompatible;
@@ -132,8 +175,8 @@ Task<void> repair_replicas(node::Core* core) {
         const std::uint64_t found = core->shard.corrupt_ranges();
         if (found == seen && clock.now() < next_try) continue;
         seen = found;
-        next_try =
-            co_await repair_all(core, &incompatible) ? kNever : clock.now() + kRepairRetryPause;
+        const std::optional<Duration> pause = co_await repair_all(core, reconciler, &incompatible);
+        next_try = pause ? clock.now() + *pause : kNever;
     }
 }
 

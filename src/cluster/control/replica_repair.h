@@ -9,8 +9,10 @@ struct Core;
 
 namespace dlog::control {
 
+class ReplicaReconciler;
+
 /// Runs on one core until the node stops, and repairs the corruption that the core's reads have
-/// detected.
-[[nodiscard]] port::Task<void> repair_replicas(node::Core* core);
+/// detected. A compacted log that cannot be repaired is replaced.
+[[nodiscard]] port::Task<void> repair_replicas(node::Core* core, ReplicaReconciler* reconciler);
 
 }  // namespace dlog::control

@@ -74,7 +74,7 @@ Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant
     const auto admitted =
         log->append(record::build_end_marker(marker, now), now, nullptr, marker.commit_time);
     if (!admitted) co_return node::error_code_of(admitted.error());
-    const auto committed = co_await log->committed(*admitted, deadline);
+    const auto committed = co_await log->marker_synced(*admitted, deadline);
     co_return committed ? ErrorCode::kNone : node::error_code_of(committed.error());
 }
 

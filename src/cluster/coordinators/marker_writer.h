@@ -25,8 +25,8 @@ struct PlacedMarker {
     std::int16_t version = 0;
 };
 
-/// Writes all markers concurrently, each on its partition's core, and waits until they commit or
-/// the deadline passes. Returns one error code per marker, in order. A duplicate marker of a
+/// Writes all markers concurrently, each on its partition's core, and waits until they are durable
+/// or the deadline passes. Returns one error code per marker, in order. A duplicate marker of a
 /// completed transaction returns kNone.
 [[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> write_markers(
     node::Core* home, std::vector<PlacedMarker> markers, Instant deadline);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "access/caller_text.h"
+#include "access/tenant.h"
 #include "metadata/state.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -61,6 +62,11 @@ schema::Authors written_by(const Author& writer, schema::Authors named) {
 }
 
 }  // namespace
+
+bool Author::is_operator() const {
+    const std::string name = principal();
+    return is_super || (!name.empty() && access::tenant_of_principal(name).empty());
+}
 
 std::string Author::principal() const {
     const auto caller = access::parse_caller(user);

@@ -27,6 +27,8 @@ struct Author {
 
     /// For example "User:ann". Empty if `user` names no principal.
     [[nodiscard]] std::string principal() const;
+    /// True for a user who belongs to no tenant.
+    [[nodiscard]] bool is_operator() const;
 };
 
 /// Sets `sql.authors` in `next`: who wrote each stored SQL definition, such as a column default.

@@ -7,6 +7,7 @@
 #include "access/rules.h"
 #include "access/tenant.h"
 #include "base/text.h"
+#include "metadata/catalog/access_changes.h"
 #include "metadata/controller.h"
 #include "metadata/state.h"
 
@@ -75,13 +76,21 @@ Decision<Rejection> grant_or_revoke(const access::NameSet& members, const AlterR
 }  // namespace
 
 Decision<Rejection> decide(const State& state, const AlterRole& request) {
+    if (request.change == RoleChange::kCreate && is_role_reserved(state, request.role)) {
+        return rejection(ErrorCode::kDuplicateResource,
+                         "A transaction is creating or dropping the role '" + request.role + "'.");
+    }
+    return decide(state.rules(), request);
+}
+
+Decision<Rejection> decide(const access::Rules& rules, const AlterRole& request) {
     if (request.change < RoleChange::kCreate || request.change > RoleChange::kRevoke) {
         return rejection(ErrorCode::kInvalidRequest, "Unknown role operation.");
     }
     if (std::string fault = fault_of_role(request.role); !fault.empty()) {
         return rejection(ErrorCode::kInvalidRequest, std::move(fault));
     }
-    const access::NameSet* const members = state.rules().roles().find(request.role);
+    const access::NameSet* const members = rules.roles().find(request.role);
     if (request.change != RoleChange::kCreate && members == nullptr) {
         return rejection(ErrorCode::kResourceNotFound, "There is no role '" + request.role + "'.");
     }

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "access/rules.h"
 #include "metadata/controller.h"
 
 namespace dlog::metadata {
@@ -34,5 +35,7 @@ struct AlterRole {
     std::string member = {};
 };
 [[nodiscard]] Decision<Rejection> decide(const State& state, const AlterRole& request);
+/// Disregards pending changes of the catalog.
+[[nodiscard]] Decision<Rejection> decide(const access::Rules& rules, const AlterRole& request);
 
 }  // namespace dlog::metadata

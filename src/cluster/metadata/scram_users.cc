@@ -82,23 +82,6 @@ ScramCredentialRecord credential_removal(const ScramDeletion& deletion) {
     return {.user = deletion.user, .mechanism = deletion.mechanism, .is_removed = true};
 }
 
-/// Revokes the tokens that a deleted user owns or has requested: it knows their passwords.
-void revoke_tokens_of_deleted_users(const State& state, std::vector<Record>& records) {
-    ScramUsers left = state.scram_users();
-    for (const Record& one : records)
-        left = with_record(left, std::get<ScramCredentialRecord>(one));
-    const auto is_deleted = [&](std::string_view principal) {
-        const std::string_view name = principal.substr(principal.find(':') + 1);
-        return state.scram_users().find(name) != nullptr && left.find(name) == nullptr;
-    };
-    state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
-        if (is_deleted(token.owner) || is_deleted(token.requester))
-            records.emplace_back(
-                DelegationTokenRecord{.token_id = std::string(id), .is_removed = true});
-        return true;
-    });
-}
-
 ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
     const ScramMechanism mechanism = *mechanism_of(upsertion.mechanism);
     return credential_record(
@@ -187,8 +170,29 @@ Decision<AlterUserScramCredentialsReply> decide(const State& state,
             outcome = {ErrorCode::kClusterAuthorizationFailed, "Your user was deleted."};
         decision.records.clear();
     }
-    if (!request.deletions.empty()) revoke_tokens_of_deleted_users(state, decision.records);
+    revoke_tokens_of_deleted_users(state, decision.records);
     return decision;
+}
+
+void revoke_tokens_of_deleted_users(const State& state, std::vector<Record>& records) {
+    ScramUsers left = state.scram_users();
+    std::set<std::string, std::less<>> deleted;
+    for (const Record& one : records) {
+        const auto* const credential = std::get_if<ScramCredentialRecord>(&one);
+        if (credential == nullptr) continue;
+        left = with_record(std::move(left), *credential);
+        if (left.find(credential->user) == nullptr) deleted.insert(credential->user);
+    }
+    if (deleted.empty()) return;
+    const auto is_deleted = [&](std::string_view principal) {
+        return deleted.contains(principal.substr(principal.find(':') + 1));
+    };
+    state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
+        if (is_deleted(token.owner) || is_deleted(token.requester))
+            records.emplace_back(
+                DelegationTokenRecord{.token_id = std::string(id), .is_removed = true});
+        return true;
+    });
 }
 
 ScramCredentialRecord credential_record(std::string user, ScramMechanism mechanism,
@@ -206,8 +210,20 @@ std::int64_t user_id_of(const State& state, std::string_view user) {
     return credentials == nullptr ? 0 : credentials->user_id;
 }
 
+std::int64_t password_id_of(const State& state, std::string_view user) {
+    const ScramCredentials* const credentials = state.scram_users().find(user);
+    if (credentials == nullptr) return 0;
+    digest::Bytes sum;
+    for (const auto& [mechanism, credential] : *credentials)
+        sum = digest::hmac(digest::Hash::kSha256, credential.stored_key, sum);
+    return load_big_endian<std::int64_t>(sum.data()) | 1;
+}
+
 bool is_deleted(const State& state, const access::Caller& caller) {
     if (caller.is_owner) return false;
+    if (caller.password_id != 0 &&
+        caller.password_id != password_id_of(state, caller.principal.name))
+        return true;
     const std::string_view tenant = access::tenant_of(caller);
     return (!tenant.empty() && !state.tenants().contains(tenant)) ||
            (caller.user_id != 0 && caller.user_id != user_id_of(state, caller.principal.name));

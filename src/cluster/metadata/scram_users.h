@@ -28,7 +28,10 @@ using ScramUsers = access::PrefixMap<ScramCredentials>;
 
 /// Returns 0 if there is no such user.
 [[nodiscard]] std::int64_t user_id_of(const State& state, std::string_view user);
-/// True if the caller's user or tenant was deleted after it authenticated. Its sessions must end.
+/// Like `user_id_of`, but differs after a change of the password.
+[[nodiscard]] std::int64_t password_id_of(const State& state, std::string_view user);
+/// True if the caller's user or tenant was deleted after it authenticated, or its `password_id` is
+/// outdated. Its sessions must end.
 [[nodiscard]] bool is_deleted(const State& state, const access::Caller& caller);
 /// True for a user with a password who has not authenticated with a token. A token expires, so it
 /// must not be exchanged for a password.
@@ -63,6 +66,10 @@ using AlterUserScramCredentialsReply = std::vector<std::pair<std::string, Reject
 
 [[nodiscard]] Decision<AlterUserScramCredentialsReply> decide(
     const State& state, const AlterUserScramCredentials& request);
+
+/// Appends the revocation of the tokens that a user whom the records delete owns or has requested:
+/// it knows their passwords.
+void revoke_tokens_of_deleted_users(const State& state, std::vector<Record>& records);
 
 [[nodiscard]] ScramCredentialRecord credential_record(std::string user,
                                                       sasl::ScramMechanism mechanism,

@@ -215,8 +215,10 @@ struct Growth {
     void operator()(const CatalogEntryRecord& record) { bytes += stored_bytes(record); }
     /// A change is charged when it is prepared, because finishing it must not fail.
     void operator()(const PrepareRecord& record) {
-        is_unprivileged = true;
-        for (const auto& [id, next] : pending_change_of(record).topics) {
+        is_unprivileged |= !record.topics.empty();
+        const PendingChange change = pending_change_of(record);
+        for (const AccessRecord& one : change.access) std::visit(*this, one);
+        for (const auto& [id, next] : change.topics) {
             const TopicPtr topic = state.topic(id);
             if (topic == nullptr) continue;
             bytes += stored_size(next.definition, next.configs) -
@@ -283,7 +285,9 @@ std::int64_t snapshot_bytes(const State& state) {
 
 std::expected<void, std::string> check_growth(const State& state, std::span<const Record> change,
                                               std::int64_t snapshot_bytes_max) {
-    if (change.empty() || std::holds_alternative<SnapshotRecord>(change.front())) return {};
+    if (change.empty() || std::holds_alternative<SnapshotRecord>(change.front()) ||
+        std::holds_alternative<FinishRecord>(change.front()))
+        return {};
     Growth growth{state};
     for (const Record& record : change) std::visit(growth, record);
     if (growth.bytes <= 0) return {};

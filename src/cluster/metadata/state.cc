@@ -300,6 +300,7 @@ void State::fold(const TenantRecord& record) {
     for (const auto& setting : record.settings) settings[setting.name] = setting.value;
     if (record.is_removed) {
         tenants_.erase(record.tenant);
+        forget_pending_tenant(record.tenant);
     } else {
         tenants_.set(record.tenant, std::move(settings));
     }
@@ -329,6 +330,7 @@ void State::fold(const AclRecord& record) {
     if (!rule) return;
     if (record.is_removed) {
         rules_.remove(*rule);
+        forget_pending_grant(record);
     } else {
         rules_.add(*rule);
     }
@@ -336,11 +338,13 @@ void State::fold(const AclRecord& record) {
 
 void State::fold(const ScramCredentialRecord& record) {
     scram_users_ = with_record(std::move(scram_users_), record);
+    if (scram_users_.find(record.user) == nullptr) forget_pending_user(record.user);
 }
 
 void State::fold(const RoleRecord& record) {
     if (record.is_removed) {
         rules_.remove_role(record.role);
+        forget_pending_role(record.role);
     } else {
         rules_.add_role(record.role);
     }
@@ -349,6 +353,7 @@ void State::fold(const RoleRecord& record) {
 void State::fold(const RoleMemberRecord& record) {
     if (record.is_removed) {
         rules_.remove_member(record.role, record.member);
+        forget_pending_grant(record);
     } else {
         rules_.add_member(record.role, record.member);
     }

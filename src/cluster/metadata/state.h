@@ -204,6 +204,13 @@ class State {
     void fold(const FinishRecord& record);
     void fold(const ExpireHistoryRecord& record);
     void commit(const PendingChange& change, HybridTime time);
+    /// These remove the pending access changes about something that was deleted.
+    void forget_pending_role(const std::string& role);
+    void forget_pending_user(const std::string& user);
+    void forget_pending_tenant(const std::string& tenant);
+    void forget_pending_grant(const AccessRecord& removal);
+    template <class Predicate>
+    void forget_pending_access(Predicate is_obsolete);
     /// Discards everything that was known before the snapshot.
     void fold(const SnapshotRecord& record);
     void note_membership(NodeId node, const NodeState* before, const NodeState* after);

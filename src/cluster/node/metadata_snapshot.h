@@ -98,6 +98,7 @@ class MetadataSnapshot {
                      const MetadataSnapshot* previous);
 
     [[nodiscard]] const metadata::State& state() const { return *image_; }
+    [[nodiscard]] const metadata::Image& image() const { return image_; }
     /// The sequence number of this snapshot since the node started.
     [[nodiscard]] std::uint64_t version() const { return version_; }
     /// The latest version that may have changed the topics, privileges or quotas of the tenant.

@@ -218,7 +218,7 @@ void measure_shard(const partition::ShardMetrics& shard, MetricSums& sums) {
     sums.gauge("dlog_partitions", "Partitions on this node.", shard.partitions);
     sums.gauge("dlog_segments", "Log segments on this node.", shard.segments);
     sums.gauge("dlog_log_damaged_ranges", "Corrupt ranges in log segments on disk.",
-               shard.corrupt_ranges);
+               shard.damaged_ranges);
     sums.counter("dlog_log_scrubbed_bytes_total",
                  "Bytes read by the scrubber to detect corruption.", shard.scrubbed_bytes);
     sums.counter("dlog_log_deleted_segments_total", "Segments removed by retention.",

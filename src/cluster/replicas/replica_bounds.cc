@@ -17,11 +17,13 @@ namespace dlog::replicas {
 namespace raft = consensus::raft;
 
 void Replica::add_bounds(raft::Message& message) const {
+    // The others would delete the records of a segment that only this replica has lost.
+    const Offset start = partition_->is_start_guessed() ? Offset{} : partition_->log_start_offset();
     if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
-        reply->log_start = partition_->log_start_offset();
+        reply->log_start = start;
         reply->synced = synced_by(services_.self);
     } else if (auto* append = std::get_if<raft::Append>(&message)) {
-        append->log_start = partition_->log_start_offset();
+        append->log_start = start;
         append->held_by_all = held_by_all();
         append->synced_by_quorum = synced_by_quorum_;
     }
@@ -114,10 +116,10 @@ Offset Replica::held_by_all() const {
     return least;
 }
 
-/// Returns true if this replica reports its fsynced offset. Only compacted and tiered logs that
-/// acknowledge before fsync need to.
+/// Returns true if this replica reports its fsynced offset. Only logs that acknowledge before fsync
+/// need to.
 bool Replica::tells_syncs() const {
-    return partition::needs_synced_offsets(partition_->config());
+    return partition_->config().write_caching;
 }
 
 /// Returns the offset up to which `node` has fsynced the leader's log, as reported in this term.
@@ -140,6 +142,7 @@ void Replica::count_syncs() {
     if (synced.term != group_.term() || synced.end <= synced_by_quorum_) return;
     synced_by_quorum_ = synced.end;
     feed(raft::Remind{});
+    partition_->progress().notify_all();
 }
 
 }  // namespace dlog::replicas

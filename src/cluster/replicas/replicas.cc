@@ -47,7 +47,11 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     // A read error may pass, so it is not journaled, and the log is tried again.
     if (partition == nullptr &&
         (unreadable_.contains(group) || !is_damaged(group, start.rescue.id))) {
-        const auto opened = co_await open_log(key, config);
+        auto opened = co_await open_log(key, config);
+        if (!opened && opened.error() == Error::kCorrupt && is_superseded(group, start.rescue)) {
+            DLOG_CO_TRY(co_await give_up_unreadable(key, start.rescue.id));
+            opened = co_await open_log(key, config);
+        }
         if (!opened && opened.error() == Error::kCorrupt) {
             unreadable_.insert(group);
         } else if (unreadable_.erase(group) > 0) {
@@ -82,6 +86,19 @@ bool Replicas::is_damaged(const raft::GroupId& group, raft::RecoveryId rescue) c
     const raft::GroupState* const state = services_.journal.find(group);
     return state != nullptr && state->rescue == rescue &&
            (state->integrity == LogIntegrity::kDamaged || unreadable_.contains(group));
+}
+
+bool Replicas::is_superseded(const raft::GroupId& group,
+                             const raft::UncleanRecovery& recovery) const {
+    const raft::GroupState* const state = services_.journal.find(group);
+    return state != nullptr && state->rescue != recovery.id && recovery.survivor != services_.self;
+}
+
+Task<Result<void>> Replicas::give_up_unreadable(PartitionKey key, raft::RecoveryId rescue) {
+    const raft::IntegrityNote damaged{.group = group_id_of(key),
+                                      .integrity = LogIntegrity::kDamaged};
+    if (!co_await services_.journal.note(damaged)) co_return unexpected(Error::kStorageFailed);
+    co_return co_await keep_lost(std::move(key), rescue);
 }
 
 /// Keeps the files until another replica leads, because an unclean recovery may need them.
@@ -194,6 +211,15 @@ Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string dir, std:
         raft::GroupNote{.group = group, .state = without_log(*services_.journal.find(group))});
     if (!noted) co_return unexpected(Error::kStorageFailed);
     co_return co_await move_dir(key, std::move(dir), std::move(aside));
+}
+
+Task<void> Replicas::distrust(raft::GroupId group) {
+    co_await leave(group);
+    // After a failure the log is opened as it is, and its corruption is found again.
+    const auto noted = co_await services_.journal.note(
+        raft::IntegrityNote{.group = group, .integrity = LogIntegrity::kDamaged});
+    // The caller knows a leader, which sends nothing while the partition is idle.
+    if (noted) replaceable_.insert(group);
 }
 
 Task<Result<void>> Replicas::move_dir(PartitionKey key, std::string dir, std::string aside) {

@@ -59,6 +59,8 @@ class Replicas {
     /// log from its peers. May be retried after an error.
     [[nodiscard]] port::Task<partition::Result<void>> set_aside(ReplicaPtr replica, std::string dir,
                                                                 std::string aside);
+    /// Leaves the group, and notes that the log is damaged, so that `open` replaces it.
+    [[nodiscard]] port::Task<void> distrust(consensus::raft::GroupId group);
     /// Deletes the directory and votes of a group that this node no longer hosts.
     [[nodiscard]] port::Task<partition::Result<void>> forget(partition::PartitionKey key);
 
@@ -95,6 +97,12 @@ class Replicas {
     [[nodiscard]] port::Task<void> close_log(ReplicaPtr replica, port::Gate::Hold hold = {});
     [[nodiscard]] port::Task<partition::Result<partition::PartitionPtr>> open_log(
         partition::PartitionKey key, storage::LogConfig config);
+    /// True if an unclean recovery that this replica has yet to adopt has chosen another log.
+    [[nodiscard]] bool is_superseded(const consensus::raft::GroupId& group,
+                                     const consensus::raft::UncleanRecovery& recovery) const;
+    /// Moves the files of a superseded log to the lost ones, so that it opens empty.
+    [[nodiscard]] port::Task<partition::Result<void>> give_up_unreadable(
+        partition::PartitionKey key, consensus::raft::RecoveryId rescue);
     /// True if the log must be replaced by a leader's. An unclean recovery overrules that.
     [[nodiscard]] bool is_damaged(const consensus::raft::GroupId& group,
                                   consensus::raft::RecoveryId rescue) const;

@@ -22,7 +22,7 @@ using Usage = UsageReport::Usage;
 using ConnectionSlot = std::shared_ptr<const std::string>;
 
 /// The work of the node for which Kafka has no quota.
-enum class Work : std::uint8_t { kGroupWrites, kSessionStarts, kFunctions };
+enum class Work : std::uint8_t { kGroupWrites, kSessionStarts, kFunctions, kAccessChanges };
 
 /// Each record of a coordinator repeats the group id or transactional id.
 inline constexpr std::size_t kCoordinatedIdBytesMax = 512;

@@ -6,6 +6,8 @@
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "contract/node.h"
+#include "contract/staged_log.h"
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "duck/errors.h"
@@ -179,6 +181,21 @@ Result<std::string> DuckSession::run(const duckdb::TransactionStatement& stateme
         command.modes.is_read_only = mode == Mode::TRANSACTION_READ_ONLY;
     DLOG_TRY_ASSIGN(const std::string_view tag, block_->run(command));
     return std::string(tag);
+}
+
+Result<std::vector<contract::Error>> DuckSession::change_access(
+    const contract::AccessChange& change) {
+    if (block_->is_open()) {
+        try {
+            return LogTransaction::of(context()).staged().change_access(change);
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+    contract::StagedLog transaction(state_->log);
+    DLOG_TRY_ASSIGN(std::vector<contract::Error> warnings, transaction.change_access(change));
+    DLOG_TRY(transaction.commit({}));
+    return warnings;
 }
 
 void DuckSession::interrupt() {

@@ -51,6 +51,8 @@ class DuckSession : public contract::Session {
     /// Defined in client_functions.cc.
     void set_client(contract::Client* client) override;
     contract::Node* node() override { return state_->log->node(); }
+    contract::Result<std::vector<contract::Error>> change_access(
+        const contract::AccessChange& change) override;
     /// These two are defined in sequences.cc.
     std::optional<std::vector<contract::SavedValue>> save() override;
     void restore(std::span<const contract::SavedValue> saved) override;
@@ -75,7 +77,7 @@ class DuckSession : public contract::Session {
     /// Counts how often row stores were discarded, including by nested statements.
     std::uint64_t corruption_count() const { return corruption_count_; }
     /// Records a failed statement. An open transaction then accepts only ROLLBACK.
-    void note_failure();
+    void note_failure() override;
     /// Runs BEGIN, COMMIT or ROLLBACK. As in PostgreSQL, a command without effect is not an error.
     /// Returns the command tag.
     contract::Result<std::string> run(const duckdb::TransactionStatement& statement);

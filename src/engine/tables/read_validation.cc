@@ -69,13 +69,16 @@ ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
 void ReadValidation::note_read(const TopicPtr& topic) {
     if (!is_validated(*topic)) return;
     const std::lock_guard lock(mutex_);
-    use_of(topic).is_read = true;
+    Use& use = use_of(topic);
+    use.is_read = true;
+    use.is_read_under_lock = has_lock_;
 }
 
 void ReadValidation::note_key_read(const TopicPtr& topic, const std::string& key) {
     if (!is_validated(*topic)) return;
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
+    use.is_read_under_lock = has_lock_;
     if (!use.is_read) use.keys.insert(key);
     if (use.keys.size() > kKeysMax) use.is_read = true;
 }
@@ -128,6 +131,19 @@ std::vector<TopicPtr> ReadValidation::read_topics(const WrittenOver& written_ove
         if (use.is_read || !std::ranges::all_of(use.keys, is_checked)) topics.push_back(use.topic);
     }
     return topics;
+}
+
+bool ReadValidation::has_locked_reads(const WrittenOver& written_over) const {
+    return std::ranges::any_of(read_topics(written_over), [this](const TopicPtr& topic) {
+        return topics_.at(topic->id).is_read_under_lock;
+    });
+}
+
+bool ReadValidation::has_shared_locks() const {
+    return std::ranges::any_of(topics_, [](const auto& use) {
+        return std::ranges::any_of(use.second.row_locks,
+                                   [](const auto& lock) { return lock.second.is_shared(); });
+    });
 }
 
 std::vector<contract::TopicEnds> ReadValidation::locked_tables() const {

@@ -2,6 +2,7 @@
 /// leader change loses them, so COMMIT fails with SQLSTATE 40001 if locked data has changed.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -31,6 +32,8 @@ class ReadValidation {
 
     void note_read(const contract::TopicPtr& topic);
     void note_key_read(const contract::TopicPtr& topic, const std::string& key);
+    /// Call it when a lock is granted. Later reads may rely on it.
+    void note_lock() { has_lock_ = true; }
     /// `table` has the stable ends at the time of the lock.
     void lock_table(contract::TopicEnds table, contract::Step step);
     /// See `kOffsetBits` for the encoding of `places`. `cuts` is the statement's snapshot.
@@ -48,6 +51,9 @@ class ReadValidation {
     /// Returns the topics with reads that no written record validates.
     [[nodiscard]] std::vector<contract::TopicPtr> read_topics(
         const WrittenOver& written_over) const;
+    /// True if one of `read_topics` was read after `note_lock`.
+    [[nodiscard]] bool has_locked_reads(const WrittenOver& written_over) const;
+    [[nodiscard]] bool has_shared_locks() const;
     [[nodiscard]] std::vector<contract::TopicEnds> locked_tables() const;
     /// For a read-write transaction: returns conditional records that rewrite the exclusively
     /// locked rows unchanged. The transaction then conflicts with any other that locked or changed
@@ -73,6 +79,7 @@ class ReadValidation {
         /// If true, the whole table counts as read. Otherwise only the rows with `keys` were read.
         bool is_read = false;
         std::set<std::string> keys = {};
+        bool is_read_under_lock = false;
         std::optional<contract::Step> table_lock = {};
         std::vector<std::int64_t> locked_ends = {};
         std::map<std::int64_t, RowLock> row_locks = {};  ///< keyed by row position
@@ -90,6 +97,7 @@ class ReadValidation {
     /// Throws SQLSTATE 40001 if another transaction has written such a row since it was read.
     void check_locked_rows(contract::StagedLog& log, contract::Log& present, bool is_shared) const;
 
+    std::atomic<bool> has_lock_ = false;
     std::mutex mutex_;
     std::map<std::string, Use> topics_;  ///< keyed by topic id
 };

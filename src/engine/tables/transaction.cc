@@ -309,6 +309,9 @@ const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPt
         // Clear the list first, so that an unreadable topic does not also fail statements after
         // ROLLBACK TO SAVEPOINT.
         value_or_raise(log.take_snapshot(std::exchange(state_->unread, {})));
+    } else if (session().block != nullptr && session().block->is_open() &&
+               !state_->is_read_committed()) {
+        value_or_raise(state_->shared_log.check_current(*topic));
     }
     return *value_or_raise(log.ranges_of(topic));
 }
@@ -530,10 +533,10 @@ void LogTransaction::commit() {
                              std::ranges::any_of(state_->changes, has_rows);
     const TransactionControl* const block = SessionState::of(*client)->block;
     const bool is_in_block = block != nullptr && block->is_open();
-    if (has_changes || is_in_block) locks().confirm();
     if (has_changes) {
         write_changes(*client);
     } else if (is_in_block) {
+        locks().confirm(false);
         state_->checks.check_reader(state_->log, state_->shared_log);
     }
     try {
@@ -560,6 +563,8 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
             return std::nullopt;
         return change->expected;
     };
+    locks().confirm(checks.has_shared_locks() || (block != nullptr && block->is_open() &&
+                                                  checks.has_locked_reads(written_over)));
     // Without enforced locks, only a rewrite makes a concurrent writer fail.
     if (!locks().are_enforced()) checks.upgrade_shared_locks();
     checks.check_shared_rows(state_->log, state_->shared_log);

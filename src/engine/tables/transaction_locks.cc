@@ -10,6 +10,7 @@
 #include "contract/client.h"
 #include "contract/staged_log.h"
 #include "duck/errors.h"
+#include "tables/read_validation.h"
 #include "tables/table_indexes.h"
 #include "tables/transaction.h"
 
@@ -117,13 +118,13 @@ bool TransactionLocks::are_enforced() {
     return locks_ != nullptr;
 }
 
-void TransactionLocks::confirm() {
+void TransactionLocks::confirm(bool guards_reads) {
     std::unique_lock lock(mutex_);
     auto locks = locks_;
     lock.unlock();
     if (!locks) return;
     // `release` frees the locks only if it has the last reference.
-    const contract::Result<void> confirmed = std::exchange(locks, nullptr)->confirm();
+    const contract::Result<void> confirmed = std::exchange(locks, nullptr)->confirm(guards_reads);
     if (confirmed) return;
     release();
     raise(confirmed.error());
@@ -183,6 +184,7 @@ contract::Result<std::vector<TransactionLocks::Grant>> TransactionLocks::try_loc
     const contract::LockOptions options = options_of(transaction, kind);
     DLOG_TRY_ASSIGN(const auto granted, locks->lock_rows(committed, keys, options, grants_max));
     DLOG_ASSERT(granted.size() == keys.size(), granted.size(), keys.size());
+    transaction.checks().note_lock();
     lock.lock();
     HeldTable& held = held_[topic->id];
     for (std::size_t i = 0; i < keys.size(); ++i) {
@@ -204,6 +206,7 @@ contract::Result<void> TransactionLocks::try_lock_table(LogTransaction& transact
     lock.unlock();
     const contract::LockOptions options = options_of(transaction, kind);
     DLOG_TRY(locks->lock_table(committed, options));
+    transaction.checks().note_lock();
     lock.lock();
     held_[topic->id].locks.push_back({kind.mode, options.step});
     return {};

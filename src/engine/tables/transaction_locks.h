@@ -104,8 +104,8 @@ class TransactionLocks {
     [[nodiscard]] bool are_enforced();
 
     /// Throws 40001 if a lock was lost. It then releases the others, so that a retry takes all
-    /// again.
-    void confirm();
+    /// again. See `contract::Locks::confirm`.
+    void confirm(bool guards_reads);
 
     /// Makes `end_attempt` report the running statement as stale.
     void mark_stale() { is_stale_ = true; }

@@ -43,7 +43,6 @@ struct CheckingLog final : TestingLog, Node {
     Result<std::vector<TablePrivileges>> grants() override { return {}; }
     Result<UserPrivileges> privileges_of(const std::string&) override { return {}; }
     Result<std::vector<Error>> stage_access(const AccessChange&) override { return {}; }
-    Result<void> commit_access(std::int32_t) override { return {}; }
 
     Result<void> verdict;
     int check_count = 0;

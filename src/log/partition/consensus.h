@@ -11,7 +11,6 @@
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "storage/log_config.h"
 
 namespace dlog::partition {
 
@@ -28,12 +27,6 @@ struct Leadership {
     bool knows_committed = false;
     bool operator==(const Leadership&) const = default;
 };
-
-/// True if replicas must report their synced offsets: under write.caching committed records can be
-/// lost, so they may be neither compacted nor uploaded before a write quorum has synced them.
-[[nodiscard]] inline bool needs_synced_offsets(const storage::LogConfig& config) {
-    return config.write_caching && (config.compacts || config.tier.is_enabled);
-}
 
 /// Called on the partition's core at any time. Implementations must defer their work.
 class Consensus {
@@ -54,7 +47,7 @@ class Consensus {
     /// a lagging replica would keep the deleted keys.
     [[nodiscard]] virtual Offset held_by_all() const = 0;
     /// A write quorum has synced the records before this offset, so they survive a power failure.
-    /// Tracked only if `needs_synced_offsets`.
+    /// Tracked only under write.caching, where compaction, uploads and transactions wait for it.
     [[nodiscard]] virtual Offset synced_by_quorum() const = 0;
     [[nodiscard]] virtual bool has_other_replicas() const = 0;
     /// False if reads may be stale because another replica may have become leader.

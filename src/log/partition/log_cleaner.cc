@@ -196,7 +196,22 @@ Task<bool> LogCleaner::clean_once() {
     const bool was_cleaned = co_await clean_segments(segments, now, &scan, &*map);
     // Freeing a large offset map takes milliseconds, so do it in the thread pool.
     co_await services_.ports.spawn.offload([&map] { map.reset(); });
+    if (const auto segment = std::exchange(corrupt_segment_, std::nullopt))
+        co_await scrub_segment(*segment);
     co_return was_cleaned;
+}
+
+/// Finds the extent of the corruption at which a round has stopped, so that it gets repaired.
+Task<void> LogCleaner::scrub_segment(Offset base_offset) {
+    const auto segment = std::ranges::find(log_.segments(), base_offset, &Segment::base_offset);
+    const Offset end = segment == log_.segments().end() ? base_offset : segment->end_offset;
+    for (Offset next = base_offset; next < end && !breaks_off();) {
+        const Instant began = services_.ports.clock.now();
+        const auto piece = co_await state_.owner.scrub(next);
+        if (!piece) break;
+        next = piece->next_offset;
+        co_await pace(began, piece->size_bytes);
+    }
 }
 
 Task<bool> LogCleaner::clean_segments(std::vector<Segment> segments, Timestamp now,
@@ -249,6 +264,7 @@ bool LogCleaner::begin_round(const std::vector<Segment>& segments) {
 
 void LogCleaner::give_up(const storage::Corruption& corruption) {
     is_uncleanable_ = true;
+    corrupt_segment_ = corruption.segment;
     ++services_.metrics.cleaner_failures;
     services_.ports.log.error(
         "compaction of a partition stopped at corrupt data; will retry later",

@@ -64,6 +64,7 @@ class LogCleaner {
     [[nodiscard]] port::Task<std::optional<Buffer>> read(storage::NeedBytes need);
     [[nodiscard]] port::Task<void> pace(Instant piece_began, std::uint64_t size_bytes);
     void give_up(const storage::Corruption& corruption);
+    [[nodiscard]] port::Task<void> scrub_segment(Offset base_offset);
     void failed(port::DiskError error);
 
     PartitionState& state_;
@@ -74,6 +75,7 @@ class LogCleaner {
     bool is_cleaning_ = false;
     bool is_suspended_ = false;
     bool is_uncleanable_ = false;
+    std::optional<Offset> corrupt_segment_;
     Duration delay_{0};       ///< The backoff after the last failed round.
     Instant wanted_from_{0};  ///< The earliest time for the next round.
 };

@@ -95,7 +95,8 @@ Task<Result<ReadResult>> LogReader::read(ReadRequest request) {
 /// a corrupt copy or a placeholder, and the other replicas have dropped theirs.
 bool LogReader::needs_tier(Offset from, std::optional<Error> local_error) const {
     const bool lacks_records = local_error == Error::kOutOfReach || local_error == Error::kCorrupt;
-    return log_.is_remote(from) || (lacks_records && from < tier_.uploaded_end());
+    return log_.is_remote(from) ||
+           (lacks_records && from < tier_.uploaded_end() && !may_differ_elsewhere(from));
 }
 
 Task<Result<ReadResult>> LogReader::read_for_client(ReadRequest request) {

@@ -60,6 +60,7 @@ class LogReader {
 
     // The functions below serve reads under replication.mode=record (log_reader_remote.cc).
     [[nodiscard]] bool may_be_outlined(Offset from) const;
+    [[nodiscard]] bool may_differ_elsewhere(Offset from) const;
     [[nodiscard]] port::Task<Result<Buffer>> read_replicas(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_spread(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_whole(ReadRequest request);

@@ -26,13 +26,11 @@ LogRepairer::LogRepairer(PartitionState& state, LogReader& reader)
 port::Task<std::optional<Scrubbed>> LogRepairer::scrub(Offset from) {
     const PartitionState::Work work = state_.begin_work();
     const auto& segments = log_.segments();
-    const auto last = std::prev(segments.end());
-    const auto found = std::find_if(segments.begin(), last, [&](const storage::Segment& segment) {
-        return segment.end_offset > from;
-    });
-    if (state_.is_closed || found == last) co_return std::nullopt;
+    const auto found = std::ranges::upper_bound(segments, from, {}, &storage::Segment::end_offset);
+    if (state_.is_closed || found == segments.end()) co_return std::nullopt;
     const Offset begin = std::max(from, found->base_offset);
     const Offset end = found->end_offset;
+    if (begin == end) co_return std::nullopt;
     // Verify the segment again: it may have been corrupted since the last check.
     if (begin == found->base_offset) log_.verified().doubt(begin);
     const auto read = co_await reader_.read_held(

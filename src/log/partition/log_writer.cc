@@ -119,6 +119,10 @@ void LogWriter::hand_back() {
     state_.progress.notify_all();
 }
 
+bool LogWriter::is_sync_requested() const {
+    return log_.persisted_offset() < std::min(requested_sync_, log_.written_offset());
+}
+
 void LogWriter::after_written() {
     if (services_.tail_bytes_held > services_.config.tail_bytes) services_.tail_grew.notify_all();
     if (!state_.config().write_caching) {
@@ -131,7 +135,7 @@ void LogWriter::after_written() {
         static_cast<std::uint64_t>(std::min(state_.config().flush_bytes, kUnsyncedBytesMax));
     // Sync a sealed segment immediately, as Kafka does, so that open files do not accumulate.
     if (log_.unsynced_records() >= state_.config().flush_messages ||
-        log_.unsynced_bytes() >= flush_bytes || log_.has_unsynced_sealed()) {
+        log_.unsynced_bytes() >= flush_bytes || log_.has_unsynced_sealed() || is_sync_requested()) {
         start_syncing();
     } else if (!is_sync_scheduled_ && state_.config().flush_ms != INT64_MAX) {
         is_sync_scheduled_ = true;
@@ -209,7 +213,7 @@ Task<void> LogWriter::sync_loop() {
         if (has_first_timestamps || log_.checkpoint_need() == storage::CheckpointNeed::kNow) {
             start_checkpoint();
         }
-        if (state_.config().write_caching) break;
+        if (state_.config().write_caching && !is_sync_requested()) break;
     }
     is_syncing_ = false;
     // A waiter that needs more than this sync covered could not start the next one until now.

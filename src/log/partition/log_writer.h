@@ -28,6 +28,8 @@ class LogWriter {
     void start_writing();
     void start_syncing();
     void start_checkpoint();
+    /// Makes the log sync up to `end` as soon as that is written, even under write.caching.
+    void request_sync(Offset end) { requested_sync_ = end; }
     /// Waits until the log is durable up to `end`. Fails if it is rolled back or closed meanwhile.
     [[nodiscard]] port::Task<Result<void>> sync_to(Offset end);
 
@@ -54,6 +56,7 @@ class LogWriter {
     [[nodiscard]] port::Task<void> checkpoint_once();
     [[nodiscard]] port::Task<void> mark(Offset segment);
     [[nodiscard]] port::Task<port::DiskResult<void>> unmark();
+    [[nodiscard]] bool is_sync_requested() const;
     void after_written();
     void after_lost(const storage::LostRange& lost, port::DiskError error, std::string_view what);
     void note_stored();
@@ -63,6 +66,7 @@ class LogWriter {
     storage::Log& log_;
     CommitTimes& times_;
     Offset persisted_start_;
+    Offset requested_sync_;
     SegmentMarker marker_;
     std::optional<Offset> marked_;  ///< The segment that the last-segment marker file names.
     bool is_marking_ = false;

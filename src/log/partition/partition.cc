@@ -193,8 +193,7 @@ const storage::LogConfig& Partition::config() const {
     return log_.config();
 }
 void Partition::set_config(const storage::LogConfig& config) {
-    const bool begins_to_wait =
-        needs_synced_offsets(config) && !needs_synced_offsets(log_.config());
+    const bool begins_to_wait = config.write_caching && !log_.config().write_caching;
     if (config.tier.is_enabled != log_.config().tier.is_enabled) {
         state_.kept_for_tier = {};
         tier().set_listed_end({});
@@ -221,6 +220,18 @@ void Partition::keep_from(Holder holder, Offset start) {
 }
 Offset Partition::local_log_start_offset() const {
     return log_.local_log_start_offset();
+}
+Instant Partition::promise_reads() {
+    if (state_.is_closed || !leadership().is_here || !leadership().knows_committed) return {};
+    return state_.consensus == nullptr ? kNever : state_.consensus->promise_reads();
+}
+
+std::size_t Partition::live_replicas() const {
+    return state_.consensus == nullptr ? 1 : state_.consensus->live_replicas();
+}
+
+bool Partition::is_start_guessed() const {
+    return log_.is_start_guessed();
 }
 Offset Partition::log_start_offset() const {
     return log_.log_start_offset();
@@ -316,6 +327,8 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
         own_keys = parts_->keys.read(batch.view());
         keys = own_keys.get();
     }
+    const auto header = record::read_batch_header(batch.view());
+    const bool is_marker = header && header->is_control();
     const std::size_t held_before = log_.tail_bytes_held();
     const auto appended = log_.append(std::move(batch), state_.leadership.epoch, now);
     if (!appended) {
@@ -326,6 +339,7 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
     }
     if (!appended->is_duplicate) {
         parts_->times.appended(above, false);
+        if (is_marker) parts_->writer.request_sync(appended->next_offset);
         note_appended(held_before);
         parts_->keys.appended(keys, appended->base_offset, appended->log_append_time);
         if (state_.consensus != nullptr) state_.consensus->appended();
@@ -406,6 +420,7 @@ Result<Admitted> Partition::append_replicated(const Buffer& batch) {
     if (!appended) return unexpected(Error::kCorrupt);
     const auto header = record::read_batch_header(batch.view());
     if (header->is_placeholder()) parts_->reader.note_outline(appended->next_offset);
+    if (header->is_control()) parts_->writer.request_sync(appended->next_offset);
     note_appended(held_before);
     return Admitted{.base_offset = appended->base_offset,
                     .next_offset = appended->next_offset,
@@ -460,6 +475,21 @@ Task<Result<void>> Partition::committed(Admitted admitted, Instant deadline) {
         if (clock.now() >= deadline) co_return unexpected(Error::kTimedOut);
         (void)co_await state_.progress.wait_until(clock, deadline);
     }
+}
+
+Task<Result<void>> Partition::marker_synced(Admitted admitted, Instant deadline) {
+    const std::shared_ptr<Partition> self = shared_from_this();
+    DLOG_CO_TRY(co_await committed(admitted, deadline));
+    port::Clock& clock = services_.ports.clock;
+    // A copy ignores the markers of local coordinators.
+    while (log_.config().write_caching && admitted.base_offset < admitted.next_offset) {
+        const Offset synced =
+            state_.consensus != nullptr ? state_.consensus->synced_by_quorum() : synced_offset();
+        if (const auto outcome = outcome_of(admitted, synced)) co_return *outcome;
+        if (clock.now() >= deadline) co_return unexpected(Error::kTimedOut);
+        (void)co_await state_.progress.wait_until(clock, deadline);
+    }
+    co_return {};
 }
 
 Admitted Partition::whole_log() const {

@@ -58,14 +58,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     }
     /// Returns the expiry of the read lease: no other replica becomes leader before then, unless
     /// `bounds()` is signalled first. The time is in the past if this replica may not serve reads.
-    [[nodiscard]] Instant promise_reads() {
-        if (state_.is_closed || !leadership().is_here || !leadership().knows_committed) return {};
-        return state_.consensus == nullptr ? kNever : state_.consensus->promise_reads();
-    }
+    [[nodiscard]] Instant promise_reads();
     /// On a leader: the number of replicas that can take an append now.
-    [[nodiscard]] std::size_t live_replicas() const {
-        return state_.consensus == nullptr ? 1 : state_.consensus->live_replicas();
-    }
+    [[nodiscard]] std::size_t live_replicas() const;
     [[nodiscard]] const storage::LogConfig& config() const;
     void set_config(const storage::LogConfig& config);
 
@@ -92,6 +87,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// kStorageFailed or kClosed if the append was lost. After kTimedOut or kNotLeader it may still
     /// be committed.
     [[nodiscard]] port::Task<Result<void>> committed(Admitted admitted, Instant deadline = kNever);
+    /// Like `committed`, for a transaction marker, which is synced even under write.caching. Its
+    /// coordinator forgets the transaction, so without the marker that would stay open for good.
+    [[nodiscard]] port::Task<Result<void>> marker_synced(Admitted admitted, Instant deadline);
     /// Like `committed`, but never waits: nullopt while it is undecided.
     [[nodiscard]] std::optional<Result<void>> outcome_of(const Admitted& admitted) const {
         return outcome_of(admitted, state_.high_watermark);
@@ -150,6 +148,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// The first offset that a client can read.
     [[nodiscard]] Offset log_start_offset() const;
+    /// See `storage::LogImage::is_start_guessed`.
+    [[nodiscard]] bool is_start_guessed() const;
     /// The offsets from the log start to this one are only in tiered storage (KIP-405).
     [[nodiscard]] Offset local_log_start_offset() const;
     [[nodiscard]] Offset high_watermark() const { return state_.high_watermark; }

@@ -225,6 +225,24 @@ Task<DiskResult<void>> PartitionDirectory::write_pages(Offset segment, std::uint
                                                   std::move(parts));
 }
 
+Task<DiskResult<std::string>> PartitionDirectory::copy_aside(Offset segment, std::uint64_t begin,
+                                                             std::uint64_t end) {
+    constexpr std::uint64_t kCopyBytes = 1 << 20;
+    port::Disk& disk = services_.ports.disk;
+    std::string path = file_path(segment, FileKind::kLog) + '.' + std::to_string(begin) + ".aside";
+    (void)co_await disk.remove(path);
+    DLOG_CO_TRY_ASSIGN(FilePtr file, co_await disk.open(path, port::OpenMode::kCreate));
+    for (std::uint64_t at = begin; at < end; at += kCopyBytes) {
+        DLOG_CO_TRY_ASSIGN(Buffer piece,
+                           co_await read_segment(segment, at, std::min(kCopyBytes, end - at)));
+        std::vector<Buffer> parts{std::move(piece)};
+        DLOG_CO_TRY(co_await disk.write(file, at - begin, std::move(parts)));
+    }
+    std::vector<FilePtr> files{std::move(file)};
+    DLOG_CO_TRY(co_await services_.flusher.sync(std::move(files), std::vector(1, path_)));
+    co_return path;
+}
+
 Task<DiskResult<void>> PartitionDirectory::write_replacement(std::uint64_t position, Buffer bytes) {
     port::Disk& disk = services_.ports.disk;
     const auto mode = position == 0 ? port::OpenMode::kCreate : port::OpenMode::kReadWrite;

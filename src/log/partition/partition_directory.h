@@ -51,6 +51,11 @@ class PartitionDirectory {
     [[nodiscard]] port::Task<port::DiskResult<void>> write_again(Offset segment,
                                                                  std::uint64_t begin,
                                                                  std::uint64_t end);
+    /// Durably copies the bytes [begin, end) of a .log file to an .aside file, and returns its
+    /// path.
+    [[nodiscard]] port::Task<port::DiskResult<std::string>> copy_aside(Offset segment,
+                                                                       std::uint64_t begin,
+                                                                       std::uint64_t end);
     /// Overwrites existing bytes of a .log file. The next sync makes them durable.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_over(Offset segment,
                                                                 std::uint64_t position,

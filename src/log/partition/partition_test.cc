@@ -630,6 +630,24 @@ TEST_CASE("a damaged sealed segment is reported, and served before and after the
     CHECK(harness.shard().metrics().corrupt_ranges == 1);
 }
 
+TEST_CASE("a sole replica saves the intact batches that it truncates, and says so") {
+    Acks acks;
+    Harness harness(11, {.tail_bytes = 0});
+    harness.run(produce_all(harness.open(0, {}), 0, 50, acks));
+    harness.world.kill(*harness.host);
+    const std::string file = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
+    sim::HostDisk& disk = harness.host->disk();
+    const std::uint64_t middle = disk.contents(file).size() / 2;
+    for (std::uint64_t at = middle; at < middle + 100; ++at) REQUIRE(disk.flip_bit(file, at, 3));
+    const auto whole = disk.contents(file);
+    harness.world.restart(*harness.host);
+    CHECK(harness.open(0, {}, 1)->log_end_offset() < Offset(std::ssize(acks.acknowledged)));
+    CHECK(harness.host->log().has("truncated intact batches"));
+    const std::size_t kept = disk.contents(file).size();
+    CHECK(std::ranges::equal(disk.contents(file + '.' + std::to_string(kept) + ".aside"),
+                             std::span(whole).subspan(kept)));
+}
+
 Task<void> find_time(PartitionPtr partition, Timestamp time, TimestampOffset& found) {
     found = *co_await partition->offset_for_timestamp(time, /*offload=*/{});
 }

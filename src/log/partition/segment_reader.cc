@@ -45,15 +45,13 @@ Task<Result<storage::FileSlice>> SegmentReader::fetch(storage::FileRead plan) {
     co_return unexpected(Error::kClosed);
 }
 
-/// Returns kReplaced if compaction replaced a segment meanwhile. If other replicas hold the same
-/// bytes, unreadable pages are returned as zeros, so that their batch fails its checksum like any
+/// Returns kReplaced if compaction replaced a segment meanwhile. If there are other replicas,
+/// unreadable pages are returned as zeros, so that their batch fails its checksum like any
 /// other corruption.
 Task<Result<Buffer>> SegmentReader::read_bytes(storage::NeedBytes need) {
     const std::uint64_t replacements = log_.replacements();
     auto bytes = co_await state_.dir.read_segment(need.segment, need.position, need.size_bytes);
-    // Replicas of a compacted log need not have the same bytes.
-    const bool is_mendable = state_.consensus != nullptr &&
-                             state_.consensus->has_other_replicas() && !state_.config().compacts;
+    const bool is_mendable = state_.consensus != nullptr && state_.consensus->has_other_replicas();
     if (!bytes && bytes.error() == port::DiskError::kIo && is_mendable) {
         services_.ports.log.error(
             "part of a segment cannot be read; requesting it from other replicas",

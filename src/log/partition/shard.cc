@@ -317,11 +317,15 @@ Task<void> Shard::scrub_loop(Shard& self) {
 Task<void> Shard::scrub(Key id, double seconds_per_byte) {
     port::Clock& clock = services_->ports.clock;
     Offset next{0};
+    // The scrub must not follow a log that keeps growing.
+    std::optional<Offset> limit;
     while (!services_->stopping.is_raised()) {
         // The partition may have been removed since the last chunk.
         const PartitionPtr partition = find(id.topic, id.partition);
         if (partition == nullptr) break;
-        const auto piece = co_await partition->scrub(next);
+        limit = limit.value_or(partition->log_end_offset());
+        std::optional<Scrubbed> piece;
+        if (next < *limit) piece = co_await partition->scrub(next);
         const Offset end = piece ? piece->next_offset : Offset(INT64_MAX);
         co_await partition->commit_times().scrub(next, end);
         if (!piece) break;
@@ -356,12 +360,20 @@ ShardMetrics Shard::metrics() const {
     metrics.syncs = services_->flusher.syncs();
     metrics.tail_bytes_held = services_->tail_bytes_held;
     metrics.partitions = partitions_.size();
+    metrics.damaged_ranges = damaged_ranges();
     metrics.has_wrong_clock = services_->hybrid_clock.is_wall_clock_wrong();
     for (const auto& [id, partition] : partitions_) {
         metrics.segments += partition->status().segment_count;
         if (partition->is_uncleanable()) ++metrics.uncleanable_partitions;
     }
     return metrics;
+}
+
+std::uint64_t Shard::damaged_ranges() const {
+    std::uint64_t count = 0;
+    if (corrupt_ranges() == 0) return count;
+    for (const auto& [key, partition] : partitions_) count += partition->damages().size();
+    return count;
 }
 
 std::uint64_t Shard::corrupt_ranges() const {

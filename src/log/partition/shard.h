@@ -63,6 +63,7 @@ struct ShardMetrics {
     std::uint64_t partitions = 0;
     std::uint64_t segments = 0;
     std::uint64_t corrupt_ranges = 0;
+    std::uint64_t damaged_ranges = 0;
     std::uint64_t scrubbed_bytes = 0;
     std::uint64_t deleted_segments = 0;
     std::uint64_t cleaner_read_bytes = 0;
@@ -124,6 +125,8 @@ class Shard {
     [[nodiscard]] ShardMetrics metrics() const;
     /// Returns the number of corrupt ranges found since startup.
     [[nodiscard]] std::uint64_t corrupt_ranges() const;
+    /// Returns the number of those that have not been repaired.
+    [[nodiscard]] std::uint64_t damaged_ranges() const;
     /// Lets other components of the core share the group commit. Valid for the shard's lifetime.
     [[nodiscard]] Flusher& flusher();
     [[nodiscard]] HybridClock& hybrid_clock();

@@ -190,8 +190,10 @@ Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
     // The pages end at the high watermark, but the producer state reflects later markers too.
     add_spanning(times.index().recent());
     if (start < partition->first_offset()) co_return std::nullopt;
-    co_return encode_install(
-        state_, storage::install_image(log_, start, is_tiered, std::move(last), spanning));
+    storage::LogImage image =
+        storage::install_image(log_, start, is_tiered, std::move(last), spanning);
+    image.cleaned_to = std::min(times.compacted_end(), start);
+    co_return encode_install(state_, std::move(image));
 }
 
 // The functions below read from the tier. They do not hold `PartitionState::work`, so that a slow

@@ -78,7 +78,7 @@ LostRange Log::reset(LogImage image) {
     tail_.reset({start, start, 0});
     last_created_ = start - 1;
     swapping_.reset();
-    cleaned_to_ = start;
+    cleaned_to_ = image.cleaned_to;
     begin_history({.first_segment = start, .end = start});
     return lost;
 }

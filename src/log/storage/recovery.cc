@@ -295,6 +295,7 @@ void Recovery::begin_from_names() {
     }
     const Offset first = listed_.front();
     out_.image.log_start_offset = first;
+    out_.image.is_start_guessed = config_.spreads_records;
     enter_segment(first);
     start_scan(first);
 }

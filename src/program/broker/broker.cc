@@ -347,8 +347,9 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
         home.ports.spawn.spawn(control::run_membership(&home));
         home.ports.spawn.spawn(node::watch_disk(&home));
         for (const auto& each : self.cores) {
-            co_await node::on(&home, each.get(), [](node::Core& core) {
-                core.ports.spawn.spawn(control::repair_replicas(&core));
+            co_await node::on(&home, each.get(), [&](node::Core& core) {
+                core.ports.spawn.spawn(control::repair_replicas(
+                    &core, &self.cluster_sides[core.id().value]->keeper()));
             });
         }
         self.cluster->mesh().set_phase(consensus::raft::NodePhase::kServing);

@@ -1,7 +1,9 @@
 /// Tests that corrupt replicas fetch their missing data from other replicas.
 #include "control/replica_repair.h"
 
+#include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
+#include "node/core.h"
 #include "sim/run_task.h"
 #include "storage/checkpoint.h"
 
@@ -87,6 +89,96 @@ TEST_CASE("a follower's damaged records are written anew from another node") {
 
 TEST_CASE("so is what a follower's device cannot read any more") {
     check_repaired_when_read(corrupt_page);
+}
+
+using KeyValues = std::map<std::string, std::string>;
+
+/// Writes and deletes a few keys at random, in several segments.
+Task<void> write_random_keys(Wire& wire, Random& random, KeyValues& expected) {
+    for (int i = 0; i < 40; ++i) {
+        const std::string key = std::to_string(random.below(12));
+        const std::string value = std::to_string(i) + std::string(500, '.');
+        const bool is_deleted = i >= 10 && random.chance(1, 2);
+        record::BatchBuilder batch({});
+        batch.append(wire.ports.clock.wall_now(), as_bytes(key),
+                     is_deleted ? std::nullopt : std::optional(as_bytes(value)));
+        CHECK((co_await produce(wire, "t", 0, batch.build().value())).error_code ==
+              ErrorCode::kNone);
+        expected[key] = value;
+        if (is_deleted) expected.erase(key);
+    }
+}
+
+/// Reads the log from the start on the replica in `rack`. Leaves `found` empty after an error.
+Task<void> read_all_keys(Wire& wire, std::string rack, std::optional<KeyValues>& found) {
+    KeyValues keys;
+    record::ReaderScratch scratch;
+    for (auto request = fetch_request("t", 0, 0);;) {
+        request.rack_id = rack;
+        const auto reply = co_await call(wire, 12, request);
+        const auto& partition = reply.message.responses.at(0).partitions.at(0);
+        if (partition.error_code != ErrorCode::kNone || partition.records.view().empty()) co_return;
+        std::int64_t& next = request.topics.at(0).partitions.at(0).fetch_offset;
+        record::BatchSplitter batches(partition.records.view());
+        for (auto batch = batches.next(); batch && *batch; batch = batches.next()) {
+            auto reader = record::BatchReader::open((*batch)->bytes, scratch);
+            for (record::Record one; reader.value().next(one).value();) {
+                const std::string key(as_text(*one.key));
+                keys[key] = as_text(one.value.value_or(ByteView()));
+                if (!one.value) keys.erase(key);
+            }
+            next = (*batch)->header.next_offset().value;
+        }
+        if (next == 40) break;
+    }
+    found = std::move(keys);
+}
+
+TEST_CASE("a corrupt compacted log is never mixed with another, and is repaired or replaced") {
+    for (std::uint64_t seed = 1; seed <= 8 * number_from_environment("DLOG_ROUNDS", 1); ++seed) {
+        CAPTURE(seed);
+        Random random(seed);
+        Nodes nodes(3, seed, {{"log.cleaner.backoff.ms", "500"}});
+        nodes.wait_for_all();
+        nodes.run(1, [](Wire& wire) {
+            return create_replicated(wire, "t", 1,
+                                     {{"cleanup.policy", "compact"},
+                                      {"internal.segment.bytes", "4096"},
+                                      {"min.cleanable.dirty.ratio", "0"},
+                                      {"min.compaction.lag.ms", "3000"},
+                                      {"delete.retention.ms", "500"}});
+        });
+        KeyValues expected;
+        const std::int32_t leader = leader_of(nodes, 1, "t");
+        nodes.run(leader, [&](Wire& wire) { return write_random_keys(wire, random, expected); });
+        const std::int32_t victim = leader % 3 + 1;
+        nodes.world.run_for(seconds(1));
+        nodes.program(victim).stop_soon();
+        REQUIRE(
+            nodes.world.run_until([&] { return nodes.program(victim).has_stopped; }, seconds(9)));
+        nodes.world.crash(nodes.host(victim));
+        sim::HostDisk& disk = nodes.host(victim).disk();
+        auto segments = disk.image.files_under("data/topics/t");
+        std::erase_if(segments, [](const std::string& path) { return !path.ends_with(".log"); });
+        std::ranges::sort(segments);
+        const std::string& path = segments.at(1 + random.below(segments.size() - 2));
+        REQUIRE((seed % 2 == 0 ? flip_bit : corrupt_page)(disk, path));
+        // The others compact their logs meanwhile.
+        nodes.world.run_for(seconds(8));
+        nodes.world.restart(nodes.host(victim));
+        nodes.wait_for_all();
+        std::optional<KeyValues> found;
+        for (int second = 0; second < 40 && !found; ++second) {
+            nodes.run(victim, [&](Wire& wire) {
+                return read_all_keys(wire, "r" + std::to_string(victim), found);
+            });
+            nodes.world.run_for(seconds(1));
+        }
+        REQUIRE_MESSAGE(found.has_value(), nodes.world.last_lines(20));
+        CHECK((*found == expected));
+        for (const node::Core* core : nodes.program(victim).node->cores())
+            CHECK(core->shard.damaged_ranges() == 0);
+    }
 }
 
 const std::string kLargeSegmentBytes = "9500000";

@@ -99,6 +99,42 @@ TEST_CASE("a spread topic lies with a write quorum, and every replica serves all
     check_read(nodes, last, kCount + 5);
 }
 
+TEST_CASE("with write.quorum=1, the files that one replica loses delete no other's records") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) {
+        return create_replicated(wire, "t", 1,
+                                 {{"replication.mode", "record"},
+                                  {"write.quorum", "1"},
+                                  {"internal.segment.bytes", "150000"}});
+    });
+    nodes.world.run_for(seconds(2));
+    const std::int32_t leader = leader_of(nodes, 1, "t");
+    constexpr int kCount = 30;
+    append_some(nodes, leader, 0, kCount);
+    nodes.world.run_for(seconds(1));
+    const auto has_first_segment = [&](std::int32_t node) {
+        return std::ranges::any_of(
+            nodes.host(node).disk().image.files_under("data/topics/t"),
+            [](const std::string& path) { return path.ends_with("/00000000000000000000.log"); });
+    };
+    for (const std::int32_t victim : {leader % 3 + 1, leader}) {
+        nodes.world.kill(nodes.host(victim));
+        auto& image = nodes.host(victim).disk().image;
+        for (const std::string& path : image.files_under("data/topics/t")) {
+            if (path.contains("/00000000000000000000.") || path.ends_with("log.checkpoint"))
+                REQUIRE(image.remove(path).has_value());
+        }
+        nodes.world.restart(nodes.host(victim));
+        nodes.wait_for_all();
+        nodes.world.run_for(seconds(10));
+        // The guess is remembered across a restart.
+        nodes.kill_and_restart(victim);
+        nodes.world.run_for(seconds(70));
+        CHECK(has_first_segment((leader + 1) % 3 + 1));
+    }
+}
+
 TEST_CASE("a topic whose records are spread is not compacted") {
     Nodes nodes(5);
     nodes.wait_for_all();

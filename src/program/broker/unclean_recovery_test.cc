@@ -268,6 +268,21 @@ TEST_CASE("a rescue says before what it may lose, and replicas that come back co
     drill.write(drill.others[0], "new", 1);
 }
 
+TEST_CASE("a replica that cannot be read is replaced after a rescue, and keeps its files") {
+    Drill drill(5, 1);
+    drill.lose_quorum(5);
+    CHECK(drill.rescue(false).value().error_code == ErrorCode::kNone);
+    drill.write(drill.survivor, "new", 2);
+    sim::HostDisk& disk = drill.nodes.host(drill.others[0]).disk();
+    for (const std::string& path : disk.image.files_under("data/topics/t")) {
+        if (path.ends_with(".log")) REQUIRE(disk.corrupt_page(path, 0));
+    }
+    for (const std::int32_t node : drill.others) drill.bring_back(node);
+    drill.await_replicas(3);
+    drill.check_replicas();
+    CHECK(drill.has_path(drill.others[0], "data/lost"));
+}
+
 TEST_CASE("only a person gives up the records of a verified topic") {
     Drill drill(5, 2, {{"verification", "true"}});
     drill.lose_quorum(2);

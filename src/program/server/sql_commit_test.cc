@@ -455,6 +455,30 @@ TEST_CASE("a streamed write fails if a partition loses its earlier records") {
     CHECK(outcome == "a partition of cached has lost rows of this transaction");
 }
 
+TEST_CASE("under write.caching, every replica syncs a transaction's marker") {
+    CommitterCluster cluster;
+    nodes_testing::Nodes& nodes = cluster.nodes;
+    // The two records start a sync, and their marker alone would not.
+    nodes.run(1, [](nodes_testing::Wire& wire) {
+        return create_replicated(
+            wire, "cached", 1,
+            {{"cleanup.policy", "compact"}, {"write.caching", "true"}, {"flush.messages", "2"}});
+    });
+    nodes.world.run_for(seconds(2));
+    RowCommit& commit = cluster.prepare("a", {{"cached", 0}, {"cached", 0}, {"t", 0}});
+    commit.message.records[1].key = protocol::Bytes(as_bytes("b"));
+    cluster.core().ports.spawn.spawn(cluster.run(&commit));
+    REQUIRE(cluster.finish(commit) == "done");
+    nodes.world.run_for(milliseconds(300));
+    const TopicId id = cluster.core().view->state().topic("cached")->id;
+    const CoreId owner = cluster.core().view->find(id)->owner(0);
+    for (const std::int32_t node : {1, 2, 3}) {
+        const auto log = nodes.program(node).node->cores()[owner.value]->shard.find(id, {});
+        CHECK(log->log_end_offset() == Offset(3));
+        CHECK(log->synced_offset() == Offset(3));
+    }
+}
+
 TEST_CASE("a streamed write outlasts the transaction timeout, up to transaction.max.timeout.ms") {
     for (const int write_count : {2, 3}) {
         CommitterCluster cluster;

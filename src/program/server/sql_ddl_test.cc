@@ -556,7 +556,8 @@ port::Task<void> run_ddl_plan(DdlProcess* process, access::Caller caller, Engine
     DdlCalls calls(log, process->access);
     ipc::WriteRecords request;
     request.changes.push_back(std::move(change));
-    const auto plan = co_await calls.plan(&request);
+    const AccessCalls roles(log, process->access);
+    const auto plan = co_await calls.plan(&request, &roles);
     *outcome = plan ? "done" : plan.error().sqlstate;
     co_await log.close();
 }

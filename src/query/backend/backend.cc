@@ -255,11 +255,10 @@ void Backend::fail(Turn& turn, contract::Error error) {
         (void)run_quietly(turn, "ROLLBACK");
     }
     if (turn.session.transaction() == TransactionState::kNone) end_transaction(false);
-    // Every error aborts the transaction, even one that the engine did not see. Force that with a
-    // statement that the engine rejects.
+    // Every error aborts the transaction, even one that the engine did not see.
     if (turn.session.transaction() == TransactionState::kOpen) {
         detach_rows();
-        (void)turn.session.prepare("ROLLBACK TO SAVEPOINT");
+        turn.session.note_failure();
     }
     if (error.sqlstate == sqlstate::kInsufficientPrivilege) denials_.push_back(error.message);
     node_.fail(turn.session);

@@ -29,6 +29,7 @@ class EmptyEngine final : public contract::Session {
     [[nodiscard]] contract::TransactionState transaction() const override {
         return contract::TransactionState::kNone;
     }
+    void note_failure() override {}
     void interrupt() override {}
 };
 

@@ -205,7 +205,7 @@ Result<StatementPtr> NodeStatements::prepare_notify(contract::Session& session, 
 
 Done NodeStatements::change_access(contract::Session& session, const grants::Statement& statement,
                                    const std::string& text) {
-    DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
+    DLOG_TRY(node_of(session));
     const bool is_alone = session.transaction() == TransactionState::kNone;
     if (client_.setting(is_alone ? "default_transaction_read_only" : "transaction_read_only") ==
         "on") {
@@ -213,28 +213,22 @@ Done NodeStatements::change_access(contract::Session& session, const grants::Sta
             sqlstate::kReadOnlySqlTransaction,
             "cannot execute " + std::string(statement.tag) + " in a read-only transaction");
     }
-    contract::AccessChange change{.text = text, .earlier_count = access_count()};
+    contract::AccessChange change{.text = text};
     if (!is_alone) change.seen_tables.emplace();
     if (const auto* const privileges = std::get_if<grants::Privileges>(&statement.action))
         DLOG_TRY(resolve_targets(session, *privileges, change));
-    DLOG_TRY_ASSIGN(std::vector<Error> warnings, node->stage_access(change));
-    has_staged_access_ = true;
+    DLOG_TRY_ASSIGN(std::vector<Error> warnings, session.change_access(change));
     for (Error& warning : warnings) client_.notice(std::move(warning));
-    return add({Pending::Kind::kAccess});
+    return {};
 }
 
 Done NodeStatements::add(Pending pending) {
     if (pending_.size() == kPendingMax) {
         return contract::fail(sqlstate::kProgramLimitExceeded,
-                              "too many LISTEN, UNLISTEN or GRANT commands in one transaction");
+                              "too many LISTEN or UNLISTEN commands in one transaction");
     }
     pending_.push_back(std::move(pending));
     return {};
-}
-
-std::int32_t NodeStatements::access_count() const {
-    return static_cast<std::int32_t>(
-        std::ranges::count(pending_, Pending::Kind::kAccess, &Pending::kind));
 }
 
 void NodeStatements::begin_statement(contract::Session& session, std::string_view text) {
@@ -286,10 +280,8 @@ void NodeStatements::take_back(contract::Node& node, std::size_t count) {
 }
 
 Done NodeStatements::end_transaction(contract::Node& node, bool is_committed) {
-    if (pending_.empty() && !has_staged_access_) return node.unlock_all(true);
+    if (pending_.empty()) return node.unlock_all(true);
     if (!is_committed) take_back(node, 0);
-    const Done changed =
-        std::exchange(has_staged_access_, false) ? node.commit_access(access_count()) : Done();
     savepoints_.clear();
     std::set<std::string> left;
     std::optional<std::set<std::string>> kept;  // the channels to keep after UNLISTEN *
@@ -298,7 +290,7 @@ Done NodeStatements::end_transaction(contract::Node& node, bool is_committed) {
             kept.emplace();
         } else if (pending.kind == Pending::Kind::kUnlisten) {
             left.insert(pending.channel);
-        } else if (pending.kind != Pending::Kind::kAccess) {
+        } else {
             left.erase(pending.channel);
             if (kept) kept->insert(pending.channel);
         }
@@ -307,8 +299,7 @@ Done NodeStatements::end_transaction(contract::Node& node, bool is_committed) {
         if (!kept->contains(channel)) left.insert(channel);
     }
     for (const std::string& channel : left) (void)node.set_listening(channel, false);
-    const Done unlocked = node.unlock_all(true);
-    return changed ? unlocked : changed;
+    return node.unlock_all(true);
 }
 
 void NodeStatements::fail(contract::Session& session) {

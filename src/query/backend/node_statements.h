@@ -50,7 +50,7 @@ class NodeStatements {
     /// An action deferred to the end of the transaction. LISTEN takes effect immediately, so that
     /// the transaction's own notifications are delivered, and a rollback undoes it.
     struct Pending {
-        enum class Kind : std::uint8_t { kListen, kListenAgain, kUnlisten, kUnlistenAll, kAccess };
+        enum class Kind : std::uint8_t { kListen, kListenAgain, kUnlisten, kUnlistenAll };
         Kind kind;
         std::string channel = {};
     };
@@ -62,7 +62,6 @@ class NodeStatements {
     [[nodiscard]] Done change_access(contract::Session& session, const grants::Statement& statement,
                                      const std::string& text);
     [[nodiscard]] Done add(Pending pending);
-    [[nodiscard]] std::int32_t access_count() const;
     void follow_savepoints(contract::Node& node, std::string_view tag, std::string_view text);
     /// Undoes all but the first `count` entries of `pending_`.
     void take_back(contract::Node& node, std::size_t count);
@@ -73,7 +72,6 @@ class NodeStatements {
     /// The savepoints that were set while actions were pending, each with the size of `pending_` at
     /// that time.
     std::vector<std::pair<std::string, std::size_t>> savepoints_;
-    bool has_staged_access_ = false;
     bool has_failed_ = false;
 };
 

@@ -246,15 +246,17 @@ class TestSession final : public contract::Session {
         std::string_view text) override {
         state_.prepared.emplace_back(text);
         for (const std::string_view start : {"SELECT", "INSERT", "BEGIN", "COMMIT", "ROLLBACK"}) {
-            if (text.starts_with(start) && !text.ends_with("SAVEPOINT")) {
+            if (text.starts_with(start)) {
                 return std::make_unique<TestStatement>(state_, std::string(text));
             }
         }
-        if (state_.transaction == TransactionState::kOpen) {
-            state_.transaction = TransactionState::kFailed;
-        }
+        note_failure();
         return unexpected(
             contract::Error{.sqlstate = "42601", .message = "syntax error", .position = 1});
+    }
+    void note_failure() override {
+        if (state_.transaction == TransactionState::kOpen)
+            state_.transaction = TransactionState::kFailed;
     }
     [[nodiscard]] TransactionState transaction() const override { return state_.transaction; }
     void interrupt() override { state_.is_interrupted = true; }

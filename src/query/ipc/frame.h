@@ -34,9 +34,9 @@ using ToNode = std::variant<
     DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy, EndCopy, FreeSlot, Returned,
     TableUsage, ColumnUsage, Charge, TakeLock, ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks,
     ListLocks, ListSessions, SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
-    ListPrivileges, StageAccess, CommitAccess, ActivityList, CheckPrivilege, FindWatched,
-    RefreshViews, FindSchemas, FindCommitTimes, CheckModule, ListObjects, ReadObject, CheckTarget,
-    CreateObject, WriteObject, EndObject, GenerateValues, ChangeLease, Denied, ConfirmLocks>;
+    ListPrivileges, StageAccess, ActivityList, CheckPrivilege, FindWatched, RefreshViews,
+    FindSchemas, FindCommitTimes, CheckModule, ListObjects, ReadObject, CheckTarget, CreateObject,
+    WriteObject, EndObject, GenerateValues, ChangeLease, Denied, ConfirmLocks, CheckCurrent>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

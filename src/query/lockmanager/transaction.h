@@ -17,6 +17,10 @@
 ///    leader that it still has its lease and the locks.
 /// 6. A new leader grants nothing until no live node has such a transaction from an earlier epoch.
 ///    It is elected after the lease of step 5, so it sees the mark.
+/// 7. That leaves a node that is taken for failed, and commits later. Conditional records reject
+///    such a commit if it overwrites a changed row. If its locks guard other reads, the commit
+///    confirms them again once its records are written and its timestamp is fixed. A later holder's
+///    snapshot is then after that timestamp, and waits for the outcome.
 #pragma once
 
 #include <atomic>

@@ -12,13 +12,6 @@ namespace dlog::remote {
 
 namespace {
 
-/// Reads the same clock that the node's cores use.
-Instant monotonic_now() {
-    timespec now{};
-    ::clock_gettime(CLOCK_MONOTONIC, &now);
-    return Instant{now.tv_nsec} + seconds(now.tv_sec);
-}
-
 /// Parses the output of `node::id_text`. Any other string yields an id that matches no topic.
 TopicId id_of(const contract::Topic& topic) {
     constexpr std::size_t kDigits = 16;
@@ -40,6 +33,12 @@ contract::OffsetRange offsets_of(const shm::Range& range) {
 }
 
 }  // namespace
+
+Instant monotonic_now() {
+    timespec now{};
+    ::clock_gettime(CLOCK_MONOTONIC, &now);
+    return Instant{now.tv_nsec} + seconds(now.tv_sec);
+}
 
 std::int64_t NodePages::latest_topics_version() const {
     std::int64_t latest = 0;

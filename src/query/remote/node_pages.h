@@ -13,6 +13,9 @@
 
 namespace dlog::remote {
 
+/// Reads the same clock that the node's cores use.
+[[nodiscard]] Instant monotonic_now();
+
 /// Points into the node's shared memory, which must outlive it. Thread-safe.
 class NodePages {
   public:

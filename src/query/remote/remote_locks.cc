@@ -88,10 +88,11 @@ class RemoteLocks final : public contract::Locks {
         return {};
     }
 
-    contract::Result<void> confirm() override {
+    contract::Result<void> confirm(bool guards_reads) override {
         const std::lock_guard lock(mutex_);
         if (!needs_confirmation_) return {};
         ipc::ConfirmLocks request;
+        request.guards_reads = guards_reads;
         request.transaction = number_;
         DLOG_TRY(ask<ipc::Done>(link_, session_, request));
         return {};

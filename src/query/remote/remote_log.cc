@@ -267,6 +267,15 @@ contract::Result<bool> RemoteLog::is_granted(std::string_view user, contract::Pr
     return response.message.is_true;
 }
 
+contract::Result<void> RemoteLog::check_current(const contract::Topic& topic) {
+    if (monotonic_now() < metadata_lease_end_.load()) return {};
+    ipc::CheckCurrent request;
+    request.topic = topic.address();
+    DLOG_TRY_ASSIGN(const auto response, ask<ipc::Number>(link_, session_, request));
+    metadata_lease_end_ = Instant{response.message.value};
+    return {};
+}
+
 bool RemoteLog::has_read(std::span<const contract::TopicPtr> topics) {
     const std::int64_t version = trusted_version_;
     if (version < 0 || pages_.latest_topics_version() > version) return false;

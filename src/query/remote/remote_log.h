@@ -88,6 +88,7 @@ class RemoteLog final : public contract::Log,
     contract::Result<void> check_alter(const contract::TopicPtr& topic,
                                        contract::TopicChange change) override;
     contract::Result<void> check_change(const contract::CatalogChange& change) override;
+    contract::Result<void> check_current(const contract::Topic& topic) override;
     void forget_topics() override { trust_topics(-1); }
     contract::Node* node() override { return node_.get(); }
     contract::Objects* objects() override { return &objects_; }
@@ -137,6 +138,7 @@ class RemoteLog final : public contract::Log,
     void note_read(std::span<const contract::TopicPtr> topics, std::int64_t metadata_version);
 
     std::atomic<std::int64_t> trusted_version_ = 0;
+    std::atomic<Instant> metadata_lease_end_ = Instant{};
     /// Whether the user has a quota. Topic lookups refresh this flag, because a quota change bumps
     /// the metadata version.
     std::atomic<bool> is_metered_ = false;

@@ -238,11 +238,4 @@ Result<std::vector<contract::Error>> RemoteNode::stage_access(
     return warnings;
 }
 
-Result<void> RemoteNode::commit_access(std::int32_t count) {
-    ipc::CommitAccess question;
-    question.count = count;
-    DLOG_TRY(call_node<ipc::Done>(question));
-    return {};
-}
-
 }  // namespace dlog::remote

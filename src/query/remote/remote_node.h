@@ -60,7 +60,6 @@ class RemoteNode final : public contract::Node {
     contract::Result<contract::UserPrivileges> privileges_of(const std::string& role) override;
     contract::Result<std::vector<contract::Error>> stage_access(
         const contract::AccessChange& change) override;
-    contract::Result<void> commit_access(std::int32_t count) override;
 
   private:
     /// The node accepts one request per session at a time. `Message` must own all its data.

@@ -92,8 +92,13 @@ class RemoteWriter final : public contract::Writer {
         return {};
     }
 
+    contract::Result<void> change_access(std::int32_t count) override {
+        access_count_ = count;
+        return {};
+    }
+
     contract::Result<void> commit() override {
-        if (!is_open_ && held_.empty() && changes_.empty()) return {};
+        if (!is_open_ && held_.empty() && !changes_metadata()) return {};
         return send_held(true);
     }
 
@@ -104,6 +109,8 @@ class RemoteWriter final : public contract::Writer {
     std::span<const contract::Appended> appended() const override { return appended_; }
 
   private:
+    bool changes_metadata() const { return !changes_.empty() || access_count_ > 0; }
+
     /// Checks write access early, so that the statement fails rather than the commit.
     contract::Result<void> check(const contract::Topic& topic) {
         if (checked_.contains(topic.address())) return {};
@@ -153,6 +160,7 @@ class RemoteWriter final : public contract::Writer {
         ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
+        message.access_count = access_count_;
         for (const auto& [topic, ends] : read) {
             message.unchanged.push_back({.name = topic->address(),
                                          .id = topic->id,
@@ -177,7 +185,7 @@ class RemoteWriter final : public contract::Writer {
 
     /// Returns nothing if the commit has not been attempted, and still needs its lock.
     std::optional<contract::Result<void>> commit_with_lock(ipc::WriteRecords message) {
-        if (held_.size() != 1 || !held_[0].key || !held_[0].expected || !changes_.empty())
+        if (held_.size() != 1 || !held_[0].key || !held_[0].expected || changes_metadata())
             return std::nullopt;
         message.locks_row = true;
         auto response = ask<ipc::Appended>(link_, session_, std::move(message));
@@ -217,6 +225,7 @@ class RemoteWriter final : public contract::Writer {
     std::vector<contract::NewRecord> held_;
     std::size_t held_bytes_ = 0;
     std::vector<contract::CatalogChange> changes_;
+    std::int32_t access_count_ = 0;
     std::vector<contract::Appended> appended_;
     bool is_open_ = false;  ///< The node has an open writer with this id.
 };

@@ -45,8 +45,6 @@ bool is_made(const ipc::ToNode& question) {
 /// Returns whether the request makes a change that ending the session does not roll back.
 bool is_lasting(const ipc::ToNode& question) {
     const auto* const write = std::get_if<ipc::WriteRecords>(&question);
-    const auto* const access = std::get_if<ipc::CommitAccess>(&question);
-    if (access != nullptr) return access->count > 0;
     if (const auto* const object = std::get_if<ipc::WriteObject>(&question))
         return object->is_commit;
     return (write != nullptr && write->is_commit) || is_made<ipc::CreateTopic>(question) ||
@@ -78,7 +76,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
             .user_oid = contract::role_oid(caller().principal.name),
             .addresses = {.client_host = caller().host},
             .start_ms = lane_->core().ports.clock.wall_now().ms},
-      node_(*lane_, log_.log(), info_,
+      node_(*lane_, log_.log(), log_.access_calls(), info_,
             is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()),
       locks_(lane_->questions(), log_.log(), info_.process) {
     log_.on_ranges([this](const std::string& topic, std::int32_t partition) {
@@ -87,6 +85,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
     log_.lock_as(info_.process, [this] {
         std::tie(has_unreported_commit_, answers_before_commit_) = before_commit_;
     });
+    log_.check_locks_with([this] { return locks_.take_check(); });
     log_.use_objects(lane_->services().objects().on(lane_->core().id()), lane_->object_usage);
 }
 

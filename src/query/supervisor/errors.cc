@@ -9,6 +9,7 @@
 #include "metadata/catalog/changes.h"
 #include "metadata/copy_origin.h"
 #include "metadata/tenants/settings.h"
+#include "node/health.h"
 #include "record/expectation.h"
 #include "rules/topic_rules.h"
 
@@ -132,6 +133,10 @@ contract::Error catalog_error(const metadata::Rejection& rejection) {
                 .detail = rejection.message,
                 .hint = "Run the transaction again."};
     }
+    if (rejection.code == ErrorCode::kDuplicateResource)
+        return {.sqlstate = sqlstate::kDuplicateObject, .message = rejection.message};
+    if (rejection.code == ErrorCode::kResourceNotFound)
+        return {.sqlstate = sqlstate::kUndefinedObject, .message = rejection.message};
     return engine_error(client::broker_error(rejection.code, rejection.message));
 }
 
@@ -161,6 +166,12 @@ contract::Error not_allowed(const std::string& action, const std::string& topic)
     return {.sqlstate = sqlstate::kInsufficientPrivilege,
             .message = "permission denied for table " + topic,
             .detail = "No ACL lets you " + action + " the topic " + topic + "."};
+}
+
+std::unexpected<contract::Error> outdated_metadata(std::string_view action) {
+    return contract::fail(sqlstate::kCannotConnectNow,
+                          "cannot " + std::string(action) + ": the node's metadata may be outdated",
+                          std::string(node::health_text(node::Health::kCutOff)));
 }
 
 }  // namespace dlog::supervisor

@@ -23,4 +23,7 @@ namespace dlog::supervisor {
 /// `action` is a verb such as "read".
 [[nodiscard]] contract::Error not_allowed(const std::string& action, const std::string& topic);
 
+/// The error of a node without a metadata lease. `action` follows "cannot".
+[[nodiscard]] std::unexpected<contract::Error> outdated_metadata(std::string_view action);
+
 }  // namespace dlog::supervisor

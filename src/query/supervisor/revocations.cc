@@ -17,7 +17,9 @@ std::optional<wire::Error> Revocations::find(const Privileges& session,
     if (core_.view == nullptr) return termination("the node is stopping");
     const access::Caller& caller = session.caller();
     const metadata::State& state = core_.view->state();
-    if (metadata::is_deleted(state, caller)) return termination("its user was deleted");
+    if (metadata::is_deleted(state, caller))
+        return termination(caller.password_id == 0 ? "its user was deleted"
+                                                   : "its password is no longer valid");
     if (!database.empty() && !has_database(core_, database))
         return termination("its database was dropped");
     if (checked_ != nullptr ? checked_->is_unchanged_for(caller, state.rules())

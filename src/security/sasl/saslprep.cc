@@ -2,6 +2,8 @@
 
 #include <stringprep.h>
 
+#include <algorithm>
+#include <iterator>
 #include <vector>
 
 #include "base/assert.h"
@@ -27,6 +29,18 @@ std::string saslprep(std::string_view password) {
     std::string prepared;
     for (std::size_t i = 0; i < count; ++i) append_utf8(prepared, codes[i]);
     return prepared;
+}
+
+digest::Bytes salt_password(ScramMechanism mechanism, std::string_view password, ByteView salt,
+                            std::uint32_t iterations) {
+    const auto salted_form = [&](std::string_view form) {
+        return digest::pbkdf2(hash_of(mechanism), as_bytes(form), salt, iterations);
+    };
+    digest::Bytes salted = salted_form(password);
+    const std::string prepared = saslprep(password);
+    if (mechanism == ScramMechanism::kSha256 && prepared != password)
+        std::ranges::copy(salted_form(prepared), std::back_inserter(salted));
+    return salted;
 }
 
 ScramCredential make_dual_credential(ByteView salted_passwords, ByteView salt,

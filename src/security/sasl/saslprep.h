@@ -22,6 +22,14 @@ inline constexpr std::size_t kDualKeyBytes = 64;
 /// Returns the password unchanged if SASLprep prohibits it, as libpq does.
 [[nodiscard]] std::string saslprep(std::string_view password);
 
+/// Returns the output of PBKDF2. For a password that needs a dual credential, it has both salted
+/// passwords, and so `kDualKeyBytes`. Takes a few milliseconds.
+[[nodiscard]] digest::Bytes salt_password(ScramMechanism mechanism, std::string_view password,
+                                          ByteView salt, std::uint32_t iterations);
+[[nodiscard]] inline bool is_dual(ScramMechanism mechanism, ByteView salted) {
+    return mechanism == ScramMechanism::kSha256 && salted.size() == kDualKeyBytes;
+}
+
 /// `salted_passwords` must be `kDualKeyBytes` long.
 [[nodiscard]] ScramCredential make_dual_credential(ByteView salted_passwords, ByteView salt,
                                                    std::uint32_t iterations);

@@ -88,7 +88,7 @@ port::Task<NodeReport> Reporter::report() {
             if (there.stopping.is_raised()) return;
             report.bytes_in += static_cast<std::int64_t>(there.metrics.produced_bytes);
             report.bytes_out += static_cast<std::int64_t>(there.metrics.fetched_bytes);
-            report.corrupt_ranges += static_cast<std::int64_t>(there.shard.corrupt_ranges());
+            report.corrupt_ranges += static_cast<std::int64_t>(there.shard.damaged_ranges());
             add_requests(there.metrics, requests);
             there.shard.for_each_partition(
                 [&](const partition::Partition& one) { add_partition(there, one, report); });

@@ -12,6 +12,7 @@
 #include "metadata/scram_users.h"
 #include "metadata/state.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "node/metadata_snapshot.h"
 #include "node/user_directory.h"
 #include "port/clock.h"
@@ -49,8 +50,16 @@ constexpr std::size_t kExamplesMax = 16;
 class Authenticator::KnownUsers final : public sasl::Users {
   public:
     explicit KnownUsers(const node::Core& core)
-        : view_(core.view), now_(core.shard.wall_now()), disguise_key_(view_->state().secret()) {}
+        : view_(core.view),
+          now_(core.shard.wall_now()),
+          disguise_key_(view_->state().secret()),
+          is_current_(node::has_metadata_lease(core)) {}
 
+    [[nodiscard]] bool is_current() const { return is_current_; }
+    /// See `access::Caller::password_id`.
+    [[nodiscard]] std::int64_t password_id(std::string_view name) const {
+        return is_current_ ? 0 : metadata::password_id_of(view_->state(), name);
+    }
     [[nodiscard]] bool knows(std::string_view name) const {
         return view_->state().scram_users().find(name) != nullptr;
     }
@@ -94,6 +103,7 @@ class Authenticator::KnownUsers final : public sasl::Users {
     node::MetadataPtr view_;
     Timestamp now_;
     std::string disguise_key_;
+    bool is_current_;
 };
 
 Authenticator::Authenticator(CoreGuard& guard, std::string host, bool is_private,
@@ -280,12 +290,14 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
                        .reason = "the user or its tenant was deleted",
                        .claimed_name = identity.name});
     }
-    ++core.metrics.sign_ins;
     exchange_.reset();
     Duration lifetime = core.config.sign_in.session_max;
     // A password itself expires only if it belongs to a delegation token.
     const bool has_token = capability_ != nullptr || (identity.expires_at != kNoTimestamp &&
                                                       *mechanism_ != Mechanism::kOauthBearer);
+    // The token may have been revoked.
+    if (has_token && !users_->is_current()) return {.outcome = Outcome::kUnverifiable};
+    ++core.metrics.sign_ins;
     if (identity.expires_at != kNoTimestamp) {
         const std::int64_t left_ms = identity.expires_at.ms - core.shard.wall_now().ms;
         const Duration left = milliseconds(std::clamp<std::int64_t>(left_ms, 1, kLifetimeMsMax));
@@ -295,12 +307,14 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
     // with a password can log in without groups anyway.
     if (has_token && !users_->knows(identity.name)) identity.groups.emplace_back(access::kAnyGroup);
     if (has_token) identity.groups.emplace_back(access::kUnknownGroups);
+    const std::int64_t password_id = users_->password_id(identity.name);
     answer.caller = {.principal = {.name = std::move(identity.name)},
                      .groups = std::move(identity.groups),
                      .host = host_,
                      .has_token = has_token,
                      .claims = std::move(identity.claims),
-                     .user_id = user_id};
+                     .user_id = user_id,
+                     .password_id = password_id};
     answer.session = {.mechanism = *mechanism_,
                       .ends = lifetime.ns == 0 ? kNever : core.ports.clock.now() + lifetime,
                       .capability = capability_};

@@ -68,6 +68,40 @@ access::Entries only_in(const metadata::State& state, const metadata::State& oth
     return found;
 }
 
+access::Change change_between(const metadata::State& before, const metadata::State& after,
+                              const access::Entries& touched) {
+    return {.added = only_in(after, before, touched), .removed = only_in(before, after, touched)};
+}
+
+/// The subject of one audit event.
+struct AuditedPart {
+    std::set<std::string> resources = {};
+    access::Entries touched = {};
+};
+
+std::vector<AuditedPart> split_into_events(const node::AuditedChange& change) {
+    std::vector<AuditedPart> parts;
+    const auto add = [&](std::string resource) -> access::Entries& {
+        if (parts.empty() || parts.back().resources.size() == kResourcesMax) parts.emplace_back();
+        parts.back().resources.insert(std::move(resource));
+        return parts.back().touched;
+    };
+    for (const std::string& topic : change.topics)
+        add((topic.contains("://") ? "object:" : "topic:") + topic);
+    for (const std::string& user : change.touched.users) add("user:" + user).users.push_back(user);
+    for (const std::string& role : change.touched.roles) add("role:" + role).roles.push_back(role);
+    // An event lists the ACLs in its effect too, so it need not name them all.
+    constexpr std::size_t kRulesPerEventMax = 1000;
+    for (const access::Rule& rule : change.touched.rules) {
+        if (parts.empty() || parts.back().touched.rules.size() == kRulesPerEventMax)
+            parts.emplace_back();
+        AuditedPart& part = parts.back();
+        if (part.resources.size() < kResourcesMax) part.resources.insert(rule.text());
+        part.touched.rules.push_back(rule);
+    }
+    return parts;
+}
+
 }  // namespace
 
 void note_subject(const Request& request, std::string subject) {
@@ -115,10 +149,7 @@ port::Task<Response> handle_audited(Request request) {
     const bool is_done = trail.outcome == protocol::ErrorCode::kNone;
     if (trail.is_dry_run && !is_forbidden(trail.outcome)) co_return response;
     std::optional<access::Change> change;
-    if (trail.touched) {
-        change = {.added = only_in(core.view->state(), before->state(), *trail.touched),
-                  .removed = only_in(before->state(), core.view->state(), *trail.touched)};
-    }
+    if (trail.touched) change = change_between(before->state(), core.view->state(), *trail.touched);
     const std::string resources = joined(trail.resources);
     const bool is_rejected =
         is_forbidden(trail.outcome) && !trail.is_partly_allowed && core.view == before;
@@ -138,11 +169,10 @@ port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
                                     std::string_view client_id, node::AuditedChange change) {
     guard::Audit& audit = core->part<guard::CoreGuard>().audit;
     const bool is_done = change.outcome == protocol::ErrorCode::kNone;
-    for (auto next = change.topics.begin(); next != change.topics.end();) {
-        std::set<std::string> some;
-        for (; next != change.topics.end() && some.size() < kResourcesMax; ++next)
-            some.insert((next->contains("://") ? "object:" : "topic:") + *next);
-        const std::string resources = joined(some);
+    for (const AuditedPart& part : split_into_events(change)) {
+        const std::string resources = joined(part.resources);
+        std::optional<access::Change> effect;
+        if (change.before) effect = change_between(*change.before, *change.after, part.touched);
         co_await audit.write(
             {.event = "change",
              .caller = &caller,
@@ -150,6 +180,7 @@ port::Task<void> audit_inner_change(node::Core* core, access::Caller caller,
              .action = change.action,
              .resources = resources,
              .outcome = is_done ? "done" : protocol::error_code_name(change.outcome),
+             .access = effect ? &*effect : nullptr,
              .is_rejected = is_forbidden(change.outcome)});
     }
 }

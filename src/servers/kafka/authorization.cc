@@ -296,7 +296,8 @@ bool needs_metadata_lease(const Request& request) {
     const ApiEntry& api = *request.api;
     const auto key = static_cast<protocol::ApiKey>(api.key);
     // The controller has current metadata, and ids depend on none.
-    if (request.caller->is_owner || api.is_for_controller || checks_lease_per_topic(api) ||
+    const bool is_checked_by_controller = api.is_for_controller && request.caller->password_id == 0;
+    if (request.caller->is_owner || is_checked_by_controller || checks_lease_per_topic(api) ||
         key == kGenerateIds || key == kInitProducerId) {
         return false;
     }

@@ -312,6 +312,8 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
         // Few APIs have an error that all clients retry, but all of them reconnect.
         close_because("this node cannot reach a controller", &request);
     }
+    if (caller_.password_id != 0 && has_deleted_user())
+        close_because("the password has been changed", &request);
     if (is_closing_) co_return false;
     const RequestQuota quota = throttle_.begin(request);
     if (quota.is_timed()) {

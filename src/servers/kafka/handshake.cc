@@ -27,7 +27,7 @@ using protocol::ApiKey;
 using protocol::ErrorCode;
 using Parts = std::vector<port::OutPart>;
 
-constexpr std::string_view kUnverifiable = "the LDAP directory does not respond";
+constexpr std::string_view kUnverifiable = "the LDAP directory or the controller does not respond";
 /// The largest SASL message plus room for the request header.
 constexpr std::size_t kFrameBytesMax = sasl::kMessageBytesMax + (4 << 10);
 

@@ -147,8 +147,8 @@ Task<std::expected<Authenticated, Response>> sign_in(guard::CoreGuard* guard,
         answer = co_await exchange.answer(std::string(kAcknowledgement));
     }
     if (answer.outcome == Outcome::kUnverifiable) {
-        co_return std::unexpected(
-            http::retry_later(503, "The LDAP directory does not respond.", Duration{}));
+        co_return std::unexpected(http::retry_later(
+            503, "The LDAP directory or the controller does not respond.", Duration{}));
     }
     if (!answer.caller)
         co_return std::unexpected(ask_who(*guard, *client, std::move(answer.error_message)));

@@ -20,6 +20,8 @@
 
 namespace dlog::contract {
 
+struct AccessChange;
+
 /// The in-memory representation of a column's values.
 enum class Type : std::uint8_t {
     kBool,         ///< bool
@@ -141,12 +143,19 @@ class Session {
     [[nodiscard]] virtual Result<std::vector<std::string>> split(std::string_view text) = 0;
     [[nodiscard]] virtual Result<std::unique_ptr<Statement>> prepare(std::string_view text) = 0;
     [[nodiscard]] virtual TransactionState transaction() const = 0;
+    /// Aborts the open transaction, if any, because of an error. It then accepts only ROLLBACK.
+    virtual void note_failure() = 0;
     /// Cancels the running statement, which soon fails with 57014. Thread-safe.
     virtual void interrupt() = 0;
     /// Gives statements access to the session's client, which must outlive them.
     virtual void set_client(Client* /*client*/) {}
     /// See `Log::node`.
     [[nodiscard]] virtual Node* node() { return nullptr; }
+    /// Adds a change of roles or privileges to the open transaction, or commits it if there is
+    /// none. Returns its warnings.
+    [[nodiscard]] virtual Result<std::vector<Error>> change_access(const AccessChange& /*change*/) {
+        return fail(sqlstate::kFeatureNotSupported, "this engine has no roles or privileges");
+    }
     /// Returns what a session in another process needs to continue this idle one, or nullopt if it
     /// has state that cannot move, such as a temporary table.
     [[nodiscard]] virtual std::optional<std::vector<SavedValue>> save() { return std::nullopt; }

@@ -77,7 +77,11 @@ class Locks {
 
     /// Call it before the commit. Fails with 40001 if a lock on a table or an existing row has been
     /// lost. Otherwise no new leader grants these locks before they are released.
-    [[nodiscard]] virtual Result<void> confirm() = 0;
+    ///
+    /// A node that is then paused or cut off still loses them. Conditional records detect that for
+    /// the rows that are written. If the locks also protect other reads, set `guards_reads`: the
+    /// commit then fails too, but needs a Kafka transaction and one more sync.
+    [[nodiscard]] virtual Result<void> confirm(bool guards_reads) = 0;
 
     /// Releases the locks that were first acquired at `step` or later.
     virtual void roll_back_to(std::uint64_t step) = 0;

@@ -65,6 +65,10 @@ Result<void> Writer::change_catalog(std::vector<CatalogChange> /*changes*/) {
     return no_catalog();
 }
 
+Result<void> Writer::change_access(std::int32_t /*count*/) {
+    return no_catalog();
+}
+
 Result<TopicPtr> Log::create_hidden(NewTopic /*topic*/) {
     return no_catalog();
 }

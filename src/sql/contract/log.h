@@ -189,6 +189,9 @@ class Log {
     [[nodiscard]] virtual Result<void> check_create(const NewTopic& topic) = 0;
     [[nodiscard]] virtual Result<void> check_drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> check_alter(const TopicPtr& topic, TopicChange change) = 0;
+    /// Call it before a statement reads a cut that an earlier one took. Fails with 57P03 if the
+    /// node may have missed a revocation.
+    [[nodiscard]] virtual Result<void> check_current(const Topic& /*topic*/) { return {}; }
     /// Checks the privileges for a new name or owner, but not whether the name is free.
     [[nodiscard]] virtual Result<void> check_change(const CatalogChange& /*change*/) { return {}; }
     /// Invalidates cached topic metadata, so that `find` returns fresh results.

@@ -117,7 +117,7 @@ struct UserPrivileges {
 /// A statement about roles or privileges (grants/statement.h).
 struct AccessChange {
     std::string text;
-    /// The number of the session's earlier access changes that are still uncommitted.
+    /// The number of the transaction's earlier access changes. `StagedLog` sets it.
     std::int32_t earlier_count = 0;
     /// Inside a transaction, the tables visible to it that the statement could refer to. The node
     /// does not learn of new tables until the commit.
@@ -209,10 +209,8 @@ class Node {
     [[nodiscard]] virtual Result<std::vector<TablePrivileges>> grants() = 0;
     /// `role` is a name of `roles`, "public", or empty for the session itself.
     [[nodiscard]] virtual Result<UserPrivileges> privileges_of(const std::string& role) = 0;
-    /// Validates the change and stages it for `commit_access`. Returns its warnings.
+    /// Validates the change and stages it for `Writer::change_access`. Returns its warnings.
     [[nodiscard]] virtual Result<std::vector<Error>> stage_access(const AccessChange& change) = 0;
-    /// Applies the first `count` staged changes and discards the rest.
-    [[nodiscard]] virtual Result<void> commit_access(std::int32_t count) = 0;
 };
 
 }  // namespace dlog::contract

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/node.h"
 #include "contract/staged_log.h"
 
 namespace dlog::contract {
@@ -81,6 +82,8 @@ class StagedLog::Commit {
         DLOG_TRY(add_records());
         if (std::vector<CatalogChange> changes = catalog_changes(); !changes.empty())
             DLOG_TRY(staged_.writer().change_catalog(std::move(changes)));
+        if (const auto count = static_cast<std::int32_t>(staged_.access_steps_.size()); count > 0)
+            DLOG_TRY(staged_.writer().change_access(count));
         DLOG_TRY(commit_writer());
         staged_.made_.clear();
         return {};
@@ -203,6 +206,15 @@ class StagedLog::Commit {
     StagedLog& staged_;
     const CommitRequest& request_;
 };
+
+Result<std::vector<Error>> StagedLog::change_access(AccessChange change) {
+    const std::lock_guard lock(mutex_);
+    DLOG_ASSERT(log_->node() != nullptr);
+    change.earlier_count = static_cast<std::int32_t>(access_steps_.size());
+    Result<std::vector<Error>> warnings = log_->node()->stage_access(change);
+    if (warnings) access_steps_.push_back(present_step());
+    return warnings;
+}
 
 Result<void> StagedLog::commit(const CommitRequest& request) {
     // Runs without the mutex, because the request's callbacks may read from this log.

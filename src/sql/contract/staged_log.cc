@@ -677,7 +677,7 @@ void StagedLog::show_added() {
 
 bool StagedLog::has_changes() {
     const std::lock_guard lock(mutex_);
-    return writer_ || !staged_.all().empty() ||
+    return writer_ || !staged_.all().empty() || !access_steps_.empty() ||
            std::ranges::any_of(own_, [](const auto& own) { return !own.second.held.is_empty(); });
 }
 
@@ -714,6 +714,7 @@ Result<void> StagedLog::roll_back_to(Step step) {
         take_back();
     }
     staged_.roll_back_to(step);
+    std::erase_if(access_steps_, [&](Step one) { return one >= step; });
     std::erase_if(writable_, [&](const auto& topic) { return topic.second >= step; });
     std::erase_if(locked_ends_, [&](const auto& topic) { return topic.second.step >= step; });
     for (auto& [id, own] : own_) own.held.roll_back_to(step);

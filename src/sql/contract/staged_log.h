@@ -21,6 +21,8 @@
 
 namespace dlog::contract {
 
+struct AccessChange;
+
 /// Whether rows written under the definition `before` may be invalid under `after`.
 [[nodiscard]] bool outdates_rows(const Topic& before, const Topic& after);
 /// Whether the topic is an earlier definition, which only time travel reads.
@@ -110,6 +112,8 @@ class StagedLog final : public Log {
     /// `topic` is one of `dropped_topics`.
     [[nodiscard]] Result<void> restore(const TopicPtr& topic, const std::string& name);
     [[nodiscard]] Result<void> set_owner(const TopicPtr& topic, const std::string& owner);
+    /// Requires a `node`. Returns the warnings of the change.
+    [[nodiscard]] Result<std::vector<Error>> change_access(AccessChange change);
     /// Call it when DDL has locked the topic. An alteration is then validated against the next
     /// snapshot instead of the first. Returns false if it was called before.
     bool note_locked(const Topic& topic);
@@ -160,7 +164,7 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> roll_back_to(Step step);
     void release_savepoints();
 
-    /// Whether any records or topic changes are staged for `commit`.
+    /// Whether any records or other changes are staged for `commit`.
     [[nodiscard]] bool has_changes();
     /// Returns the existing topics that `commit` will drop.
     [[nodiscard]] std::vector<TopicPtr> dropped();
@@ -249,6 +253,8 @@ class StagedLog final : public Log {
     std::mutex mutex_;
     std::map<std::string, FoundTopic, std::less<>> found_;  ///< keyed by the requested name
     StagedTopics staged_;
+    /// The step of each change that the node has staged for `change_access`.
+    std::vector<Step> access_steps_;
     // Keyed by topic id.
     std::map<std::string, TopicSnapshot> snapshots_;
     std::map<std::string, FirstEnds> first_ends_;

@@ -20,7 +20,7 @@ class TestingLocks final : public Locks {
     TestingLocks& operator=(const TestingLocks&) = delete;
     ~TestingLocks() override { table_->release(owner_, locking::LockTable::kFirst); }
 
-    Result<void> confirm() override { return {}; }
+    Result<void> confirm(bool /*guards_reads*/) override { return {}; }
 
     Result<std::vector<RowGrant>> lock_rows(const TopicPtr& topic,
                                             std::span<const std::string> keys,

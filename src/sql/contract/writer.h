@@ -112,6 +112,8 @@ class Writer {
     /// This call or the commit fails with 42P07 if a name is taken, or with `outdated_definition`.
     /// After the commit, `Log::find` returns the new definitions.
     [[nodiscard]] virtual Result<void> change_catalog(std::vector<CatalogChange> changes);
+    /// Like `change_catalog`, for the first `count` changes of `Node::stage_access`.
+    [[nodiscard]] virtual Result<void> change_access(std::int32_t count);
     /// On success, all records are visible to every reader. On error, none are.
     [[nodiscard]] virtual Result<void> commit() = 0;
     /// Like `commit`, but fails with 40001 if other writers have appended records, committed or

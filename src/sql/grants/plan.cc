@@ -570,11 +570,7 @@ class Planner {
             return fail(sqlstate::kDuplicateObject,
                         "there is another user \"" + name + "\" already");
         }
-        if (change.password || !has_password) {
-            make({.kind = Kind::kSetPassword,
-                  .name = name,
-                  .password = change.password.value_or("")});
-        }
+        if (change.password || !has_password) make({.kind = Kind::kSetPassword, .name = name});
         if (is_role(principal)) set_member(name, "User:" + name, true);
         return {};
     }

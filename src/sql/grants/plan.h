@@ -14,7 +14,7 @@
 
 namespace dlog::grants {
 
-/// One request to the cluster.
+/// One change of the users, roles or ACLs.
 struct Step {
     enum class Kind : std::uint8_t {
         kAddRules,
@@ -23,14 +23,13 @@ struct Step {
         kDeleteRole,
         kAddMember,
         kRemoveMember,
-        kSetPassword,
+        kSetPassword,  ///< to that of the statement, or to an unknown one
         kDeleteUser,
     };
     Kind kind = Kind::kAddRules;
     std::vector<access::Rule> rules = {};
-    std::string name = {};      ///< the name of the role or user
-    std::string member = {};    ///< the principal that joins or leaves the role
-    std::string password = {};  ///< If empty, the user gets an unknown password.
+    std::string name = {};    ///< the name of the role or user
+    std::string member = {};  ///< the principal that joins or leaves the role
 };
 
 struct Plan {

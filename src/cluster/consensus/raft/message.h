@@ -56,7 +56,7 @@ struct Append {
     /// machine ignores it.
     Offset held_by_all;
     /// A write quorum has fsynced the log before this offset. The Raft state machine ignores it. It
-    /// is 0 unless the log is compacted and its replicas acknowledge before fsync.
+    /// is 0 unless its replicas acknowledge before fsync.
     Offset synced_by_quorum = {};
     /// If not 0, this Append is a probe that tests whether the follower has the position
     /// `previous`, and this is its id. The response echoes the id.

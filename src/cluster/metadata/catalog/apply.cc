@@ -1,10 +1,14 @@
 // The members of State that apply the catalog's records.
 
+#include <algorithm>
 #include <memory>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "access/tenant.h"
 #include "base/assert.h"
+#include "metadata/catalog/access_changes.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
@@ -128,6 +132,60 @@ void State::commit(const PendingChange& change, HybridTime time) {
         topics_.set(after->name, after);
     }
     DLOG_ASSERT(names_.size() == topics_.size(), names_.size(), topics_.size());
+}
+
+template <class Predicate>
+void State::forget_pending_access(Predicate is_obsolete) {
+    const auto all = pending_changes_;
+    for (const auto& [id, pending] : all) {
+        if (std::ranges::none_of(pending->access, is_obsolete)) continue;
+        auto rest = std::make_shared<PendingChange>(*pending);
+        std::erase_if(rest->access, is_obsolete);
+        pending_changes_.set(id, std::move(rest));
+    }
+}
+
+void State::forget_pending_role(const std::string& role) {
+    const std::string principal = std::string(access::kRoleType) + ':' + role;
+    forget_pending_access([&](const AccessRecord& record) {
+        if (const auto* const acl = std::get_if<AclRecord>(&record))
+            return acl->principal == principal;
+        if (const auto* const member = std::get_if<RoleMemberRecord>(&record))
+            return member->role == role;
+        const auto* const change = std::get_if<RoleRecord>(&record);
+        return change != nullptr && change->role == role;
+    });
+}
+
+void State::forget_pending_user(const std::string& user) {
+    forget_pending_access([&](const AccessRecord& record) {
+        const auto* const credential = std::get_if<ScramCredentialRecord>(&record);
+        return credential != nullptr && credential->user == user;
+    });
+}
+
+void State::forget_pending_grant(const AccessRecord& removal) {
+    // The many removals of one tenant must not each search the many changes of another.
+    const auto may_have_it = [&](const auto& one) {
+        if (one.second->access.empty()) return false;
+        const std::string tenant = tenant_of_record(removal);
+        const std::string other = tenant_of_record(one.second->access.front());
+        return tenant.empty() || other.empty() || tenant == other;
+    };
+    if (std::ranges::none_of(pending_changes_, may_have_it)) return;
+    AccessRecord grant = removal;
+    std::visit([](auto& one) { one.is_removed = false; }, grant);
+    forget_pending_access([&](const AccessRecord& record) { return record == grant; });
+}
+
+void State::forget_pending_tenant(const std::string& tenant) {
+    forget_pending_access([&](const AccessRecord& record) {
+        const auto* const acl = std::get_if<AclRecord>(&record);
+        const auto* const member = std::get_if<RoleMemberRecord>(&record);
+        return tenant_of_record(record) == tenant ||
+               (acl != nullptr && access::tenant_of_principal(acl->principal) == tenant) ||
+               (member != nullptr && access::tenant_of_principal(member->member) == tenant);
+    });
 }
 
 void State::fold(const ExpireHistoryRecord& record) {

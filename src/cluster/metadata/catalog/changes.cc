@@ -4,12 +4,14 @@
 #include "metadata/catalog/changes.h"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 #include <utility>
 
 #include "access/control_topics.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "metadata/catalog/access_changes.h"
 #include "metadata/catalog/domain_copies.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/internal_topics.h"
@@ -233,6 +235,8 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
         pending.topics.push_back({change.id, std::move(next)});
     }
     DLOG_TRY(check_next_names(state, pending, leaving));
+    DLOG_TRY(check_access_changes(state, request.access, request.author));
+    pending.access = request.access;
     // A validation covers only one of a transaction's changes.
     if (request.validate_only) return pending;
     if (!leaving.empty()) DLOG_TRY(check_namespaces(state, pending, leaving));
@@ -277,6 +281,9 @@ Decision<FinishReply> decide(const State& state, const Finish& request) {
                                     : topic->catalog.current.visibility == Visibility::kNew;
         if (is_deleted) decision.records.emplace_back(removal_record(id));
     }
+    if (request.commits)
+        std::ranges::move(access_records(state, pending.access),
+                          std::back_inserter(decision.records));
     return decision;
 }
 

@@ -64,6 +64,7 @@ struct TopicChange {
 struct Prepare {
     ChangeId id;
     std::vector<TopicChange> topics;
+    std::vector<AccessRecord> access = {};  ///< See access_changes.h.
     Author author = {};
     Committer committer = {};
     bool validate_only = false;

@@ -6,11 +6,13 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "metadata/config_definition.h"
+#include "metadata/records.h"
 
 namespace dlog::metadata {
 
@@ -105,6 +107,9 @@ struct PendingTopic {
     bool operator==(const PendingTopic&) const = default;
 };
 
+/// See access_changes.h.
+using AccessRecord = std::variant<AclRecord, RoleRecord, RoleMemberRecord, ScramCredentialRecord>;
+
 /// A change that is prepared, and not yet finished.
 struct PendingChange {
     ChangeId id;
@@ -113,6 +118,7 @@ struct PendingChange {
     HybridTime prepared_at;
     /// DeleteTopics may have deleted some of them since.
     std::vector<PendingTopic> topics;
+    std::vector<AccessRecord> access = {};
 
     bool operator==(const PendingChange&) const = default;
 };

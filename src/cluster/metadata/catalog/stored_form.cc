@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/catalog/access_changes.h"
 
 namespace dlog::metadata {
 
@@ -83,6 +84,7 @@ PrepareRecord prepare_record(const PendingChange& change) {
         stored.topic_id = topic.id;
         store_version(stored, topic.next.definition, topic.next.configs);
     }
+    record.access = encode_access(change.access);
     return record;
 }
 
@@ -98,6 +100,9 @@ PendingChange pending_change_of(const PrepareRecord& record) {
     for (const auto& stored : record.topics) {
         change.topics.push_back({stored.topic_id, load_version(stored)});
     }
+    auto access = decode_access(record.access);
+    DLOG_ASSERT(access.has_value(), record.access.size());
+    change.access = *std::move(access);
     return change;
 }
 

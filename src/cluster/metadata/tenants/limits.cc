@@ -7,6 +7,7 @@
 
 #include "access/tenant.h"
 #include "base/result.h"
+#include "metadata/catalog/access_changes.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/mirror_source.h"
 #include "metadata/state.h"
@@ -139,6 +140,16 @@ std::expected<void, std::string> check_tenant_databases(const State& before, con
     return {};
 }
 
+/// Returns the limit toward which a pending record counts, if any.
+std::string_view limit_on(const AccessRecord& record) {
+    if (const auto* const credential = std::get_if<ScramCredentialRecord>(&record)) {
+        const bool is_first =
+            credential->mechanism == std::to_underlying(sasl::ScramMechanism::kSha256);
+        return is_first && (credential->is_removed || credential->user_id == 0) ? "users.max" : "";
+    }
+    return std::holds_alternative<RoleRecord>(record) ? "users.max" : "acls.max";
+}
+
 }  // namespace
 
 std::map<std::string, TenantCounts, std::less<>> count_tenants(const State& state,
@@ -179,6 +190,16 @@ std::map<std::string, TenantCounts, std::less<>> count_tenants(const State& stat
     state.scram_users().visit_all([&](std::string_view user, const ScramCredentials&) {
         return add(tenant_of(user), "users.max", 1);
     });
+    for (const auto& [id, pending] : state.pending_changes()) {
+        std::map<std::pair<std::string, std::string_view>, std::int64_t> growth;
+        for (const AccessRecord& record : pending->access) {
+            growth[{tenant_of_record(record), limit_on(record)}] +=
+                std::visit([](const auto& one) { return one.is_removed ? -1 : 1; }, record);
+        }
+        for (const auto& [key, amount] : growth) {
+            if (!key.second.empty() && amount > 0) add(key.first, key.second, amount);
+        }
+    }
     state.delegation_tokens().visit_all([&](std::string_view, const DelegationToken& token) {
         std::int64_t bytes = 4 * kItemOverheadBytes + 2 * std::ssize(token.owner);
         for (const std::string& renewer : token.renewers)

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "cli/files/other_files.h"
 #include "cli/files/segment_scan.h"
+#include "node/data_directory.h"
 #include "partition/segment_marker.h"
 #include "replicas/missing_journal.h"
 #include "storage/checkpoint.h"
@@ -172,12 +173,24 @@ class PartitionCheck {
             }
             const auto& batch = std::get<ScannedBatch>(*item);
             facts.batches.push_back({batch.header.base_offset, batch.position});
+            if (is_before_recovery_point(base_offset, batch.position)) check_epoch(batch, path);
             ++report_.batches;
             report_.records += static_cast<std::uint64_t>(batch.header.record_count);
         }
         report_.bytes += file->size();
         facts.end_offset = scanner.end_offset();
         return facts;
+    }
+
+    /// The batch's CRC does not cover its leader epoch, but the checkpoint's does.
+    void check_epoch(const ScannedBatch& batch, const std::string& path) {
+        if (!image_) return;
+        const auto next = std::ranges::upper_bound(image_->epochs, batch.header.last_offset(), {},
+                                                   &storage::EpochStart::start_offset);
+        if (next == image_->epochs.begin() || next[-1].epoch == batch.header.leader_epoch) return;
+        note(path, batch.position,
+             "corrupt leader epoch; no record is lost, and the node corrects it when it is read",
+             true);
     }
 
     void note_corruption(Offset segment, const std::string& path,
@@ -381,6 +394,13 @@ void read_markers(const fs::path& dir, FoundFiles& found, CheckReport& report) {
     }
 }
 
+bool is_cluster_member(const std::string& dir) {
+    const auto bytes = read_whole(fs::path(dir) / "meta", kSmallFileBytesMax);
+    if (!bytes) return false;
+    const auto meta = node::decode_node_meta(*bytes);
+    return meta && !meta->members.empty() && !meta->cluster_id.empty();
+}
+
 /// Reports required files that are missing from a data directory. The `lock` file shows that a node
 /// has used the directory.
 void check_missing_files(const std::string& dir, std::span<const std::string> others,
@@ -397,7 +417,9 @@ void check_missing_files(const std::string& dir, std::span<const std::string> ot
         report.findings.push_back(
             {fs::path(dir) / "meta", 0, "is missing: it holds the node's identity", true});
     }
-    if (const std::string journal = replicas::missing_journal(names); !journal.empty()) {
+    std::string journal = replicas::missing_journal(names);
+    if (!replicas::has_journal(names) && is_cluster_member(dir)) journal = "groups-*.journal";
+    if (!journal.empty()) {
         report.findings.push_back(
             {fs::path(dir) / journal, 0, "is missing: it holds the node's Raft votes", true});
     }

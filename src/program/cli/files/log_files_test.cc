@@ -192,6 +192,8 @@ CheckReport check_with(const std::string& name, ByteView bytes) {
     const DataDirectory dir;
     fs::create_directories(dir.temporary.path() + "/keyrings");
     write_file(dir.temporary.path() + "/" + name, bytes);
+    if (name == "meta" || name.ends_with(".journal"))
+        write_file(dir.temporary.path() + "/" + name + ".copy", bytes);
     return dir.check();
 }
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <string_view>
+#include <system_error>
 #include <utility>
 
 #include "base/bytes.h"
@@ -65,6 +67,15 @@ std::string fault_of_clock(ByteView bytes) {
     return "is corrupt; the node starts only if the other copy is intact";
 }
 
+std::string fault_of_copies(const std::string& path) {
+    for (const std::string& copy : port::copies_of(std::string(port::original_of(path)))) {
+        std::error_code error;
+        if (!std::filesystem::exists(copy, error))
+            return "is the only copy; the next startup restores " + copy + " from it";
+    }
+    return {};
+}
+
 std::string no_fault(ByteView /*bytes*/) {
     return {};
 }
@@ -73,14 +84,15 @@ struct KnownFile {
     std::string_view begin;
     std::string_view end;
     Check check;
+    bool is_stored_twice = false;
 };
 
 constexpr std::array kKnownFiles = {
-    KnownFile{"meta", "", fault_of_meta},
+    KnownFile{"meta", "", fault_of_meta, true},
     KnownFile{"witness.key", "", fault_of_key},
-    KnownFile{"groups-", ".journal", fault_of_journal},
+    KnownFile{"groups-", ".journal", fault_of_journal, true},
     KnownFile{"", ".keyring", fault_of_keyring},
-    KnownFile{storage::kClockFilePrefix, storage::kClockFileSuffix, fault_of_clock},
+    KnownFile{storage::kClockFilePrefix, storage::kClockFileSuffix, fault_of_clock, true},
     KnownFile{"edge.tree", "", fault_of_edge},
     KnownFile{"signed.tree", "", fault_of_signed_file},
     // `dlog audit` verifies these files against the records.
@@ -138,6 +150,7 @@ FileCondition check_other_file(const std::string& path) {
     if (known->check == no_fault) return {};
     const auto bytes = read_whole(path, kFileBytesMax);
     std::string fault = bytes ? known->check(*bytes) : bytes.error();
+    if (fault.empty() && known->is_stored_twice) fault = fault_of_copies(path);
     if (fault.empty()) return {};
     return {.state = FileState::kCorrupt, .text = std::move(fault)};
 }

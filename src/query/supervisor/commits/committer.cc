@@ -79,7 +79,7 @@ port::Task<Committer::Committed> Committer::commit(CommitUser user,
     DLOG_CO_TRY_ASSIGN(const RoutedRecords records, route_records(core, *message));
     if (records.shares.empty()) co_return ipc::Appended();
     Committed committed;
-    if (records.is_one_batch() && message->unchanged.empty()) {
+    if (records.is_one_batch() && message->unchanged.empty() && !context.relies_on_locks()) {
         committed = co_await commit_batch(&context, &records);
     } else {
         Member member{

@@ -1,7 +1,7 @@
 /// Commits the SQL transactions of one core, with group commit.
 ///
-/// A commit that fits into one batch needs no transaction: an idempotent producer appends it, with
-/// one sync. Any other commit takes these steps, with four sequential syncs:
+/// A commit of one batch with nothing to validate needs no transaction: an idempotent producer
+/// appends it, with one sync. Any other commit takes these steps, with four sequential syncs:
 ///
 /// 1. Wait until all its partitions have leaders.
 /// 2. Wait while a running group writes to one of its partitions. `next_group` then combines the
@@ -13,6 +13,7 @@
 /// 5. Commit at the coordinator, above these timestamps (third sync). The outcome is now final, and
 ///    every new snapshot has the records. A commit that validates its reads first fixes its commit
 ///    timestamp at the coordinator (one more sync), and validates them up to that timestamp.
+///    One that relies on locks confirms them at that point.
 /// 6. Wait briefly for the transaction's own markers (fourth sync), and return the offsets. The
 ///    next reader would wait for them anyway, and with them it needs only the shared page.
 ///

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <string>
 
+#include "base/result.h"
 #include "base/sqlstate.h"
 #include "lockmanager/lock_manager.h"
 #include "supervisor/errors.h"
@@ -51,9 +52,19 @@ port::Task<void> ClientPool::close() {
     while (disposals_.held() > 0) co_await disposals_.left().wait();
 }
 
-CommitContext::CommitContext(ClientPool& clients, CommitUser user, Instant deadline)
-    : clients_(clients), caller_(std::move(user.caller)), deadline_(deadline) {
-    interrupts_.push_back(std::move(user.is_interrupted));
+CommitContext::CommitContext(ClientPool& clients, const CommitUser& user, Instant deadline)
+    : clients_(clients), caller_(user.caller), deadline_(deadline) {
+    add(user);
+}
+
+void CommitContext::add(const CommitUser& user) {
+    interrupts_.push_back(user.is_interrupted);
+    if (user.check_locks) lock_checks_.push_back(user.check_locks);
+}
+
+port::Task<contract::Result<void>> CommitContext::check_locks() {
+    for (const LockCheck& check : lock_checks_) DLOG_CO_TRY(co_await check());
+    co_return {};
 }
 
 CommitContext::~CommitContext() {

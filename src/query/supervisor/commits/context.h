@@ -4,6 +4,7 @@
 #include <atomic>
 #include <deque>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -37,12 +38,17 @@ struct CommitFailure {
 };
 using CommitAttempt = std::expected<void, CommitFailure>;
 
+/// Fails unless the transaction still has its locks (lockmanager/transaction.h, step 7).
+using LockCheck = std::function<port::Task<contract::Result<void>>()>;
+
 /// The user on whose behalf records are written.
 struct CommitUser {
     /// Has the node's privileges, which transactional ids require. Topic ACLs are checked earlier.
     access::Caller caller;
     /// The session's statement cancellation flag.
     std::shared_ptr<const std::atomic<bool>> is_interrupted;
+    /// Null unless locks protect reads that no conditional record validates.
+    LockCheck check_locks = {};
 };
 
 /// Keeps the Kafka clients of finished commits, with their connections, for later commits of the
@@ -73,11 +79,11 @@ class ClientPool {
 /// Bounds all waits of one commit, or of one group of commits. Belongs to its core.
 class CommitContext final : private port::Timer {
   public:
-    CommitContext(ClientPool& clients, CommitUser user, Instant deadline);
+    CommitContext(ClientPool& clients, const CommitUser& user, Instant deadline);
     ~CommitContext() override;
 
     /// Adds a member of the group. The context counts as interrupted only if all its users are.
-    void add(const CommitUser& user) { interrupts_.push_back(user.is_interrupted); }
+    void add(const CommitUser& user);
     /// Makes the deadline pass now.
     void cancel() { deadline_ = now(); }
 
@@ -88,6 +94,10 @@ class CommitContext final : private port::Timer {
     [[nodiscard]] bool is_interrupted() const;
     /// True after the deadline, kCommitGrace after an interrupt, and when the node stops.
     [[nodiscard]] bool is_over();
+
+    [[nodiscard]] bool relies_on_locks() const { return !lock_checks_.empty(); }
+    /// Fails if any member has lost a lock.
+    [[nodiscard]] port::Task<contract::Result<void>> check_locks();
 
     /// Returns the retry backoff that follows `backoff`, which is zero at first.
     [[nodiscard]] static Duration longer(Duration backoff);
@@ -111,6 +121,7 @@ class CommitContext final : private port::Timer {
     ClientPool& clients_;
     const access::Caller caller_;
     std::vector<std::shared_ptr<const std::atomic<bool>>> interrupts_;
+    std::vector<LockCheck> lock_checks_;
     Instant deadline_;
     std::unique_ptr<InternalClient> client_;
 };

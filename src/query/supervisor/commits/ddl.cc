@@ -48,13 +48,6 @@ port::Task<std::optional<metadata::FinishedChange>> finish_ddl(
     co_return std::nullopt;
 }
 
-contract::Error unknown_ddl_outcome() {
-    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
-            .message = "the commit has not finished, and may still take effect",
-            .detail = "Either all of its changes and rows take effect, or none.",
-            .hint = "The controller or a coordinator is unavailable: see dlog cluster status."};
-}
-
 contract::Error discarded_ddl() {
     return {.sqlstate = sqlstate::kSerializationFailure,
             .message = "the transaction was aborted, because this node was considered down",
@@ -64,12 +57,13 @@ contract::Error discarded_ddl() {
 class DdlCommit {
   public:
     DdlCommit(CommitContext& context, ObservedTimes& observed, KafkaTransaction& transaction,
-              metadata::Prepare change)
+              metadata::Prepare change, AccessPlanner plan_access)
         : context_(context),
           core_(context.core()),
           observed_(observed),
           transaction_(transaction),
-          change_(std::move(change)) {
+          change_(std::move(change)),
+          plan_access_(std::move(plan_access)) {
         change_.id = control::random_id(core_);
         change_.committer = transaction.join(change_.id);
     }
@@ -144,10 +138,11 @@ class DdlCommit {
         return {};
     }
 
-    /// Waits while another pending change has reserved one of the names.
+    /// Waits while another pending change has reserved one of the names, or changes privileges.
     port::Task<contract::Result<void>> prepare() {
         const Instant deadline = context_.now() + kCommitStepTimeout;
         for (Duration backoff;;) {
+            if (plan_access_) DLOG_CO_TRY(co_await plan_access_(&change_));
             DLOG_CO_TRY(check_versions());
             if (is_cancelled()) co_return std::unexpected(context_.error_before_start());
             const std::optional<metadata::PrepareReply> reply =
@@ -189,6 +184,7 @@ class DdlCommit {
             commit_time_ = core_.shard.hybrid_clock().stamp(observed_.latest());
             DLOG_CO_TRY(co_await check_unchanged_until(&context_, message, &transaction_.written(),
                                                        commit_time_));
+            DLOG_CO_TRY(co_await context_.check_locks());
         }
         if (is_cancelled()) co_return std::unexpected(context_.error_before_start());
         co_return {};
@@ -203,7 +199,7 @@ class DdlCommit {
     }
 
     port::Task<contract::Result<void>> commit() {
-        const bool drops = drops_table();
+        const bool needs_enforcement = drops_table() || !change_.access.empty();
         std::optional<metadata::Finish> request;
         CommitAttempt decided;
         if (has_rows()) {
@@ -229,7 +225,7 @@ class DdlCommit {
         co_await definitions::await_finished(&core_, change_.id);
         // The rows are visible even without markers.
         if (has_rows() && decided) co_await transaction_.complete(&context_);
-        if (drops && !co_await control::enforce_metadata(&core_))
+        if (needs_enforcement && !co_await control::enforce_metadata(&core_))
             co_return std::unexpected(unknown_ddl_outcome());
         co_return {};
     }
@@ -248,6 +244,7 @@ class DdlCommit {
     ObservedTimes& observed_;
     KafkaTransaction& transaction_;
     metadata::Prepare change_;
+    const AccessPlanner plan_access_;
     /// The names of the topics that must have no concurrent writes.
     std::set<std::string> validated_;
     /// Unused if the commit has rows, because their coordinator assigns the timestamp.
@@ -257,11 +254,18 @@ class DdlCommit {
 
 }  // namespace
 
+contract::Error unknown_ddl_outcome() {
+    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
+            .message = "the commit has not finished, and may still take effect",
+            .detail = "Either all of its changes and rows take effect, or none.",
+            .hint = "The controller or a coordinator is unavailable: see dlog cluster status."};
+}
+
 port::Task<contract::Result<void>> commit_ddl(CommitContext* context, ObservedTimes* observed,
                                               KafkaTransaction* transaction,
                                               const ipc::WriteRecords* message,
-                                              metadata::Prepare change) {
-    DdlCommit commit(*context, *observed, *transaction, std::move(change));
+                                              metadata::Prepare change, AccessPlanner plan_access) {
+    DdlCommit commit(*context, *observed, *transaction, std::move(change), std::move(plan_access));
     co_return co_await commit.run(message);
 }
 

@@ -1,4 +1,4 @@
-/// Commits changes of the catalog atomically with the rows of their transaction
+/// Commits changes of the catalog, roles and privileges atomically with their transaction's rows
 /// (docs/decisions/0044-versioned-catalog.md). New topics already exist, hidden.
 ///
 /// 1. *Prepare.* The controller validates the changes against the expected versions, reserves the
@@ -9,8 +9,8 @@
 /// 4. *Commit point.* Commit the Kafka transaction, and get its outcome and timestamp from its
 ///    coordinator. Without rows, step 5 is the commit point.
 /// 5. *Finish.* One metadata record applies the changes at that timestamp, or discards them.
-/// 6. Wait until every reachable node has that record. After a DROP, also wait until the
-///    metadata leases of the other nodes have ended (control/metadata_leases.h).
+/// 6. Wait until every reachable node has that record. After a DROP or an access change, also
+///    wait until the metadata leases of the other nodes have ended (control/metadata_leases.h).
 ///
 /// Safety:
 /// - *All or nothing.* After step 1, applying cannot fail. Every Finish, also that of
@@ -31,6 +31,8 @@
 /// it can only add rows to the dropped table, and only until step 6 has ended.
 #pragma once
 
+#include <functional>
+
 #include "contract/error.h"
 #include "ipc/messages/log.h"
 #include "metadata/catalog/changes.h"
@@ -41,13 +43,16 @@
 
 namespace dlog::supervisor {
 
+[[nodiscard]] contract::Error unknown_ddl_outcome();
+
+/// Sets `change->access` for the present metadata. It is called before each attempt to prepare.
+using AccessPlanner = std::function<port::Task<contract::Result<void>>(metadata::Prepare* change)>;
+
 /// `transaction` has prepared the last batches, if there are any. The caller checks privileges,
-/// sets the topics and the author of `change`, and aborts `transaction` afterwards. The error 08007
-/// leaves the outcome open.
-[[nodiscard]] port::Task<contract::Result<void>> commit_ddl(CommitContext* context,
-                                                            ObservedTimes* observed,
-                                                            KafkaTransaction* transaction,
-                                                            const ipc::WriteRecords* message,
-                                                            metadata::Prepare change);
+/// sets the contents and the author of `change`, and aborts `transaction` afterwards. The error
+/// 08007 leaves the outcome open.
+[[nodiscard]] port::Task<contract::Result<void>> commit_ddl(
+    CommitContext* context, ObservedTimes* observed, KafkaTransaction* transaction,
+    const ipc::WriteRecords* message, metadata::Prepare change, AccessPlanner plan_access);
 
 }  // namespace dlog::supervisor

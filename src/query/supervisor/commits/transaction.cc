@@ -137,7 +137,7 @@ port::Task<CommitAttempt> KafkaTransaction::commit(CommitContext* context,
 port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
                                                      const ipc::WriteRecords* message) {
     DLOG_ASSERT(prepared_.empty() && reset_ == nullptr);
-    if (message->unchanged.empty()) co_return {};
+    if (message->unchanged.empty() && !context->relies_on_locks()) co_return {};
     contract::Result<void> checked;
     if (producer_ != nullptr) {
         DLOG_CO_TRY_ASSIGN(const HybridTime commit_time,
@@ -147,6 +147,7 @@ port::Task<CommitAttempt> KafkaTransaction::validate(CommitContext* context,
         checked = co_await check_unchanged(context, message, &written_,
                                            context->now() + kCommitStepTimeout);
     }
+    if (checked) checked = co_await context->check_locks();
     if (!checked) co_return std::unexpected(CommitFailure{std::move(checked).error()});
     co_return {};
 }

@@ -35,7 +35,8 @@ class KafkaTransaction {
     /// only the others are limited by `patience`.
     [[nodiscard]] port::Task<CommitAttempt> write(CommitContext* context,
                                                   std::set<Destination> first, Duration patience);
-    /// Validates the topics in `message->unchanged`, commits, and waits for the markers.
+    /// Validates the topics in `message->unchanged` and the locks, commits, and waits for the
+    /// markers.
     [[nodiscard]] port::Task<CommitAttempt> commit(CommitContext* context,
                                                    const ipc::WriteRecords* message);
     /// The three steps of `commit`, for DDL. The producer is not reused before `complete`, so

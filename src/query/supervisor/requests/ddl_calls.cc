@@ -20,7 +20,6 @@
 #include "supervisor/commits/context.h"
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
-#include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/hidden_dependents.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
@@ -45,15 +44,6 @@ constexpr std::size_t kCreatedTopicsMax = 10'000;
 
 bool is_uncommitted(const node::TopicView& topic) {
     return topic.topic->catalog.current.visibility == metadata::Visibility::kNew;
-}
-
-ErrorCode audited_outcome(const contract::Result<void>& outcome) {
-    if (outcome) return ErrorCode::kNone;
-    const std::string& state = outcome.error().sqlstate;
-    if (state == sqlstate::kInsufficientPrivilege) return ErrorCode::kTopicAuthorizationFailed;
-    if (state == sqlstate::kDuplicateTable) return ErrorCode::kTopicAlreadyExists;
-    if (state == sqlstate::kTransactionResolutionUnknown) return ErrorCode::kRequestTimedOut;
-    return ErrorCode::kTransactionAbortable;
 }
 
 /// The result of a request to the controller, or of an interrupted wait for it.
@@ -106,6 +96,16 @@ port::Task<contract::Result<void>> check_log_ends(NodeLog* log,
 }
 
 }  // namespace
+
+ErrorCode audited_outcome(const contract::Result<void>& outcome) {
+    if (outcome) return ErrorCode::kNone;
+    const std::string& state = outcome.error().sqlstate;
+    if (state == sqlstate::kInsufficientPrivilege) return ErrorCode::kTopicAuthorizationFailed;
+    if (state == sqlstate::kDuplicateTable) return ErrorCode::kTopicAlreadyExists;
+    if (state == sqlstate::kDuplicateObject) return ErrorCode::kDuplicateResource;
+    if (state == sqlstate::kTransactionResolutionUnknown) return ErrorCode::kRequestTimedOut;
+    return ErrorCode::kTransactionAbortable;
+}
 
 port::Task<contract::Result<TopicId>> DdlCalls::create_hidden(ipc::CreateTopic request) {
     node::Core& core = log_.core();
@@ -181,14 +181,21 @@ port::Task<contract::Result<void>> DdlCalls::purge(std::string name, bool is_che
     co_return done;
 }
 
-port::Task<contract::Result<DdlCalls::Plan>> DdlCalls::plan(const ipc::WriteRecords* request) {
+port::Task<contract::Result<DdlCalls::Plan>> DdlCalls::plan(const ipc::WriteRecords* request,
+                                                            const AccessCalls* roles) {
     Plan plan;
     plan.change.author = node::author_of(log_.core(), log_.privileges().caller());
     for (const Change& change : request->changes) {
+        if (change.owner) {
+            plan.owners = roles->present_access();
+            // `AccessCalls::plan` checks that the commit creates such a role.
+            const bool may_be_staged = request->is_check || request->access_count != 0;
+            if (may_be_staged && !grants::principal_named(*plan.owners, *change.owner))
+                plan.owners = roles->staged_access();
+        }
         // The table does not exist before its COMMIT, but its owner must.
         if (request->is_check && change.name.empty() && change.owner) {
-            DLOG_CO_TRY(grants::principal_named(AccessCalls(log_, access_).present_access(),
-                                                *change.owner));
+            DLOG_CO_TRY(grants::principal_named(*plan.owners, *change.owner));
             continue;
         }
         const contract::Result<void> added = add_change(change, plan);
@@ -250,7 +257,7 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
     }
     if (!next.name.empty()) DLOG_TRY(check_subjects_follow(core, *topic, next.name));
     if (change.owner) {
-        DLOG_TRY_ASSIGN(next.owner, authorize_owner(*topic, *change.owner));
+        DLOG_TRY_ASSIGN(next.owner, authorize_owner(*topic, *change.owner, *plan.owners));
     }
     if (!change.start_offsets.empty())
         DLOG_TRY(check_start_offsets(*topic, change.start_offsets.size()));
@@ -307,10 +314,11 @@ contract::Result<void> DdlCalls::authorize(const Change& change, const node::Top
 }
 
 contract::Result<std::string> DdlCalls::authorize_owner(const node::TopicView& topic,
-                                                        const std::string& role) const {
+                                                        const std::string& role,
+                                                        const grants::Access& owners) const {
     const grants::Access access = AccessCalls(log_, access_).present_access();
     const metadata::Definition& current = topic.topic->catalog.current;
-    contract::Result<std::string> next = grants::principal_named(access, role);
+    contract::Result<std::string> next = grants::principal_named(owners, role);
     if (grants::is_administrator(access, access.caller) &&
         log_.privileges().may_at_cluster(Operation::kAlter)) {
         return next;

@@ -11,9 +11,12 @@
 #include "metadata/catalog/changes.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
+#include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/node_log.h"
 
 namespace dlog::supervisor {
+
+[[nodiscard]] protocol::ErrorCode audited_outcome(const contract::Result<void>& outcome);
 
 /// A change needs the privileges of the equivalent Kafka requests, and is audited under their
 /// names. A rename is a deletion and a creation. It also needs Read on the old name and Write on
@@ -27,6 +30,8 @@ class DdlCalls {
         metadata::Prepare change = {};
         Actions actions = {};
         std::size_t deleted_partitions = 0;
+        /// The users and roles that can become owners, if a change names one.
+        std::optional<grants::Access> owners = {};
     };
 
     /// Both arguments must outlive this object.
@@ -40,7 +45,8 @@ class DdlCalls {
     [[nodiscard]] port::Task<contract::Result<void>> purge(std::string name, bool is_check);
     /// Checks the privileges for `request->changes`. Unless it `is_check`, waits for the user's
     /// mutation quota.
-    [[nodiscard]] port::Task<contract::Result<Plan>> plan(const ipc::WriteRecords* request);
+    [[nodiscard]] port::Task<contract::Result<Plan>> plan(const ipc::WriteRecords* request,
+                                                          const AccessCalls* roles);
     /// Returns when the outcome is in the audit log.
     [[nodiscard]] port::Task<void> audit(Actions actions, contract::Result<void> outcome);
     /// Deletes the topics that the session has created and not committed.
@@ -55,7 +61,8 @@ class DdlCalls {
                                                    const node::TopicView& topic,
                                                    Actions& actions) const;
     [[nodiscard]] contract::Result<std::string> authorize_owner(const node::TopicView& topic,
-                                                                const std::string& role) const;
+                                                                const std::string& role,
+                                                                const grants::Access& owners) const;
     [[nodiscard]] port::Task<contract::Result<void>> admit(std::size_t partitions);
     /// Removes the topics from `created_` that are committed or deleted, or that a pending change
     /// decides.

@@ -1,6 +1,7 @@
 #include "supervisor/requests/lock_calls.h"
 
 #include <cstddef>
+#include <functional>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -139,15 +140,24 @@ port::Task<LockCalls::Response> LockCalls::acquire(const ipc::AcquireLocks* requ
     co_return response;
 }
 
+port::Task<contract::Result<void>> LockCalls::confirm_locks(std::shared_ptr<Open> open) {
+    if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
+    contract::Result<void> confirmed = co_await open->locks.confirm();
+    open->is_busy = false;
+    co_return confirmed;
+}
+
 port::Task<LockCalls::Response> LockCalls::confirm(ipc::ConfirmLocks request) {
     const auto found = transactions_.find(request.transaction);
     if (found == transactions_.end()) co_return invalid_lock_request();
     const std::shared_ptr<Open> open = found->second;
-    if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
-    const contract::Result<void> confirmed = co_await open->locks.confirm();
-    open->is_busy = false;
-    if (!confirmed) co_return std::unexpected(confirmed.error());
+    DLOG_CO_TRY(co_await confirm_locks(open));
+    if (request.guards_reads) next_check_ = std::bind_front(confirm_locks, open);
     co_return ipc::Done();
+}
+
+LockCheck LockCalls::take_check() {
+    return std::exchange(next_check_, nullptr);
 }
 
 port::Task<LockCalls::Response> LockCalls::undo(ipc::UndoLocks request) {
@@ -157,6 +167,7 @@ port::Task<LockCalls::Response> LockCalls::undo(ipc::UndoLocks request) {
     if (std::exchange(open->is_busy, true)) co_return invalid_lock_request();
     if (request.is_end) {
         transactions_.erase(found);
+        next_check_ = nullptr;
         co_await open->locks.release();
     } else {
         co_await open->locks.roll_back_to(static_cast<std::uint64_t>(request.step));
@@ -182,6 +193,7 @@ port::Task<void> LockCalls::close() {
 }
 
 port::Task<void> LockCalls::release_locks() {
+    next_check_ = nullptr;
     const auto transactions = std::exchange(transactions_, {});
     for (const auto& [number, open] : transactions) co_await open->locks.release();
 }

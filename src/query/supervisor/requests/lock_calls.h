@@ -11,6 +11,7 @@
 #include "lockmanager/transaction.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "supervisor/commits/context.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/node_log.h"
 
@@ -33,6 +34,8 @@ class LockCalls {
     [[nodiscard]] bool holds_locks() const { return !transactions_.empty(); }
     /// Returns true while a request is in progress. An interrupt ends it within a few seconds.
     [[nodiscard]] bool is_busy() const { return calls_.held() > 0; }
+    /// Returns the check for the session's next commit, or null if it needs none.
+    [[nodiscard]] LockCheck take_check();
     /// Makes waiting requests notice an interrupt.
     void wake();
     /// Adds the session's table locks and its wait.
@@ -53,6 +56,7 @@ class LockCalls {
     };
     using Response = contract::Result<ipc::ToEngine>;
 
+    static port::Task<contract::Result<void>> confirm_locks(std::shared_ptr<Open> open);
     static port::Task<void> serve_request(LockCalls* self, FromEngine request);
     [[nodiscard]] port::Task<Response> acquire(const ipc::AcquireLocks* request);
     [[nodiscard]] port::Task<Response> confirm(ipc::ConfirmLocks request);
@@ -65,6 +69,7 @@ class LockCalls {
     NodeLog& log_;
     const std::int32_t process_;
     std::map<std::int64_t, std::shared_ptr<Open>> transactions_;
+    LockCheck next_check_;
     port::Gate calls_;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstring>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -12,6 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "control/metadata_leases.h"
 #include "ipc/log_messages.h"
 #include "lockmanager/transaction.h"
 #include "metadata/catalog/hidden_names.h"
@@ -86,6 +88,8 @@ bool lacks_lease(const NodeLog& log, const ipc::ToNode& request) {
         return std::ranges::any_of(ranges->topics, cannot_read);
     if (const auto* const read = std::get_if<ipc::ReadNext>(&request))
         return cannot_read(read->topic);
+    if (const auto* const check = std::get_if<ipc::CheckCurrent>(&request))
+        return cannot_read(check->topic);
     const auto* const write = std::get_if<ipc::WriteRecords>(&request);
     return write != nullptr && std::ranges::any_of(names_in(*write), [&log](const auto& topic) {
                return !log.is_current_enough(access::Operation::kWrite, topic);
@@ -351,6 +355,12 @@ port::Task<void> LogCalls::answer(std::int64_t /*call*/, ipc::EndRead question) 
     if (!found.empty()) co_await found.mapped()->close();
 }
 
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckCurrent question) {
+    const auto current = log_.check_current(access::Operation::kRead, "read", question.topic);
+    if (!current) co_return fail(call, current.error());
+    tell(call, ipc::Number{.value = node::metadata_lease_end(core_).ns});
+}
+
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckWrite question) {
     tell_done(call, log_.check_write(question.topic));
     co_return;
@@ -371,7 +381,7 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
                                   "Write objects with COPY ... TO 'URL'.");
         }
     }
-    if (!question.changes.empty() && !question.is_commit) {
+    if ((!question.changes.empty() || question.access_count != 0) && !question.is_commit) {
         return std::unexpected(nonsense());
     }
     for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));
@@ -385,12 +395,28 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
 port::Task<contract::Result<ipc::Appended>> LogCalls::write(TopicWriter* writer,
                                                             const ipc::WriteRecords* request) {
     DLOG_CO_TRY(check_write(*request));
-    if (request->changes.empty()) co_return co_await writer->write(request);
-    DLOG_CO_TRY_ASSIGN(DdlCalls::Plan plan, co_await ddl_.plan(request));
-    auto done = co_await writer->write(request, &plan.change);
+    if (request->is_commit) writer->rely_on_locks(take_lock_check_());
+    if (request->changes.empty() && request->access_count == 0)
+        co_return co_await writer->write(request);
+    DLOG_CO_TRY_ASSIGN(DdlCalls::Plan plan, co_await ddl_.plan(request, &access_calls_));
+    if (request->access_count != 0) (void)co_await node::await_metadata_lease(&core_);
+    DLOG_CO_TRY_ASSIGN(AccessCalls::Commit access,
+                       access_calls_.take_staged(request->access_count));
+    DLOG_CO_TRY(co_await access_calls_.plan(&access, &plan.change));
+    writer->change_access(std::bind_front(&AccessCalls::plan, &access_calls_, &access));
+    // A GRANT of what the grantee already has changes nothing.
+    const bool is_empty = plan.change.topics.empty() && plan.change.access.empty();
+    auto done = co_await writer->write(request, is_empty ? nullptr : &plan.change);
+    writer->change_access(nullptr);
+    // A REVOKE changes nothing if an earlier one has committed, but that may not hold everywhere
+    // yet.
+    const bool may_be_repeated = !access.statements.empty() && access.records.empty();
+    if (done && may_be_repeated && !co_await control::enforce_metadata(&core_))
+        done = std::unexpected(unknown_ddl_outcome());
     contract::Result<void> outcome;
     if (!done) outcome = std::unexpected(done.error());
-    co_await ddl_.audit(std::move(plan.actions), std::move(outcome));
+    co_await ddl_.audit(std::move(plan.actions), outcome);
+    co_await access_calls_.audit(&access, audited_outcome(outcome));
     co_return done;
 }
 
@@ -449,7 +475,7 @@ port::Task<contract::Result<ipc::Appended>> LogCalls::write_with_lock(
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
     if (question.is_check) {
-        const auto plan = co_await ddl_.plan(&question);
+        const auto plan = co_await ddl_.plan(&question, &access_calls_);
         co_return plan ? tell(call, ipc::Done()) : fail(call, plan.error());
     }
     if (question.is_commit) ++commits_;

@@ -22,6 +22,7 @@
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
 #include "supervisor/record_memory.h"
+#include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/ddl_calls.h"
 #include "supervisor/requests/node_log.h"
 #include "supervisor/requests/range_reader.h"
@@ -62,6 +63,11 @@ class LogCalls {
         on_declined_ = std::move(on_declined);
     }
 
+    /// Each commit calls `take_check`: see `LockCalls::take_check`.
+    void check_locks_with(std::function<LockCheck()> take_check) {
+        take_lock_check_ = std::move(take_check);
+    }
+
     /// Enables the requests for object stores. `gateway` must outlive this object.
     void use_objects(gateway::CoreGateway& gateway, std::shared_ptr<gateway::EngineUsage> usage);
     void abort_uploads() {
@@ -69,6 +75,7 @@ class LogCalls {
     }
 
     [[nodiscard]] NodeLog& log() { return log_; }
+    [[nodiscard]] AccessCalls& access_calls() { return access_calls_; }
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
     [[nodiscard]] const Privileges& privileges() const { return log_.privileges(); }
     /// While set, calls that wait for the log fail promptly. Commits continue.
@@ -114,6 +121,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, ipc::ReadCopy question);
     port::Task<void> answer(std::int64_t call, ipc::EndCopy question);
     port::Task<void> answer(std::int64_t call, ipc::Charge question);
+    port::Task<void> answer(std::int64_t call, ipc::CheckCurrent question);
     /// Serves the requests for object stores, and rejects all other message types.
     template <class Message>
     port::Task<void> answer(std::int64_t call, Message message);
@@ -138,11 +146,13 @@ class LogCalls {
     RecordMemory& records_;
     const std::int64_t session_;
     NodeLog log_;
+    AccessCalls access_calls_{log_, access_};
     DdlCalls ddl_{log_, access_};
     std::optional<gateway::Session> objects_;
     RangeListener on_ranges_ = [](const std::string&, std::int32_t) {};
     std::int32_t process_ = 0;
     std::function<void()> on_declined_ = [] {};
+    std::function<LockCheck()> take_lock_check_ = [] { return LockCheck(); };
     std::map<std::int64_t, std::shared_ptr<RangeReader>> readers_;
     ByNumber<TopicWriter> writers_;
     ByNumber<TableCopy> copies_;

@@ -12,6 +12,7 @@
 #include "digest/hash.h"
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
+#include "node/health.h"
 #include "port/spawn.h"
 #include "supervisor/detached.h"
 #include "supervisor/engine_lane.h"
@@ -36,8 +37,8 @@ constexpr bool kIsQuestion =
     kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks, ipc::ListLocks,
              ipc::ListSessions, ipc::SignalSession, ipc::PrepareToNotify, ipc::SetListening,
              ipc::ListRoles, ipc::ListGrants, ipc::ListPrivileges, ipc::StageAccess,
-             ipc::CommitAccess, ipc::FindWatched, ipc::RefreshViews, ipc::CheckModule,
-             ipc::GenerateValues, ipc::ChangeLease>;
+             ipc::FindWatched, ipc::RefreshViews, ipc::CheckModule, ipc::GenerateValues,
+             ipc::ChangeLease>;
 
 ipc::Truth truth(bool is_true) {
     ipc::Truth message;
@@ -45,15 +46,20 @@ ipc::Truth truth(bool is_true) {
     return message;
 }
 
+port::Task<bool> may_reach_sessions(const NodeLog* log) {
+    co_return log->privileges().caller().is_owner ||
+        co_await node::await_metadata_lease(&log->core());
+}
+
 }  // namespace
 
-NodeCalls::NodeCalls(EngineLane& lane, NodeLog& log, const contract::SessionInfo& info,
-                     std::function<void()> on_notification)
+NodeCalls::NodeCalls(EngineLane& lane, NodeLog& log, AccessCalls& access,
+                     const contract::SessionInfo& info, std::function<void()> on_notification)
     : lane_(lane),
       log_(log),
       info_(info),
       on_notification_(std::move(on_notification)),
-      access_(log, lane.access()) {}
+      access_(access) {}
 
 bool NodeCalls::takes(const ipc::ToNode& question) {
     return std::visit([]<class Message>(const Message&) { return kIsQuestion<Message>; }, question);
@@ -172,12 +178,14 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::ListLocks /*question*/) {
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ListSessions question) {
     if (question.is_only_own) co_return ipc::to_message(std::span(&info_, 1));
+    if (!co_await may_reach_sessions(&log_)) co_return outdated_metadata("list sessions");
     const auto sessions =
         co_await list_sessions(&lane_.services(), &lane_.core(), &log_.privileges());
     co_return ipc::to_message(sessions);
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::SignalSession question) {
+    if (!co_await may_reach_sessions(&log_)) co_return outdated_metadata("signal a session");
     Signal signal{.process = question.process};
     if (question.is_termination) {
         signal.end = {.sqlstate = sqlstate::kAdminShutdown,
@@ -286,19 +294,11 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::ListPrivileges question) {
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::StageAccess question) {
-    DLOG_CO_TRY_ASSIGN(const auto warnings, access_.stage(question));
+    DLOG_CO_TRY_ASSIGN(const auto warnings, co_await access_.stage(&question));
     ipc::WarningList message;
     for (const contract::Error& one : warnings)
         message.warnings.push_back({one.sqlstate, one.message, one.hint});
     co_return message;
-}
-
-NodeCalls::ReplyTask NodeCalls::answer(ipc::CommitAccess question) {
-    is_committing_ = true;
-    const contract::Result<void> done = co_await access_.commit(question.count);
-    is_committing_ = false;
-    if (!done) co_return std::unexpected(done.error());
-    co_return ipc::Done();
 }
 
 bool NodeCalls::is_listening() const {

@@ -26,8 +26,8 @@ struct Listener;
 class NodeCalls {
   public:
     /// All references must outlive this object. For `on_notification`, see `Listener::on_change`.
-    NodeCalls(EngineLane& lane, NodeLog& log, const contract::SessionInfo& info,
-              std::function<void()> on_notification);
+    NodeCalls(EngineLane& lane, NodeLog& log, AccessCalls& access,
+              const contract::SessionInfo& info, std::function<void()> on_notification);
     NodeCalls(const NodeCalls&) = delete;
     NodeCalls& operator=(const NodeCalls&) = delete;
 
@@ -36,8 +36,7 @@ class NodeCalls {
     /// violation.
     [[nodiscard]] bool ask(FromEngine question);
 
-    /// Returns whether privilege changes or refreshes are being committed, which delays an
-    /// interrupt.
+    /// Returns whether refreshes are being committed, which delays an interrupt.
     [[nodiscard]] bool is_committing() const { return is_committing_; }
     [[nodiscard]] bool holds_locks() const { return holds_locks_; }
     [[nodiscard]] bool is_listening() const;
@@ -74,7 +73,6 @@ class NodeCalls {
     ReplyTask answer(ipc::ListGrants question);
     ReplyTask answer(ipc::ListPrivileges question);
     ReplyTask answer(ipc::StageAccess question);
-    ReplyTask answer(ipc::CommitAccess question);
 
     /// These move the coroutine to the core that owns the lock table, and back.
     [[nodiscard]] port::Hop go_to_locks() const;
@@ -93,7 +91,7 @@ class NodeCalls {
     NodeLog& log_;
     const contract::SessionInfo& info_;
     const std::function<void()> on_notification_;
-    AccessCalls access_;
+    AccessCalls& access_;
     std::shared_ptr<Listener> listener_;  ///< null before the first LISTEN
     bool holds_locks_ = false;
     bool is_committing_ = false;

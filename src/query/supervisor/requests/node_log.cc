@@ -449,14 +449,15 @@ bool NodeLog::is_current_enough(Operation operation, std::string_view topic) con
     return node::is_current_enough(core_, privileges_.caller(), operation, core_.view->find(topic));
 }
 
+contract::Result<void> NodeLog::check_current(Operation operation, std::string_view action,
+                                              std::string_view topic) const {
+    if (is_current_enough(operation, topic)) return {};
+    return outdated_metadata(std::string(action) + " \"" + std::string(topic) + '"');
+}
+
 contract::Result<void> NodeLog::check(Operation operation, std::string_view action,
                                       std::string_view topic) const {
-    if (!is_current_enough(operation, topic)) {
-        return contract::fail(sqlstate::kCannotConnectNow,
-                              "cannot " + std::string(action) + " \"" + std::string(topic) +
-                                  "\": the node's metadata may be outdated",
-                              std::string(node::health_text(node::Health::kCutOff)));
-    }
+    DLOG_TRY(check_current(operation, action, topic));
     if (core_.view != nullptr && may(operation, topic)) return {};
     DLOG_TRY(check_not_new(operation, std::string(action), last_name(topic)));
     // The name of a hidden topic is known only to those who may describe it.

@@ -52,6 +52,9 @@ class NodeLog {
     [[nodiscard]] bool is_changing(std::string_view name) const;
     /// See `node::is_current_enough`. If not, the `check` functions fail with 57P03.
     [[nodiscard]] bool is_current_enough(access::Operation operation, std::string_view topic) const;
+    [[nodiscard]] contract::Result<void> check_current(access::Operation operation,
+                                                       std::string_view action,
+                                                       std::string_view topic) const;
     /// Waits while `is_changing`. The change may have committed, and its rows may be visible.
     [[nodiscard]] port::Task<contract::Result<void>> await_settled(std::string name);
     /// Call it before reporting `contract::outdated_definition`, so that the next lookups of these

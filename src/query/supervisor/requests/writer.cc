@@ -73,7 +73,7 @@ port::Task<contract::Result<void>> TopicWriter::stream(const ipc::WriteRecords* 
     }
     if (done && change != nullptr) {
         co_return co_await commit_ddl(context, &committer_.observed(), transaction_.get(), message,
-                                      *change);
+                                      *change, plan_access_);
     }
     if (done) done = co_await transaction_->write(context, {}, kCommitTimeout);
     if (done) done = co_await transaction_->commit(context, message);

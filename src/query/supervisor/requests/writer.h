@@ -12,6 +12,7 @@
 #include "port/task.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/commits/context.h"
+#include "supervisor/commits/ddl.h"
 #include "supervisor/commits/transaction.h"
 
 namespace dlog::supervisor {
@@ -35,6 +36,9 @@ class TopicWriter {
     /// must then have a record, if an earlier message had one.
     [[nodiscard]] port::Task<contract::Result<ipc::Appended>> write(
         const ipc::WriteRecords* message, const metadata::Prepare* change = nullptr);
+    /// Call these before the `write` that commits.
+    void change_access(AccessPlanner planner) { plan_access_ = std::move(planner); }
+    void rely_on_locks(LockCheck check) { user_.check_locks = std::move(check); }
     /// Aborts uncommitted writes.
     [[nodiscard]] port::Task<void> close();
 
@@ -44,7 +48,8 @@ class TopicWriter {
     [[nodiscard]] port::Task<void> write_prepared();
 
     Committer& committer_;
-    const CommitUser user_;
+    CommitUser user_;
+    AccessPlanner plan_access_;
     /// Null unless the write is streamed, or has DDL.
     std::unique_ptr<KafkaTransaction> transaction_;
     /// The context of the latest streamed message.

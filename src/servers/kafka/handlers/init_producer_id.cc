@@ -15,6 +15,7 @@
 #include "kafka/internal_net.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "tenants/accounts.h"
 
 namespace dlog::kafka {
@@ -62,6 +63,9 @@ port::Task<transaction::Outcome> start_transactional(const Request* request,
     if (!may_use_transactional_id(*request, id)) {
         co_return transaction::Outcome{ErrorCode::kTransactionalIdAuthorizationFailed};
     }
+    // The request fences the id's producer.
+    if (!request->caller->is_owner && !co_await node::await_metadata_lease(request->core))
+        co_return transaction::Outcome{ErrorCode::kNotCoordinator};
     if (!tenants::Accounts::admit_coordination(*request->core, id, id.size()))
         co_return transaction::Outcome{ErrorCode::kPolicyViolation};
     const transaction::Producer expected{.id = ProducerId(body->producer_id),

@@ -38,7 +38,7 @@ port::Task<Response> handle_sasl_authenticate(Request request) {
     Authenticator::StepResult answer =
         co_await member->again.answer(std::string(as_text(asked->auth_bytes)));
     if (answer.outcome == Authenticator::Outcome::kUnverifiable)
-        co_return broken_request("the LDAP directory does not respond");
+        co_return broken_request("the LDAP directory or the controller does not respond");
     if (answer.caller) {
         *member->caller = *std::move(answer.caller);
         member->session = answer.session;
