@@ -323,6 +323,47 @@ def test_a_grant_follows_savepoints_and_tables_of_its_transaction(session):
     assert root.execute(has).fetchone() == (True, False)
 
 
+@pytest.mark.parametrize("creation", ["CREATE ROLE {}", "CREATE USER {} PASSWORD 'secret'"])
+def test_rows_tables_and_roles_commit_together_or_not_at_all(session, beside, creation):
+    sessions = [session("root") for _ in range(4)]
+    name = "rival_" + creation.split()[1].lower()
+    sessions[0].execute(f"CREATE TABLE {name} (n INT)")
+    for n, connection in enumerate(sessions):
+        connection.execute(f"BEGIN; INSERT INTO {name} VALUES ({n}); CREATE TABLE {name}_{n} (n INT)")
+        connection.execute(f"{creation.format(name)}; GRANT SELECT ON {name}_{n} TO {name}")
+    outcomes = [commit.result() for commit in [beside(connection, "COMMIT") for connection in sessions]]
+    assert sorted(outcomes) == ["42710"] * 3 + ["done"]
+    winner, root = outcomes.index("done"), sessions[0]
+    assert root.execute(f"SELECT n FROM {name}").fetchall() == [(winner,)]
+    tables = root.execute(f"SELECT tablename FROM pg_tables WHERE tablename LIKE '{name}\\_%'").fetchall()
+    assert tables == [(f"{name}_{winner}",)]
+    assert one(root, f"SELECT has_table_privilege('{name}', '{name}_{winner}', 'SELECT')")
+    assert outcome(root, f"BEGIN; DROP ROLE {name}; INSERT INTO {name} VALUES (1 / 0)") == "22012"
+    root.execute(f"COMMIT; DROP ROLE {name}")
+
+
+@pytest.mark.parametrize("failure", [
+    "GRANT SELECT ON open TO nobody", "DROP ROLE nobody", "SET statement_timeout = 'x'", "SET ROLE nobody",
+    "EXECUTE nothing", "FETCH FROM nothing", "DEALLOCATE nothing", "COPY open FROM STDIN (FORMAT nonsense)"])
+def test_an_error_that_the_engine_does_not_see_aborts_the_transaction(session, failure):
+    root = session("root")
+    root.execute("BEGIN; INSERT INTO open VALUES (-77)")
+    assert outcome(root, failure) != "done"
+    assert outcome(root, "SELECT 1") == "25P02"
+    assert root.execute("COMMIT").statusmessage == "ROLLBACK"
+    assert one(root, "SELECT count(*) FROM open WHERE n = -77") == 0
+
+
+def test_a_transaction_revokes_on_a_table_that_it_drops_and_gives_one_to_its_new_user(session):
+    root = session("root")
+    root.execute("CREATE ROLE former; CREATE TABLE reused (n INT); GRANT SELECT ON reused TO former")
+    root.execute("BEGIN; REVOKE SELECT ON reused FROM former; DROP TABLE reused; COMMIT")
+    root.execute("BEGIN; CREATE USER heir; CREATE TABLE reused (n INT); ALTER TABLE reused OWNER TO heir; COMMIT")
+    assert not one(root, "SELECT has_table_privilege('former', 'reused', 'SELECT')")
+    assert one(root, "SELECT tableowner FROM pg_tables WHERE tablename = 'reused'") == "heir"
+    root.execute("DROP TABLE reused PURGE; DROP ROLE former, heir")
+
+
 def test_a_stranger_changes_no_rights_and_learns_nothing_by_trying(guarded, session):
     bob = session("bob")
     rules = dlog(guarded, "acl", "list")

@@ -45,12 +45,6 @@ def batches(segment: bytes):
         at = end
 
 
-def is_in_leader_epoch(file: pathlib.Path, position: int) -> bool:
-    """A batch's leader epoch is no part of its records, and no checksum covers it: nodes patch it in place."""
-    return file.suffix == ".log" and any(
-        begin + 12 <= position < begin + 16 for begin, _ in batches(file.read_bytes()))
-
-
 def is_found(folder: pathlib.Path) -> bool:
     """Whether the auditor of files or the check for damage notices a change."""
     audited = run("audit", folder, "--state", folder / "none")
@@ -74,8 +68,6 @@ def test_a_byte_that_was_changed_anywhere_is_found(stopped, tmp_path, topic, kin
         file = chance.choice(files)
         content = file.read_bytes()
         position = chance.randrange(len(content))
-        if is_in_leader_epoch(file, position):
-            continue
         changed = content[position] ^ chance.randrange(1, 256)
         file.write_bytes(content[:position] + bytes([changed]) + content[position + 1 :])
         assert is_found(folder), f"{file.name} at {position}, DLOG_TAMPERING_SEED={SEED}"
@@ -108,9 +100,22 @@ def test_damage_to_what_lies_beside_the_logs_is_found(stopped, tmp_path):
         checked = run("log", "check", data)
         assert checked.returncode == 1 and file.name in checked.stdout, checked.stdout
         file.write_bytes(content)
+    (data / "meta.copy").rename(tmp_path / "meta.copy")
+    assert "is the only copy" in run("log", "check", data).stdout
     (data / "meta").unlink()
     checked = run("log", "check", data)
     assert checked.returncode == 1 and "meta at 0: is missing" in checked.stdout
+
+
+def test_a_changed_leader_epoch_is_found(stopped, tmp_path):
+    data = tmp_path / "data"
+    shutil.copytree(stopped / "data", data)
+    segment = min(partition(data).glob("*.log"))
+    content = bytearray(segment.read_bytes())
+    content[15] ^= 1
+    segment.write_bytes(content)
+    checked = run("log", "check", data)
+    assert checked.returncode == 1 and "corrupt leader epoch" in checked.stdout
 
 
 def test_swapped_records_are_found(stopped, tmp_path):

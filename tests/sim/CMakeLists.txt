@@ -4,7 +4,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(trust_crc|_main)\\.cc$")
 dlog_unite(sim_runs sim_sources)
 
-set(sim_libraries dlog_sim dlog_atrest dlog_client dlog_broker dlog_tiercoordinator dlog_tier dlog_objects dlog_ledger dlog_proof
+set(sim_libraries dlog_sim dlog_atrest dlog_client dlog_broker dlog_supervisor dlog_tiercoordinator dlog_tier dlog_objects dlog_ledger dlog_proof
     dlog_peers dlog_partition dlog_storage dlog_protocol dlog_record)
 add_library(sim_runs OBJECT ${sim_sources} seeds_main.cc)
 target_link_libraries(sim_runs PRIVATE ${sim_libraries})
@@ -27,7 +27,7 @@ add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
 foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll hasty
-        unlisted trimmed stateless boundary undecided skipped torn guessed clock)
+        unlisted trimmed stateless boundary undecided skipped torn guessed clock cached stale unlocked roles)
     sim_program(sim_seeds_${canary} mutant_${canary})
     # Their failures are expected, so nobody reads their stack traces.
     target_link_options(sim_seeds_${canary} PRIVATE $<$<CONFIG:Release>:LINKER:--strip-all>)

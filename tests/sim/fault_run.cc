@@ -130,7 +130,10 @@ void FaultRun::disturb() {
 
 void FaultRun::disturb_disk(sim::Host& node) {
     tell(node, inflict_disk_fault(world_, node, level_.random));
-    if (node.disk().options.sync_error.one_in > 0) level_.history.set_unsynced_at_risk(true);
+    auto& sync_error = node.disk().options.sync_error;
+    if (keeps_unsynced(node)) sync_error = {};
+    if (sync_error.one_in > 0 && level_.fragile == nullptr)
+        level_.history.set_unsynced_at_risk(true);
 }
 
 void FaultRun::turn_off(sim::Host& node, Death death) {
@@ -151,9 +154,10 @@ void FaultRun::turn_off(sim::Host& node, Death death) {
 }
 
 void FaultRun::restart_after(sim::Host& node, Death death) {
+    if (keeps_unsynced(node)) death = Death::kKill;
     turn_off(node, death);
     if (death == Death::kPowerLoss) lose_unsynced();
-    if (const auto wait = level_.replace_disk(node)) {
+    if (const auto wait = keeps_unsynced(node) ? std::nullopt : level_.replace_disk(node)) {
         tell(node, "FAULT: the disk is a new one");
         world_.run_for(*wait);
     }
@@ -172,11 +176,14 @@ void FaultRun::restart_damaged(sim::Host& victim) {
     // These have what the victim loses, and return after it.
     others.resize(level_.random.chance(2, 3) ? others.size() / 2 : 0);
     const Death death = level_.random.chance(1, 3) ? Death::kPowerLoss : Death::kKill;
-    turn_off(victim, death);
-    for (sim::Host* node : others) turn_off(*node, death);
+    const bool is_fragile = level_.fragile == &victim;
+    turn_off(victim, is_fragile ? Death::kPowerLoss : death);
+    for (sim::Host* node : others) turn_off(*node, is_fragile ? Death::kKill : death);
     if (death == Death::kPowerLoss) lose_unsynced();
-    damage_logs(victim, level_.random);
-    damage_node_files(victim, level_.random);
+    if (!is_fragile) {
+        damage_logs(victim, level_.random);
+        damage_node_files(victim, level_.random);
+    }
     world_.network().open_all_links();
     world_.restart(victim);
     world_.run_for(milliseconds(level_.random.between(0, 4000)));
@@ -197,17 +204,20 @@ void FaultRun::endure_lasting_fault() {
                          {{"kind", std::to_underlying(fault)}, {"peer", nodes[1]->name()}});
     // A client may lose one timeout at the faulty node.
     const Duration patience = Wire::kAnswerLimit + seconds(1);
-    inflict(world_, fault, {nodes, *nodes[0], *nodes[1]}, kPauseMax + patience);
+    inflict(world_, fault, {nodes, *nodes[0], *nodes[1]},
+            kPauseMax + std::max(patience, level_.fault_overtime));
     world_.run_for(kPauseMax);
     level_.begin_probes();
     if (!world_.run_until([this] { return has_failed() || level_.are_probes_done(); }, patience)) {
         level_.history.fail("the healthy nodes made no progress during a lasting fault");
     }
+    world_.run_for(level_.fault_overtime);
     heal();
 }
 
 /// Answers that are on their way still reach the clients; later, if their way is blocked.
 void FaultRun::lose_unsynced() {
+    if (level_.fragile != nullptr) return;
     if (!stage_.others.empty()) world_.run_for(kInFlight);
     level_.history.unsynced_lost();
     if (are_answers_blocked_) level_.history.set_unsynced_at_risk(true);

@@ -53,6 +53,10 @@ class Level {
     std::uint64_t rounds_min = 3;
     /// How long records that were acknowledged from memory take to the disk without faults.
     Duration flush_max;
+    /// How long a lasting fault continues after its probes.
+    Duration fault_overtime;
+    /// If set, no other node loses unsynced writes, so `write.caching` must lose nothing.
+    sim::Host* fragile = nullptr;
 
     /// Adds the hosts and boots the nodes.
     virtual Stage set_up(sim::World& world, const RunOptions& options) = 0;
@@ -101,6 +105,7 @@ class FaultRun {
     void restart_after(sim::Host& node, Death death);
     void heal();
     /// Restarts `victim` with damaged files, often when only its vote can elect a lagging replica.
+    /// The fragile node has a power loss instead.
     void restart_damaged(sim::Host& victim);
     /// Leaves one node or link faulty, and requires the level's probes to complete meanwhile.
     void endure_lasting_fault();
@@ -120,6 +125,9 @@ class FaultRun {
     void disturb();
     void disturb_disk(sim::Host& node);
     void turn_off(sim::Host& node, Death death);
+    [[nodiscard]] bool keeps_unsynced(const sim::Host& node) const {
+        return level_.fragile != nullptr && level_.fragile != &node;
+    }
     void lose_unsynced();
     void rot(sim::Host& node);
     void lose_middle(sim::Host& node);

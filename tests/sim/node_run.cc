@@ -11,6 +11,7 @@
 #include "encrypted_hosts.h"
 #include "fault_run.h"
 #include "group_clients.h"
+#include "library_clients.h"
 #include "metadata/features.h"
 #include "operators.h"
 #include "port/clock.h"
@@ -20,6 +21,7 @@
 #include "run.h"
 #include "sim/world.h"
 #include "snapshot_readers.h"
+#include "sql_sessions.h"
 #include "time_history.h"
 #include "transactions.h"
 #include "whole_nodes.h"
@@ -37,10 +39,13 @@ constexpr std::int64_t kDriftMax = 10;
 /// More than the default retention, and less than a jump that a node ignores by itself.
 constexpr std::int64_t kWrongDaysMin = 8;
 constexpr std::int64_t kWrongDaysMax = 14;
+/// The SQL commits that must succeed during a lasting fault.
+constexpr std::size_t kProbeCommits = 5;
 /// More than any flush.ms, with what a slow disk adds.
 constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
 
-PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t node_count) {
+PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t node_count,
+                          bool must_cache) {
     const bool is_replicated = node_count > 1;
     PlannedTopic planned;
     planned.rules.has_replicas = is_replicated;
@@ -67,12 +72,12 @@ PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t nod
         set("retention.ms", random.between(500, 60'000));
         planned.rules.may_drop_old = !keeps_old;
     }
-    const bool is_spread = is_replicated && !is_compacted && random.chance(1, 2);
+    const bool is_spread = is_replicated && !is_compacted && !must_cache && random.chance(1, 2);
     if (is_spread) {
         topic.replicas = static_cast<std::int16_t>(node_count);
         topic.configs.emplace_back("replication.mode", "record");
     }
-    if (!is_spread && random.chance(1, 4)) {
+    if (must_cache || (!is_spread && random.chance(1, 4))) {
         planned.rules.is_cached = true;
         topic.configs.emplace_back("write.caching", "true");
         set("flush.ms", random.between(1, kFlushMsMax));
@@ -93,11 +98,17 @@ void enable_autopilot(node::NodeConfig& config) {
 /// One node, or the nodes of a cluster.
 class NodeLevel final : public Level {
   public:
-    NodeLevel(const RunOptions& options, std::int32_t node_count)
+    NodeLevel(const RunOptions& options, std::int32_t node_count, bool has_sql)
         : Level(options.seed ^ 0x40de5eedULL), node_count_(node_count) {
         quiet_min = milliseconds(20);
         quiet_max = milliseconds(900);
         off_max = milliseconds(is_cluster() ? 1500 : 300);
+        flush_max = kFlushed;
+        if (has_sql) {
+            sql_.emplace(history).canary = options.canary;
+            quiet_max = milliseconds(2500);
+            return;
+        }
         // Runs without transactions are what they were before there were any.
         if (is_cluster() && options.seed % 4 == 1) {
             Random chooser(options.seed);
@@ -121,7 +132,6 @@ class NodeLevel final : public Level {
                          .clients = static_cast<std::uint64_t>(chooser.between(1, 3)),
                          .seed = chooser.next()};
         }
-        flush_max = kFlushed;
     }
 
     Stage set_up(sim::World& world, const RunOptions& options) override {
@@ -166,7 +176,10 @@ class NodeLevel final : public Level {
                 config.feature_level = is_old ? metadata::kLatestFeatureLevel : kNextFeatureLevel;
                 std::vector<CoreWatcher> watchers;
                 if (times_) watchers.push_back(std::bind_front(&TimeHistory::watch, &*times_));
-                return std::make_unique<BrokerProgram>(host, config, canary, std::move(watchers));
+                StartGuest guest;
+                if (sql_) guest = std::bind_front(start_sql_sessions, std::ref(*sql_));
+                return std::make_unique<BrokerProgram>(host, config, canary, std::move(watchers),
+                                                       std::move(guest));
             });
         }
         Random chooser(options.seed);
@@ -176,7 +189,12 @@ class NodeLevel final : public Level {
         if (is_cluster() && options.seed % 5 == 3 && !times_) {
             mistimed_ = nodes_[chooser.below(nodes_.size())];
         }
-        has_lasting_fault_ = is_cluster() && options.seed % 7 == 0;
+        has_lasting_fault_ = is_cluster() && options.seed % (sql_ ? 2 : 7) == 0;
+        // A DROP is acknowledged once the faulty node's metadata lease has ended.
+        if (sql_) fault_overtime = seconds(10);
+        if (is_cluster() && options.seed % 6 == 0 && !has_lasting_fault_) {
+            fragile = nodes_[chooser.below(nodes_.size())];
+        }
         return {.nodes = nodes_, .others = {client_host_}};
     }
 
@@ -187,6 +205,7 @@ class NodeLevel final : public Level {
             mistimed_->set_wall_skew(seconds((random.chance(1, 2) ? days : -days) * 86'400));
         }
         if (damaged_ != nullptr && random.chance(1, 2)) run.restart_damaged(*damaged_);
+        if (fragile != nullptr && random.chance(1, 2)) run.restart_damaged(*fragile);
         if (has_lasting_fault_ && !targets_.empty() && random.chance(1, 2)) {
             has_lasting_fault_ = false;
             run.endure_lasting_fault();
@@ -201,18 +220,21 @@ class NodeLevel final : public Level {
     }
     void begin_probes() override {
         probes_ = targets_.size();
+        if (sql_) probed_commits_ = sql_->committed.size() + kProbeCommits;
         for (const Target& target : targets_) {
             client_spawn().spawn(probe_tail(*clients_, target, random.next()));
         }
     }
-    [[nodiscard]] bool are_probes_done() const override { return clients_->tail_probes == probes_; }
+    [[nodiscard]] bool are_probes_done() const override {
+        return clients_->tail_probes == probes_ && sql_commits() >= probed_commits_;
+    }
 
     void start() override {
         // Records that a node loses with its power may go later, under a leader without them.
-        if (is_cluster()) history.set_unsynced_at_risk(true);
-        const std::uint64_t topics = 1 + random.below(3);
+        if (is_cluster() && fragile == nullptr) history.set_unsynced_at_risk(true);
+        const std::uint64_t topics = sql_ ? 1 : 1 + random.below(3);
         for (std::uint64_t at = 0; at < topics; ++at) {
-            PlannedTopic planned = random_topic(random, at, node_count_);
+            PlannedTopic planned = random_topic(random, at, node_count_, fragile && at == 0);
             if (clients_->canary == Canary::kDropsTombstones) {
                 planned.rules.drops_tombstones = false;
             }
@@ -220,7 +242,7 @@ class NodeLevel final : public Level {
             client_spawn().spawn(
                 make_and_use(*clients_, std::move(planned), random.next(), targets_));
         }
-        start_groups();
+        sql_ ? start_sql() : start_groups();
         if (times_) client_spawn().spawn(jump_clocks(this, random.next()));
         if (times_) client_spawn().spawn(check_plain_cuts(*clients_, targets_, random.next()));
         if (random.chance(1, 4)) client_spawn().spawn(change_rules(*clients_, random.next()));
@@ -241,8 +263,13 @@ class NodeLevel final : public Level {
         }
     }
 
-    void stop_writing() override { clients_->is_producing = false; }
-    [[nodiscard]] bool is_quiet() const override { return clients_->busy_producers == 0; }
+    void stop_writing() override {
+        clients_->is_producing = false;
+        if (sql_) sql_->is_writing = false;
+    }
+    [[nodiscard]] bool is_quiet() const override {
+        return clients_->busy_producers == 0 && (!sql_ || sql_->busy_sessions == 0);
+    }
     [[nodiscard]] bool awaits_restarts() const override {
         return applications_ && clients_->may_upgrade && new_programs_.size() < nodes_.size();
     }
@@ -250,7 +277,11 @@ class NodeLevel final : public Level {
     void begin_readings() override {
         clients_->readings_missing =
             static_cast<std::uint32_t>(targets_.size() + groups_made_.size()) +
-            (applications_ ? 1 : 0) + (counters_ ? 1 : 0) + (receipts_ ? 1 : 0);
+            (applications_ ? 1 : 0) + (counters_ ? 1 : 0) + (receipts_ ? 1 : 0) + (sql_ ? 1 : 0);
+        if (sql_) {
+            ++sql_->wanted_audit;
+            client_spawn().spawn(check_splits(*clients_, ranged_records_));
+        }
         if (applications_) {
             client_spawn().spawn(check_applications(*clients_, steps_, *applications_));
         }
@@ -272,7 +303,9 @@ class NodeLevel final : public Level {
         }
     }
     [[nodiscard]] bool are_readings_done() const override {
-        return clients_->readings_missing == 0;
+        const auto is_done = [this](const auto& one) { return one.second == sql_->wanted_audit; };
+        return clients_->readings_missing == 0 &&
+               (!sql_ || std::ranges::count_if(sql_->finished_audits, is_done) == node_count_);
     }
 
     std::pair<std::string, LogId> any_partition(sim::Host& node) override {
@@ -312,6 +345,8 @@ class NodeLevel final : public Level {
     [[nodiscard]] const StepHistory& steps() const { return steps_; }
     [[nodiscard]] const CounterHistory& counters() const { return counter_history_; }
     [[nodiscard]] const ReceiptHistory& receipts() const { return receipt_history_; }
+    [[nodiscard]] std::size_t sql_commits() const { return sql_ ? sql_->committed.size() : 0; }
+    [[nodiscard]] std::uint64_t leases() const { return leases_; }
 
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
@@ -359,6 +394,12 @@ class NodeLevel final : public Level {
         --clients.busy_producers;
     }
 
+    void start_sql() {
+        client_spawn().spawn(make_sql_tables(*clients_));
+        contend_for_lease(*clients_, random.next(), leases_);
+        client_spawn().spawn(write_across_splits(*clients_, random.next(), ranged_records_));
+    }
+
     void start_groups() {
         for (const GroupKind kind :
              {GroupKind::kClassic, GroupKind::kConsumer, GroupKind::kMixed}) {
@@ -387,6 +428,10 @@ class NodeLevel final : public Level {
     std::optional<CountersPlan> counters_;
     ReceiptHistory receipt_history_{history};
     std::optional<ReceiptsPlan> receipts_;
+    std::optional<SqlHistory> sql_;
+    std::size_t probed_commits_ = 0;
+    std::uint64_t leases_ = 0;
+    std::set<std::uint64_t> ranged_records_;
     bool has_corruption_ = false;
     bool has_new_disks_ = false;
     /// Topics with replication.mode=record, and the only node on which their files are damaged.
@@ -402,12 +447,8 @@ class NodeLevel final : public Level {
     sim::Host* client_host_ = nullptr;
 };
 
-}  // namespace
-
-namespace {
-
-RunResult run_nodes(const RunOptions& options, std::int32_t count) {
-    NodeLevel level(options, count);
+RunResult run_nodes(const RunOptions& options, std::int32_t count, bool has_sql = false) {
+    NodeLevel level(options, count, has_sql);
     FaultRun run(options, level);
     RunResult result = run.run();
     result.commits = level.groups().commits();
@@ -417,6 +458,8 @@ RunResult run_nodes(const RunOptions& options, std::int32_t count) {
     result.snapshots = level.steps().snapshots();
     result.increments = level.counters().increments();
     result.receipts = level.receipts().receipts();
+    result.sql_commits = level.sql_commits();
+    result.leases = level.leases();
     return result;
 }
 
@@ -429,6 +472,10 @@ RunResult run_node(const RunOptions& options) {
 RunResult run_brokers(const RunOptions& options) {
     const std::uint64_t kind = options.seed % 16;
     return run_nodes(options, kind == 2 ? 7 : kind % 4 == 0 ? 5 : 3);
+}
+
+RunResult run_sql(const RunOptions& options) {
+    return run_nodes(options, options.seed % 8 == 1 ? 5 : 3, true);
 }
 
 }  // namespace dlog::simtest

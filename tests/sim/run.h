@@ -20,6 +20,7 @@ enum class Canary : std::uint8_t {
     kCommitsLess,              ///< members commit less than they believe
     kLosesMiddle,              ///< a loss of power takes a batch and not what is behind it
     kCommitsAlone,             ///< a leader takes what it sends for stored by who is to get it
+    kOutlivesLock,             ///< a commit does not confirm its locks once its records are written
 };
 
 struct RunOptions {
@@ -46,8 +47,10 @@ struct RunResult {
     std::uint64_t snapshots = 0;          ///< read and checked by clients
     std::uint64_t increments = 0;         ///< of counters, by conditional writes
     std::uint64_t receipts = 0;           ///< of records in verified topics
-    std::uint64_t remote_reads = 0;       ///< checked reads below a local log start offset
-    std::uint64_t installs = 0;           ///< replicas that began after the log start offset
+    std::uint64_t sql_commits = 0;
+    std::uint64_t leases = 0;        ///< granted
+    std::uint64_t remote_reads = 0;  ///< checked reads below a local log start offset
+    std::uint64_t installs = 0;      ///< replicas that began after the log start offset
 };
 
 /// One core's partitions alone: replication and storage without broker and network.
@@ -58,6 +61,8 @@ struct RunResult {
 [[nodiscard]] RunResult run_node(const RunOptions& options);
 /// A cluster of three or five whole nodes with clients on another machine.
 [[nodiscard]] RunResult run_brokers(const RunOptions& options);
+/// Like `run_brokers`, with SQL sessions, leases and splits in place of most Kafka clients.
+[[nodiscard]] RunResult run_sql(const RunOptions& options);
 /// Four whole nodes with tiered topics and a faulty object store.
 [[nodiscard]] RunResult run_tiers(const RunOptions& options);
 

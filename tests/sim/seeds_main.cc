@@ -1,5 +1,6 @@
 /// Runs seeds of the simulation, one in ten of them twice, and says which failed and how to replay
 /// it.
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -37,7 +38,7 @@ struct Arguments {
 std::uint64_t current_seed = 0;
 std::string_view current_level;
 
-/// An assertion failed somewhere below: say in which seed.
+/// Names the seed in which an assertion has failed, or which has reached its CPU limit.
 void tell_seed(int signal_number) {
     char text[160];
     const int length = std::snprintf(
@@ -55,6 +56,7 @@ RunResult run_level(std::string_view level, const RunOptions& options) {
     if (level == "partitions") return run_partitions(options);
     if (level == "cluster") return run_cluster(options);
     if (level == "tiers") return run_tiers(options);
+    if (level == "sql") return run_sql(options);
     if (level == "encrypted") {
         return run_level(
             options.seed % 2 == 0 ? "node" : "brokers",
@@ -77,6 +79,8 @@ struct Totals {
     std::uint64_t snapshots = 0;
     std::uint64_t increments = 0;
     std::uint64_t receipts = 0;
+    std::uint64_t sql_commits = 0;
+    std::uint64_t leases = 0;
     std::uint64_t remote_reads = 0;
     std::uint64_t installs = 0;
 };
@@ -94,6 +98,9 @@ void report(const Arguments& arguments, std::uint64_t seed, const RunResult& res
 
 void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     current_seed = seed;
+    // A coroutine that loops without suspending stops the simulated time too.
+    const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = 400, .tv_usec = 0}};
+    setitimer(ITIMER_VIRTUAL, &limit, nullptr);
     const RunOptions options{
         .seed = seed, .is_traced = arguments.is_traced, .canary = arguments.canary};
     RunResult result = run_level(arguments.level, options);
@@ -121,6 +128,8 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     totals.snapshots += result.snapshots;
     totals.increments += result.increments;
     totals.receipts += result.receipts;
+    totals.sql_commits += result.sql_commits;
+    totals.leases += result.leases;
     totals.remote_reads += result.remote_reads;
     totals.installs += result.installs;
     if (result.failures.empty()) {
@@ -165,6 +174,8 @@ bool collect(int pipe_end, int status, Totals& sum) {
         sum.snapshots += totals.snapshots;
         sum.increments += totals.increments;
         sum.receipts += totals.receipts;
+        sum.sql_commits += totals.sql_commits;
+        sum.leases += totals.leases;
         sum.remote_reads += totals.remote_reads;
         sum.installs += totals.installs;
     }
@@ -207,7 +218,8 @@ int run_all(const Arguments& arguments) {
         "%llu reads refused as damaged, %llu records compacted away, %llu commits of groups, %llu "
         "changes of a "
         "group's protocol, %llu transactions, %llu checks of cuts, %llu snapshots, "
-        "%llu increments, %llu receipts, %llu remote reads, %llu installs\n",
+        "%llu increments, %llu receipts, %llu SQL commits, %llu leases, "
+        "%llu remote reads, %llu installs\n",
         arguments.level.c_str(), static_cast<unsigned long long>(arguments.seed_count),
         static_cast<unsigned long long>(sum.failed_seeds),
         static_cast<unsigned long long>(sum.acknowledged),
@@ -221,6 +233,8 @@ int run_all(const Arguments& arguments) {
         static_cast<unsigned long long>(sum.snapshots),
         static_cast<unsigned long long>(sum.increments),
         static_cast<unsigned long long>(sum.receipts),
+        static_cast<unsigned long long>(sum.sql_commits),
+        static_cast<unsigned long long>(sum.leases),
         static_cast<unsigned long long>(sum.remote_reads),
         static_cast<unsigned long long>(sum.installs));
     if (arguments.expects_failure) {
@@ -233,12 +247,13 @@ int run_all(const Arguments& arguments) {
 
 constexpr std::string_view kUsage =
     "usage: sim_seeds [--seed N | --seeds FIRST COUNT [--stride N]]\n"
-    "                 [--level node|partitions|cluster|brokers|tiers|encrypted]\n"
+    "                 [--level node|partitions|cluster|brokers|sql|tiers|encrypted]\n"
     "                 [--jobs N] [--trace [--twice]] [--expect-failure]\n"
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
     "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|hasty|"
-    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock]\n";
+    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock|cached|"
+    "stale|unlocked|roles|outlived]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -280,6 +295,11 @@ constexpr NamedCanary kCanaries[] = {
     {"torn", Canary::kNone, true},
     {"guessed", Canary::kNone, true},
     {"clock", Canary::kNone, true},
+    {"cached", Canary::kNone, true},
+    {"stale", Canary::kNone, true},
+    {"unlocked", Canary::kNone, true},
+    {"roles", Canary::kNone, true},
+    {"outlived", Canary::kOutlivesLock},
 };
 
 bool parse(int count, char** words, Arguments& arguments) {
@@ -318,8 +338,8 @@ bool parse(int count, char** words, Arguments& arguments) {
             return false;
         }
     }
-    constexpr std::string_view kLevels[] = {"node",    "partitions", "cluster",
-                                            "brokers", "tiers",      "encrypted"};
+    constexpr std::string_view kLevels[] = {"node", "partitions", "cluster",  "brokers",
+                                            "sql",  "tiers",      "encrypted"};
     return arguments.jobs > 0 && std::ranges::find(kLevels, arguments.level) != std::end(kLevels);
 }
 
@@ -349,5 +369,6 @@ int main(int count, char** words) {
     current_level = arguments.level;
     std::signal(SIGABRT, tell_seed);
     std::signal(SIGSEGV, tell_seed);
+    std::signal(SIGVTALRM, tell_seed);
     return run_all(arguments);
 }

@@ -5,6 +5,7 @@
 
 #include "batches.h"
 #include "node/core.h"
+#include "partition/commit_times.h"
 #include "port/entropy.h"
 #include "tier/manifest.h"
 #include "tiercoordinator/segment_lists.h"
@@ -100,6 +101,8 @@ void TierHistory::check_start(Watched& one, const Partition& partition, Timestam
                       ", but segments up to " + std::to_string(one.removed_to.value) +
                       " are unlisted or deleted");
     }
+    if (!one.is_compacted && partition.commit_times().compacted_end() > Offset{0})
+        history_.fail(one.name + " was never compacted, but a replica says so");
     if (one.is_compacted || partition.config().write_caching) return;
     now.ms += skew_max_.ms();
     one.twin.check_start(partition, deleted_to[one.name], now);

@@ -18,8 +18,11 @@ namespace dlog::simtest {
 using port::Task;
 
 BrokerProgram::BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary,
-                             std::vector<CoreWatcher> watchers)
-    : host_(host), config_(std::move(config)), watchers_(std::move(watchers)) {
+                             std::vector<CoreWatcher> watchers, StartGuest start_guest)
+    : host_(host),
+      config_(std::move(config)),
+      watchers_(std::move(watchers)),
+      start_guest_(std::move(start_guest)) {
     for (std::uint32_t core = 0; core < host.core_count(); ++core) {
         port::Ports& real = host.ports(CoreId(core));
         if (const auto keys = data_keys_of(host)) {
@@ -48,6 +51,7 @@ Task<void> BrokerProgram::start() {
             for (const CoreWatcher& watcher : watchers_) {
                 for (node::Core* core : cores()) host_.ports().spawn.spawn(watch(core, watcher));
             }
+            if (start_guest_ && !is_stopping_) guest_ = start_guest_(*node_);
             co_return;
         }
         host_.log().warn("the node did not start", {{"reason", started.error()}});
@@ -64,6 +68,7 @@ Task<void> BrokerProgram::watch(node::Core* core, CoreWatcher watcher) {
 
 Task<void> BrokerProgram::stop() {
     is_stopping_ = true;
+    if (guest_ != nullptr) co_await guest_->stop();
     if (node_ != nullptr) co_await node_->stop();
     has_stopped_ = true;
 }

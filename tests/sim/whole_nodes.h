@@ -20,11 +20,19 @@ namespace dlog::simtest {
 /// Runs on each core of a node that has started, and inspects its state.
 using CoreWatcher = std::function<port::Task<void>(node::Core*)>;
 
+/// Runs in a node's process, from the node's start until just before its stop.
+class NodeGuest {
+  public:
+    virtual ~NodeGuest() = default;
+    virtual port::Task<void> stop() = 0;
+};
+using StartGuest = std::function<std::unique_ptr<NodeGuest>(broker::Broker&)>;
+
 /// The node on all cores of its host. A start that fails is tried again, as a supervisor would.
 class BrokerProgram final : public NodeProgram {
   public:
     BrokerProgram(sim::Host& host, node::NodeConfig config, Canary canary,
-                  std::vector<CoreWatcher> watchers);
+                  std::vector<CoreWatcher> watchers, StartGuest start_guest = {});
 
     [[nodiscard]] bool is_ready() const override { return node_ != nullptr && node_->is_ready(); }
     [[nodiscard]] bool has_stopped() const override { return has_stopped_; }
@@ -46,6 +54,8 @@ class BrokerProgram final : public NodeProgram {
     std::vector<std::unique_ptr<atrest::EncryptedDisk>> encrypted_;
     std::vector<port::Ports> ports_;
     std::unique_ptr<broker::Broker> node_;
+    StartGuest start_guest_;
+    std::unique_ptr<NodeGuest> guest_;
     bool is_stopping_ = false;
     bool has_stopped_ = false;
 };

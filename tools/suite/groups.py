@@ -50,7 +50,7 @@ END_TO_END = {
 }
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28),
-         "encrypted": (4, 24)}
+         "encrypted": (4, 24), "sql": (2, 16)}
 RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")
 FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
@@ -91,6 +91,8 @@ def raft_seeds(first: int, count: int) -> Outcome:
 def other_seeds() -> Outcome:
     # A verified partition's leader has a clock that is days ahead; a power loss follows a kill during retention.
     found = programs.seeds("brokers", 13724107420038, 1) + programs.seeds("partitions", 11157084390039, 1)
+    # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
+    found += programs.seeds("sql", 25, 1)
     rare = found + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
