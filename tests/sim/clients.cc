@@ -307,9 +307,6 @@ Task<void> repeat_batch(Clients& clients, Target target, std::uint64_t seed) {
 
 namespace {
 
-/// The last version that only leaders answer (KIP-392), so that an empty answer tells the log's
-/// end.
-constexpr std::int16_t kFetchFromLeader = 10;
 constexpr std::int16_t kFetch = 12;
 constexpr std::int32_t kFetchWaitMs = 200;
 

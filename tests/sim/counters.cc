@@ -109,13 +109,16 @@ void take_counted_records(ByteView bytes, CounterReader& reader, std::vector<Cou
 Task<std::vector<Counted>> read_news(CounterReader& reader) {
     std::vector<Counted> found;
     while (true) {
-        const auto reply = co_await Wire::call(
-            reader.wire, 11, fetch_request({.topic = reader.topic}, reader.offset, 1 << 20));
+        const auto reply =
+            co_await Wire::call(reader.wire, kFetchFromLeader,
+                                fetch_request({.topic = reader.topic}, reader.offset, 1 << 20));
         if (reply && !reply->message.responses.empty()) {
             const auto& data = reply->message.responses.at(0).partitions.at(0);
             if (data.error_code == ErrorCode::kNone) {
                 take_counted_records(data.records.view(), reader, found);
-                if (reader.offset >= data.high_watermark) co_return found;
+                // A new leader's high watermark may be old until it returns an empty response.
+                if (data.records.view().empty() && reader.offset >= data.high_watermark)
+                    co_return found;
                 continue;
             }
             // A leader that was cut off while others went on may still think that it leads.

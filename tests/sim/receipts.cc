@@ -177,12 +177,12 @@ Task<void> check_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPla
     Offset next;
     while (true) {
         const auto reply = co_await Wire::call(
-            self.wire, 11, fetch_request({.topic = self.topic}, next.value, 1 << 20));
+            self.wire, kFetchFromLeader, fetch_request({.topic = self.topic}, next.value, 1 << 20));
         if (reply && !reply->message.responses.empty()) {
             const auto& data = reply->message.responses.at(0).partitions.at(0);
             if (data.error_code == ErrorCode::kNone) {
                 next = hash_records(data.records.view(), next, history, tree);
-                if (next.value >= data.high_watermark) break;
+                if (data.records.view().empty() && next.value >= data.high_watermark) break;
                 continue;
             }
             self.wire.look_again();

@@ -22,6 +22,10 @@ namespace dlog::simtest {
     return request;
 }
 
+/// The last version that only leaders answer (KIP-392), so that an empty answer tells the log's
+/// end.
+inline constexpr std::int16_t kFetchFromLeader = 10;
+
 [[nodiscard]] inline protocol::FetchRequest fetch_request(const Target& target, std::int64_t offset,
                                                           std::int32_t bytes_max) {
     protocol::FetchRequest request;
