@@ -84,6 +84,8 @@ struct CounterReader {
     std::string topic;
     Wire wire;
     std::int64_t offset = 0;
+    /// A follower, or a new leader that returns records, may report an old high watermark.
+    bool must_reach_end = false;
 };
 
 /// Appends the records of one answer, and moves the reader behind them.
@@ -110,15 +112,14 @@ Task<std::vector<Counted>> read_news(CounterReader& reader) {
     std::vector<Counted> found;
     while (true) {
         const auto reply =
-            co_await Wire::call(reader.wire, kFetchFromLeader,
+            co_await Wire::call(reader.wire, reader.must_reach_end ? kFetchFromLeader : 11,
                                 fetch_request({.topic = reader.topic}, reader.offset, 1 << 20));
         if (reply && !reply->message.responses.empty()) {
             const auto& data = reply->message.responses.at(0).partitions.at(0);
             if (data.error_code == ErrorCode::kNone) {
                 take_counted_records(data.records.view(), reader, found);
-                // A new leader's high watermark may be old until it returns an empty response.
-                if (data.records.view().empty() && reader.offset >= data.high_watermark)
-                    co_return found;
+                const bool may_end = !reader.must_reach_end || data.records.view().empty();
+                if (may_end && reader.offset >= data.high_watermark) co_return found;
                 continue;
             }
             // A leader that was cut off while others went on may still think that it leads.
@@ -252,6 +253,7 @@ Task<void> run_counters(Clients& clients, CounterHistory& history, CountersPlan 
 
 Task<void> check_counters(Clients& clients, CounterHistory& history, CountersPlan plan) {
     CounterReader reader(clients, plan);
+    reader.must_reach_end = true;
     for (const Counted& one : co_await read_news(reader)) history.found(one.counter, one.value);
     history.check();
     --clients.readings_missing;
