@@ -1,5 +1,6 @@
 #include "storage/batches.h"
 
+#include <algorithm>
 #include <bit>
 
 #include "base/assert.h"
@@ -142,21 +143,36 @@ Cut cut_batches(ByteView bytes, const CutLimits& limits) {
     return cut;
 }
 
-Resync find_intact_batch(ByteView bytes, Offset low, Offset high, std::uint64_t size_max) {
+namespace {
+
+/// `following` are the bytes after a batch that claims to end at `end`.
+bool confirms_end(ByteView following, Offset end, const ResyncLimits& limits) {
+    if (following.size() >= sizeof(Offset) &&
+        load_big_endian<std::int64_t>(following.data()) == end.value) {
+        return true;
+    }
+    return limits.is_high_known ? end == limits.high : !record::read_batch_header(following);
+}
+
+}  // namespace
+
+Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
     std::size_t at = 0;
     for (; at + record::kBatchHeaderSize <= bytes.size(); ++at) {
         if (bytes[at + record::kMagicAt] != record::kMagic) continue;
         const ByteView rest = bytes.subspan(at);
         const auto header = record::read_batch_header(rest);
-        if (!header || at + header->size_bytes() > size_max) continue;
+        if (!header || at + header->size_bytes() > limits.size_max) continue;
         // Apply BatchWalker's limits too, or it would report the batch found here as corrupt.
         if (header->size_bytes() > kBatchBytesMax || header->base_offset > kOffsetMax) continue;
-        if (header->base_offset < low || header->next_offset() > high) continue;
-        if (header->size_bytes() > rest.size()) {
-            return {.outcome = Resync::Outcome::kMoreBytes,
-                    .position = at,
-                    .bytes_needed = header->size_bytes()};
+        if (header->base_offset < limits.low || header->next_offset() > limits.high) continue;
+        const std::size_t needed = std::min<std::uint64_t>(
+            header->size_bytes() + record::kBatchHeaderSize, limits.size_max - at);
+        if (needed > rest.size()) {
+            return {.outcome = Resync::Outcome::kMoreBytes, .position = at, .bytes_needed = needed};
         }
+        if (!confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits))
+            continue;
         if (!record::verify_crc(rest.first(header->size_bytes()))) continue;
         return {.outcome = Resync::Outcome::kFound, .position = at, .offset = header->base_offset};
     }

@@ -114,9 +114,12 @@ struct Cut {
 /// Returns the longest prefix of whole batches within the limits. Reads only headers.
 [[nodiscard]] Cut cut_batches(ByteView bytes, const CutLimits& limits);
 
-/// The result of `find_intact_batch`, which searches byte by byte for the first batch with a valid
-/// CRC and a base offset in [low, high). `size_max` limits where a batch may end, relative to the
-/// buffer.
+struct ResyncLimits {
+    Offset low;
+    Offset high;                 ///< No batch ends after this offset.
+    bool is_high_known = false;  ///< The last batch ends exactly at `high`.
+    std::uint64_t size_max = 0;  ///< No batch ends after this position in the buffer.
+};
 struct Resync {
     enum class Outcome : std::uint8_t {
         kFound,
@@ -128,7 +131,9 @@ struct Resync {
     std::size_t bytes_needed = 0;
     Offset offset;
 };
-[[nodiscard]] Resync find_intact_batch(ByteView bytes, Offset low, Offset high,
-                                       std::uint64_t size_max);
+/// Searches byte by byte for the first batch with a valid CRC. The CRC does not cover the base
+/// offset, so the next batch or the known end must confirm it. The last batch before an unknown
+/// end is accepted unconfirmed.
+[[nodiscard]] Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits);
 
 }  // namespace dlog::storage

@@ -49,7 +49,8 @@ TEST_CASE("behind damage only a batch that ends within the segment counts as int
     const IndexEntry last = sample.starts[3];
     const ByteView bytes = ByteView(sample.bytes).subspan(last.position);
     const auto look = [&](Offset high) {
-        return find_intact_batch(bytes, last.offset, high, bytes.size());
+        return find_intact_batch(bytes,
+                                 {.low = last.offset, .high = high, .size_max = bytes.size()});
     };
     CHECK(look(sample.end).outcome == Resync::Outcome::kFound);
     CHECK(look(sample.end).offset == last.offset);

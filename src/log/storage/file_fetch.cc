@@ -67,8 +67,10 @@ void FileFetch::go_on(VerifiedRanges& verified) {
             const IndexEntry next = next_entry(corruption_.position);
             if (chunk_.size() < 2) return end_corruption(next, verified);
             const ByteView bytes = chunk_.view().subspan(1);
-            const Resync found =
-                find_intact_batch(bytes, corruption_.first_offset, next.offset, bytes.size());
+            const Resync found = find_intact_batch(bytes, {.low = corruption_.first_offset,
+                                                           .high = next.offset,
+                                                           .is_high_known = true,
+                                                           .size_max = bytes.size()});
             if (found.outcome != Resync::Outcome::kFound) return end_corruption(next, verified);
             return end_corruption({found.offset, corruption_.position + 1 + found.position},
                                   verified);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/random.h"
 #include "storage/batches.h"
 #include "storage/testing_partition.h"
 
@@ -171,6 +172,33 @@ TEST_CASE("damage anywhere is never served, and everything around it is") {
                 CHECK(after.bytes.size() == filled.all.size() - end);
                 if (once_more) CHECK(filled.partition.log().verified().damages().size() == 1);
             }
+        }
+    }
+}
+
+TEST_CASE("a batch whose base offset is damaged with its predecessor is not served elsewhere") {
+    Random random(1);
+    for (int round = 0; round < 200; ++round) {
+        CAPTURE(round);
+        Filled filled(1 << 20);
+        if (random.chance(1, 2)) filled.partition.dir.indexes.clear();
+        // Zeros, as from an unreadable page, end inside the base offset of the batch `last`.
+        const std::size_t last = 1 + random.below(299);
+        const std::size_t first = last - 1 - random.below(std::min<std::size_t>(last, 3));
+        Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
+        const std::span damaged = std::span(file).first(filled.starts[last].position + 8);
+        std::ranges::fill(damaged.subspan(filled.starts[first].position + random.below(9)), 0);
+        if (random.chance(2, 3)) {
+            const Offset moved = filled.starts[last].offset + random.between(-4, 4);
+            store_big_endian(damaged.last(8).data(), moved.value);
+        }
+        for (const IndexEntry& start : std::span(filled.starts).subspan(first)) {
+            const auto read = filled.partition.read({start.offset, kFar, 1, true});
+            const ByteView original = ByteView(filled.all).subspan(start.position);
+            CHECK(std::ranges::equal(read->bytes, original.first(read->bytes.size())));
+            if (start.offset <= filled.starts[last].offset) continue;
+            CHECK_FALSE(read->bytes.empty());
+            break;
         }
     }
 }

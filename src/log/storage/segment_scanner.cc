@@ -128,7 +128,9 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_after_corruption() {
     bytes = bytes.subspan(std::min(skip, bytes.size()));
     const std::uint64_t begin = position_ + skip;
     const std::uint64_t left = end_.position > begin ? end_.position - begin : 0;
-    const Resync found = find_intact_batch(bytes, expected_, end_.offset, left);
+    const Resync found = find_intact_batch(
+        bytes,
+        {.low = expected_, .high = end_.offset, .is_high_known = is_end_known_, .size_max = left});
     // The next batch is invalid too, so what is found may be inside a torn one.
     if (found.position > 0) looks_torn_ = true;
     switch (found.outcome) {

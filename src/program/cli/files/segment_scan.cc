@@ -114,8 +114,9 @@ ScanItem SegmentScanner::skip_corruption(storage::CorruptionReason reason) {
             from += kUnreadableStep;
             continue;
         }
-        const storage::Resync found =
-            storage::find_intact_batch(window_, expected_, Offset{kOffsetMax}, file_.size() - from);
+        const storage::Resync found = storage::find_intact_batch(
+            window_,
+            {.low = expected_, .high = Offset{kOffsetMax}, .size_max = file_.size() - from});
         if (found.outcome == storage::Resync::Outcome::kFound) {
             corruption.end_position = from + found.position;
             corruption.next_offset = found.offset;
