@@ -340,13 +340,14 @@ Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
     co_return {};
 }
 
-/// Finds the leaves of records that retention or compaction deleted. A replica that never saw the
-/// records fetches them from one that did. If only another tree file was lost, the local leaf file
-/// still has them.
+/// Finds the leaves of records that retention or compaction deleted. They are fetched from another
+/// replica. The local leaf file has no checksums, so only a sole replica reads it: a wrong leaf
+/// would make an intact replica count as tampered with.
 Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
     auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
     if (!fetched.empty()) co_return fetched;
-    if (const auto own = co_await files_.read_leaves(next_range(tree_, end))) {
+    const bool is_alone = peer_replicas(core_, *log_).empty();
+    if (const auto own = co_await files_.read_leaves(next_range(tree_, end)); own && is_alone) {
         std::vector<proof::Hash> leaves = proof::hashes_in(own->view());
         // A crash can leave zeros in place of bytes that were never synced. In an encrypted file
         // they decrypt to random bytes, so a saved root must confirm the leaves.
