@@ -256,6 +256,10 @@ Offset CommitTimes::compacted_end() const {
     return std::min(highest_compacted_end(), state_.last_stable_offset());
 }
 
+bool CommitTimes::may_differ_elsewhere(Offset offset) const {
+    return state_.config().compacts || offset < highest_compacted_end();
+}
+
 void CommitTimes::compacted(Offset end) {
     index_.set_compacted_end(std::max(highest_compacted_end(), end));
 }

@@ -56,6 +56,9 @@ class CommitTimes {
     /// this. It rises before compaction removes a record, so check it after a read. It never
     /// exceeds the last stable offset.
     [[nodiscard]] Offset compacted_end() const;
+    /// True if compaction may have left other records at `offset` in another copy of the log. A mix
+    /// of two copies could have a record without its tombstone, or without its abort marker.
+    [[nodiscard]] bool may_differ_elsewhere(Offset offset) const;
     /// Raises the GC threshold. Call it before the checkpoint that commits a segment swap.
     void compacted(Offset end);
     /// Raises the GC threshold to that of another log, in the event loop turn in which its

@@ -157,6 +157,7 @@ Task<Result<void>> LogKeys::walk_piece(Walk* walk) {
         {.from = from, .max_bytes = kPieceBytes, .limit = log_.log_end_offset()});
     // The log start advanced, so the next chunk begins there.
     if (!bytes && from < log_.log_start_offset()) co_return Result<void>();
+    if (!bytes && bytes.error() == Error::kCorrupt) co_return unexpected(reader_.reject_corrupt());
     if (!bytes) co_return unexpected(bytes.error());
     // A corrupt range was read from another replica, where compaction merged it into a gap.
     // This log may still have records in the rest of the gap, so continue after the range.

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "partition/commit_times.h"
 #include "partition/decode_offload.h"
 #include "partition/partition.h"
 #include "partition/partition_state.h"
@@ -95,8 +96,8 @@ Task<Result<ReadResult>> LogReader::read(ReadRequest request) {
 /// a corrupt copy or a placeholder, and the other replicas have dropped theirs.
 bool LogReader::needs_tier(Offset from, std::optional<Error> local_error) const {
     const bool lacks_records = local_error == Error::kOutOfReach || local_error == Error::kCorrupt;
-    return log_.is_remote(from) ||
-           (lacks_records && from < tier_.uploaded_end() && !may_differ_elsewhere(from));
+    return log_.is_remote(from) || (lacks_records && from < tier_.uploaded_end() &&
+                                    !state_.owner.commit_times().may_differ_elsewhere(from));
 }
 
 Task<Result<ReadResult>> LogReader::read_for_client(ReadRequest request) {
@@ -217,8 +218,6 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     co_return result;
 }
 
-/// A client that gets a corruption error gives up or skips the data, so return a retriable error
-/// while a repair from another replica is likely.
 Error LogReader::reject_corrupt() {
     const Consensus* consensus = state_.consensus;
     if (consensus == nullptr || !consensus->has_other_replicas()) return Error::kCorrupt;

@@ -37,6 +37,10 @@ class LogReader {
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload,
                                                                               Offset from);
 
+    /// Returns the error for a client that needs corrupt records. A client gives up or skips them
+    /// after kCorrupt, so the error is retriable while a repair from another replica is likely.
+    [[nodiscard]] Error reject_corrupt();
+
     /// Records that the latest batch, which ends at `end`, is a placeholder (header without
     /// records).
     void note_outline(Offset end) { outlined_to_ = end; }
@@ -50,7 +54,6 @@ class LogReader {
     [[nodiscard]] bool needs_tier(Offset from, std::optional<Error> local_error) const;
     [[nodiscard]] port::Task<Result<ReadResult>> read_skipping_empty(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_file(ReadRequest request);
-    [[nodiscard]] Error reject_corrupt();
     [[nodiscard]] Offset limit_of(const ReadRequest& request) const;
     void add_aborted(const ReadRequest& request, ReadResult& result) const;
     [[nodiscard]] port::Task<Result<TimestampOffset>> scan_segment(storage::TimeScan scan,
@@ -60,7 +63,6 @@ class LogReader {
 
     // The functions below serve reads under replication.mode=record (log_reader_remote.cc).
     [[nodiscard]] bool may_be_outlined(Offset from) const;
-    [[nodiscard]] bool may_differ_elsewhere(Offset from) const;
     [[nodiscard]] port::Task<Result<Buffer>> read_replicas(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_spread(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_whole(ReadRequest request);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "partition/commit_times.h"
 #include "partition/log_reader.h"
 #include "partition/partition.h"
 #include "partition/partition_state.h"
@@ -59,12 +60,6 @@ bool LogReader::may_be_outlined(Offset from) const {
     return state_.config().spreads_records && from < outlined_to_;
 }
 
-/// Each copy of a log is compacted at its own pace. A mix of two copies could have a record without
-/// its tombstone, or an aborted record without its transaction.
-bool LogReader::may_differ_elsewhere(Offset from) const {
-    return state_.config().compacts || from < log_.cleaned_to();
-}
-
 /// Reads records from this replica or another one, but not from tiered storage.
 Task<Result<Buffer>> LogReader::read_replicas(ReadRequest request) {
     const PartitionState::Work work = state_.begin_work();
@@ -78,7 +73,8 @@ Task<Result<Buffer>> LogReader::read_replicas(ReadRequest request) {
         const record::BatchSpan stretch = record::first_uniform_span(bytes->view());
         if (!stretch.has_placeholders) co_return bytes->slice(0, stretch.size_bytes);
         next = stretch.next_offset;
-    } else if (held.error() != Error::kCorrupt || may_differ_elsewhere(request.from)) {
+    } else if (held.error() != Error::kCorrupt ||
+               state_.owner.commit_times().may_differ_elsewhere(request.from)) {
         co_return unexpected(held.error());
     }
     // The local copy is a placeholder or corrupt, so read from another replica.

@@ -24,6 +24,7 @@ namespace {
 /// Under write.caching a sync starts at this many unsynced bytes, or earlier (flush.bytes), because
 /// a large sync blocks appends (docs/decisions/0015-short-syncs.md).
 constexpr std::int64_t kUnsyncedBytesMax = 16 << 20;
+constexpr Duration kDiskProbeAge = milliseconds(100);
 
 }  // namespace
 
@@ -153,6 +154,9 @@ void LogWriter::after_lost(const storage::LostRange& lost, DiskError error, std:
                                      {"lost_from_offset", lost.begin_offset},
                                      {"lost_to_offset", lost.end_offset},
                                      {"acknowledged", lost_committed}});
+    // A node that has resigned all its partitions would otherwise not notice that its disk failed.
+    if (error == DiskError::kIo && !services_.stopping.is_raised())
+        services_.hybrid_clock.probe_disk(kDiskProbeAge);
     if (state_.consensus != nullptr) state_.consensus->lost();
     state_.notify_readers();
 }

@@ -643,6 +643,7 @@ std::vector<storage::Corruption> Partition::damages() const {
 
 void Partition::housekeep() {
     if (state_.is_closed) return;
+    parts_->segments.expire_verified();
     if (log_.unsynced_bytes() > 0) parts_->writer.start_syncing();
     if (log_.checkpoint_need() != storage::CheckpointNeed::kNone) parts_->writer.start_checkpoint();
 }

@@ -630,6 +630,23 @@ TEST_CASE("a damaged sealed segment is reported, and served before and after the
     CHECK(harness.shard().metrics().corrupt_ranges == 1);
 }
 
+TEST_CASE("bytes that rot after they were written or verified are not served a minute later") {
+    Acks acks;
+    Harness harness(11, {.tail_bytes = 0});
+    const PartitionPtr partition = harness.open(0, {});
+    harness.run(produce_all(partition, 0, 500, acks));
+    Read before;
+    harness.run(read_all(*harness.host, partition, Offset{0}, before));
+    REQUIRE(before.errors.empty());
+    const std::string file = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
+    REQUIRE(harness.host->disk().flip_bit(file, 70, 3));
+    harness.world.run_for(seconds(70));
+    Read after;
+    harness.run(read_all(*harness.host, partition, Offset{0}, after));
+    CHECK(after.errors == std::vector<Error>{Error::kCorrupt});
+    CHECK(harness.shard().metrics().corrupt_ranges == 1);
+}
+
 TEST_CASE("a sole replica saves the intact batches that it truncates, and says so") {
     Acks acks;
     Harness harness(11, {.tail_bytes = 0});

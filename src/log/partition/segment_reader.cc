@@ -7,6 +7,7 @@
 #include "base/result.h"
 #include "partition/partition_state.h"
 #include "partition/services.h"
+#include "port/clock.h"
 #include "storage/batches.h"
 #include "storage/file_fetch.h"
 #include "storage/log.h"
@@ -77,6 +78,14 @@ Error SegmentReader::failed_read(Offset segment, port::DiskError error) {
     log_.note_unreadable(segment, storage::CorruptionReason::kMissingFile);
     ++services_.metrics.corrupt_ranges;
     return Error::kCorrupt;
+}
+
+void SegmentReader::expire_verified() {
+    constexpr Duration kAgeInterval = seconds(30);
+    const Instant now = services_.ports.clock.now();
+    if (now < aged_at_ + kAgeInterval) return;
+    aged_at_ = now;
+    log_.verified().age();
 }
 
 void SegmentReader::report(const storage::Corruption& corruption) {

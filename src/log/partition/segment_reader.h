@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "base/time.h"
 #include "partition/partition_types.h"
 #include "port/disk.h"
 #include "port/task.h"
@@ -31,6 +32,8 @@ class SegmentReader {
     /// Returns the segment's index from the cache or its file, or rebuilds it from the segment.
     [[nodiscard]] port::Task<Result<std::shared_ptr<const storage::SegmentIndex>>> index_for(
         storage::Segment segment);
+    /// Call every few seconds, so that a verification is not trusted for more than about a minute.
+    void expire_verified();
     /// Counts the corruption and logs its location.
     void report(const storage::Corruption& corruption);
 
@@ -43,6 +46,7 @@ class SegmentReader {
     PartitionState& state_;
     ShardServices& services_;
     storage::Log& log_;
+    Instant aged_at_;
 };
 
 }  // namespace dlog::partition

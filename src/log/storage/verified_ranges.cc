@@ -1,6 +1,7 @@
 #include "storage/verified_ranges.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 
@@ -34,6 +35,11 @@ void VerifiedRanges::mark_verified(Offset segment, std::uint64_t begin, std::uin
         at = ranges.erase(at);
     }
     ranges.emplace(begin, end);
+}
+
+void VerifiedRanges::age() {
+    for (const Offset segment : std::exchange(aged_, {})) doubt(segment);
+    for (const auto& [segment, ranges] : ranges_) aged_.push_back(segment);
 }
 
 bool VerifiedRanges::note_corruption(const Corruption& corruption) {

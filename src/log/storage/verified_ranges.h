@@ -14,8 +14,9 @@
 
 namespace dlog::storage {
 
-/// Each file range is CRC-checked once per process, then served without another check. Owned by the
-/// partition's core. Memory grows with the number of disjoint ranges, not with their sizes.
+/// A file range that was written or CRC-checked is served without another check, until `age` drops
+/// it. Owned by the partition's core. Memory grows with the number of disjoint ranges, not with
+/// their sizes.
 class VerifiedRanges {
   public:
     [[nodiscard]] bool is_verified(Offset segment, std::uint64_t begin, std::uint64_t end) const;
@@ -24,6 +25,9 @@ class VerifiedRanges {
     void mark_verified(Offset segment, std::uint64_t begin, std::uint64_t end);
     /// Forces the segment to be verified again before it is served. Known corruption is kept.
     void doubt(Offset segment) { ranges_.erase(segment); }
+    /// Doubts the segments that had verified ranges at the previous call. Their bytes may since
+    /// have left the page cache, and a device can return others than it was given.
+    void age();
 
     /// Returns false if the corruption was already known.
     bool note_corruption(const Corruption& corruption);
@@ -51,6 +55,7 @@ class VerifiedRanges {
 
     /// segment -> begin -> end. Adjacent ranges are merged.
     std::map<Offset, std::map<std::uint64_t, std::uint64_t>> ranges_;
+    std::vector<Offset> aged_;         ///< the keys of `ranges_` after the last `age`
     std::vector<Corruption> damages_;  ///< by first offset
     std::vector<Boundary> boundaries_;
     std::size_t next_boundary_ = 0;
