@@ -74,7 +74,8 @@ raft::Greeting CoreState::greeting_to(NodeId node, raft::Purpose purpose, CoreId
             .purpose = purpose,
             .core = core,
             .host = shared.address.host,
-            .port = shared.address.port};
+            .port = shared.address.port,
+            .started_at = shared.started_at};
 }
 
 Route* CoreState::route_to(NodeId node) {

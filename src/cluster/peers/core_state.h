@@ -51,10 +51,15 @@ struct SlotHolder {
     CoreId at;
     std::uint64_t number = 0;
     std::uint64_t incarnation = 0;
+    Timestamp started_at;
 };
 
 struct Shared {
     Config config;
+    /// See `raft::Greeting`.
+    Timestamp started_at;
+    /// The first connection of each node's latest process. Only core 0 uses it.
+    std::map<NodeId, SlotHolder> processes;
     /// The address at which other nodes reach this node; port 0 if it is not configured.
     port::Endpoint address;
     const Owners* owners = nullptr;

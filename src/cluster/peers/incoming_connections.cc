@@ -144,9 +144,12 @@ port::Task<std::optional<std::string_view>> take_slot(CoreState* home, SlotId id
         return slot.first == id ||
                (slot.first.node == id.node && slot.second.incarnation < holder.incarnation);
     };
+    SlotHolder& latest = shared.processes[id.node];
+    if (latest.incarnation < holder.incarnation) latest = holder;
     while (!home->stopping.is_raised()) {
+        if (holder.incarnation < latest.incarnation || holder.started_at != latest.started_at)
+            co_return "from an outdated process or data directory of the node";
         const std::uint64_t known = shared.heartbeats->incarnation_of(id.node);
-        if (holder.incarnation < known) co_return "from an outdated process of the node";
         bool is_free = true;
         for (const auto& slot : shared.slots) {
             if (!is_in_the_way(slot)) continue;
@@ -239,7 +242,8 @@ port::Task<void> attend(CoreState* core_state, port::Connection* connection,
     const SlotId slot{.node = greeting.from, .purpose = greeting.purpose, .core = greeting.core};
     const SlotHolder holder{.at = core_state->id(),
                             .number = open_connection.number(),
-                            .incarnation = greeting.incarnation};
+                            .incarnation = greeting.incarnation,
+                            .started_at = greeting.started_at};
     if (const auto refused = co_await claim(core_state, slot, holder)) {
         if (!core_state->stopping.is_raised())
             reject(*core_state, greeting.from, *connection, *refused);

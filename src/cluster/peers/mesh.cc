@@ -77,6 +77,7 @@ Mesh::Mesh(std::span<const port::Ports> cores, Config config, const Owners& owne
     if (const auto own = config.nodes.extract(config.self)) impl_->shared.address = own.mapped();
     impl_->shared.config = std::move(config);
     impl_->shared.owners = &owners;
+    impl_->shared.started_at = cores.front().clock.wall_now();
     for (const port::Ports& ports : cores) {
         impl_->core_states.push_back(std::make_unique<CoreState>(ports, impl_->shared));
         impl_->shared.core_states.push_back(impl_->core_states.back().get());

@@ -51,6 +51,7 @@ Buffer encode_greeting(const Greeting& greeting) {
     record.from = greeting.from.value;
     record.to = greeting.to.value;
     record.incarnation = static_cast<std::int64_t>(greeting.incarnation);
+    record.started_at = greeting.started_at.ms;
     record.purpose = static_cast<std::int8_t>(greeting.purpose);
     record.core = static_cast<std::int32_t>(greeting.core.value);
     record.host = greeting.host;
@@ -137,7 +138,8 @@ Result<Greeting> decode_greeting(ByteView text) {
                     .purpose = static_cast<Purpose>(wire.purpose),
                     .core = CoreId(static_cast<std::uint32_t>(wire.core)),
                     .host = wire.host,
-                    .port = static_cast<std::uint16_t>(wire.port)};
+                    .port = static_cast<std::uint16_t>(wire.port),
+                    .started_at = Timestamp{wire.started_at}};
 }
 
 Result<std::vector<Envelope>> decode_envelopes(ByteView text, std::uint32_t records_bytes) {

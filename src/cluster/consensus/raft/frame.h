@@ -66,6 +66,9 @@ struct Greeting {
     /// The sender's inter-node address. Peers do not yet know the address of a joining node.
     std::string host = {};
     std::uint16_t port = 0;
+    /// Distinguishes two processes that were started from copies of one data directory, and so have
+    /// the same incarnation.
+    Timestamp started_at = {};
     bool operator==(const Greeting&) const = default;
 };
 
