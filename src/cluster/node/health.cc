@@ -40,7 +40,10 @@ port::Task<bool> has_late_write(Core* home, bool probes) {
 
 Health health_of(const Core& core) {
     if (core.shared.has_failed_disk) return Health::kDiskFailed;
-    return has_metadata_lease(core) ? Health::kHealthy : Health::kCutOff;
+    if (!has_metadata_lease(core)) return Health::kCutOff;
+    const replicas::Cluster* const cluster = core.shared.cluster;
+    return cluster != nullptr && cluster->has_stalled_replica() ? Health::kStalled
+                                                                : Health::kHealthy;
 }
 
 std::string_view health_text(Health health) {
@@ -50,6 +53,9 @@ std::string_view health_text(Health health) {
         case Health::kCutOff:
             return "This node cannot reach a controller, so its ACLs and topics may be outdated. "
                    "Use another node, or see `dlog cluster status`.";
+        case Health::kStalled:
+            return "A replica on this node does not store the records that the others have "
+                   "committed. The node's log names it. Check the disk, and its free space.";
         case Health::kHealthy:
             break;
     }
@@ -93,8 +99,11 @@ port::Task<void> check_disk(Core* home, bool probes) {
         has_failed = co_await home->stopping.pause_for(home->ports.clock, kDiskRecheckDelay) &&
                      co_await has_late_write(home, false);
     }
+    replicas::Cluster* const cluster = home->shared.cluster;
+    // Every DDL statement would wait for a node that cannot store the metadata.
+    has_failed = has_failed || (cluster != nullptr && cluster->has_stalled_metadata());
     if (home->shared.has_failed_disk.exchange(has_failed) == has_failed) co_return;
-    if (home->shared.cluster != nullptr) home->shared.cluster->mesh().set_silent(has_failed);
+    if (cluster != nullptr) cluster->mesh().set_silent(has_failed);
     if (has_failed) {
         home->ports.log.error("the disk does not complete writes: this node counts as failed",
                               {{"data_dir", home->config.data_dir}});

@@ -19,6 +19,7 @@ enum class Health : std::uint8_t {
     kHealthy,
     kDiskFailed,  ///< Writes hang or fail.
     kCutOff,      ///< The metadata lease has expired.
+    kStalled,     ///< A replica does not store what the other replicas have committed.
 };
 
 [[nodiscard]] Health health_of(const Core& core);

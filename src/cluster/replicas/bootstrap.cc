@@ -16,14 +16,30 @@ std::string node_text(NodeId node) {
     return "node " + std::to_string(node.value);
 }
 
+/// Without a leader, a list of controllers is current if all others on it report it too: a later
+/// one would have been committed on one of them. Their election may be waiting for this node.
+bool has_current_controllers(NodeId self, const Introduction& formed,
+                             const std::map<NodeId, Introduction>& heard) {
+    if (formed.has_leader) return true;
+    const auto agrees = [&](NodeId node) {
+        const auto other = heard.find(node);
+        return other != heard.end() && other->second.controllers == formed.controllers;
+    };
+    std::vector<NodeId> others = formed.controllers;
+    std::erase(others, self);
+    return !others.empty() && std::ranges::all_of(others, agrees);
+}
+
 /// Joins the existing cluster that node `from` belongs to.
-Bootstrap join(NodeId self, const Introduction& own, NodeId from, const Introduction& formed) {
+Bootstrap join(NodeId self, const Introduction& own, NodeId from,
+               const std::map<NodeId, Introduction>& heard) {
+    const Introduction& formed = heard.at(from);
     Membership membership{.cluster_id = formed.cluster_id, .members = formed.members};
     const auto [known, is_new] = membership.members.try_emplace(self, own.dir_id);
     if (!is_new && known->second == own.dir_id && !own.is_refilling) {
         return {.membership = std::move(membership), .addresses = formed.addresses};
     }
-    if (formed.controllers.empty()) {
+    if (!has_current_controllers(self, formed, heard)) {
         return {.waits_for = node_text(from) + " does not know the controllers yet"};
     }
     known->second = own.dir_id;
@@ -81,7 +97,7 @@ Bootstrap form(NodeId self, const Introduction& own, const std::map<NodeId, Intr
                              " is already in a cluster. To join that cluster, choose an empty "
                              "directory with --data-dir."};
         }
-        outcome = join(self, own, node, other);
+        outcome = join(self, own, node, heard);
         if (outcome.membership) return outcome;
     }
     if (!outcome.waits_for.empty()) return outcome;
@@ -97,6 +113,7 @@ Buffer encode_introduction(const Introduction& introduction) {
         record.members.push_back({.node_id = node.value, .dir_id = dir_id});
     }
     record.cluster_id = introduction.cluster_id;
+    record.has_leader = introduction.has_leader;
     for (const NodeId node : introduction.controllers) record.controllers.push_back(node.value);
     for (const auto& [node, address] : introduction.addresses) {
         record.addresses.push_back(
@@ -114,6 +131,7 @@ std::optional<Introduction> decode_introduction(ByteView bytes) {
         introduction.members.emplace(NodeId(member.node_id), std::move(member.dir_id));
     }
     introduction.cluster_id = std::move(record->cluster_id);
+    introduction.has_leader = record->has_leader;
     for (const std::int32_t node : record->controllers) introduction.controllers.emplace_back(node);
     for (auto& address : record->addresses) {
         if (address.port <= 0 || address.port > UINT16_MAX) return std::nullopt;

@@ -37,6 +37,8 @@ struct Introduction {
     std::string cluster_id = {};
     /// The nodes that vote on the cluster's metadata; empty while this node does not know them.
     std::vector<NodeId> controllers = {};
+    /// True if the metadata log has a leader. Otherwise `controllers` may be stale.
+    bool has_leader = false;
     /// The inter-node address of each node.
     std::map<NodeId, port::Endpoint> addresses = {};
     /// This node's data directory is new, and may lack data that a lost one held. Not sent to other

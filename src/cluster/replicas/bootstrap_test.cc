@@ -22,6 +22,7 @@ Introduction member(std::string dir_id) {
             .members = kMembers,
             .cluster_id = "a",
             .controllers = kNodes,
+            .has_leader = true,
             .addresses = {{NodeId(9), {"i", 9190}}}};
 }
 
@@ -46,7 +47,7 @@ TEST_CASE("who comes with another data folder, or as another node, refills first
         Introduction late{.dir_id = "x", .nodes = {NodeId(3), NodeId(self)}};
         std::ranges::sort(late.nodes);
         Introduction unsure = member("c");
-        unsure.controllers.clear();
+        unsure.has_leader = false;
         CHECK(!form(NodeId(self), late, {{NodeId(3), unsure}}).membership);
 
         const Bootstrap joined = form(NodeId(self), late, {{NodeId(3), member("c")}});

@@ -169,14 +169,20 @@ Task<void> Cluster::set_refilling(std::optional<LeaderEpoch> epoch) {
     }
 }
 
+bool Cluster::has_stalled_metadata() const {
+    if (!has_stalled_replica()) return false;
+    const ReplicaPtr metadata = members_.front()->replicas().find(kMetadataGroup);
+    return metadata != nullptr && metadata->is_stalled();
+}
+
 Introduction Cluster::introduction() const {
     Introduction introduction = own_;
     introduction.addresses = mesh_.others();
     introduction.addresses.insert_or_assign(config_.self, config_.nodes.at(config_.self));
     const ReplicaPtr metadata = members_.front()->replicas().find(kMetadataGroup);
-    // Report the controllers only while the metadata log has a leader; otherwise this node's list
-    // of them may be stale.
-    if (metadata != nullptr && metadata->group().leader()) {
+    introduction.has_leader = metadata != nullptr && metadata->group().leader();
+    // A new disk has only the list that another node gave it.
+    if (introduction.has_leader || (metadata != nullptr && !own_.is_refilling)) {
         introduction.controllers = metadata->group().history().configuration().nodes();
     }
     return introduction;

@@ -1,6 +1,7 @@
 /// A node's cluster runtime across all cores: peer connections, replicas and partition leaders.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <expected>
 #include <map>
@@ -69,7 +70,10 @@ class Cluster final : private peers::Owners {
 
     /// Valid after start().
     [[nodiscard]] Member& at(CoreId core) { return *members_.at(core.value); }
+    /// See `Replica::is_stalled`. Callable on any core.
+    [[nodiscard]] bool has_stalled_replica() const { return stalled_replicas_ > 0; }
     // Use only on core 0.
+    [[nodiscard]] bool has_stalled_metadata() const;
     [[nodiscard]] Leaders& leaders() { return leaders_; }
     [[nodiscard]] peers::Mesh& mesh() { return mesh_; }
     [[nodiscard]] const Config& config() const { return config_; }
@@ -95,6 +99,7 @@ class Cluster final : private peers::Owners {
     /// True after this node has chosen a cluster to join, until `own_` is updated with that
     /// cluster.
     bool is_joining_ = false;
+    std::atomic<int> stalled_replicas_ = 0;
     peers::Mesh mesh_;
     Leaders leaders_;
     std::vector<std::unique_ptr<Member>> members_;

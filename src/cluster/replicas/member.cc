@@ -118,10 +118,8 @@ Task<void> Member::take_note(Member* self) {
                                             {"is_settled", leadership.knows_committed}});
         self->environment_.user.leadership_changed(replica);
     }
-    if (!self->led_.empty() && !self->is_watching_) {
-        self->is_watching_ = true;
-        self->environment_.ports.spawn.spawn(watch_followers(self));
-    }
+    if (!std::exchange(self->is_watching_, true))
+        self->environment_.ports.spawn.spawn(watch_replicas(self));
     co_await self->tell(std::move(news), std::move(served), std::move(left));
 }
 
@@ -141,19 +139,22 @@ void Member::look_after(const ReplicaPtr& replica, std::vector<std::pair<GroupId
         Lead{.epoch = partition.leader_epoch(), .leader = self_, .in_sync = std::move(in_sync)});
 }
 
-Task<void> Member::watch_followers(Member* self) {
+Task<void> Member::watch_replicas(Member* self) {
     const port::Gate::Hold hold = self->work_.enter();
     port::Clock& clock = self->environment_.ports.clock;
-    while (!self->led_.empty() && co_await self->stopping_.pause_for(clock, kLookInterval)) {
+    for (int reported = 0; co_await self->stopping_.pause_for(clock, kLookInterval);) {
         std::vector<std::pair<GroupId, Lead>> news;
+        int stalled = 0;
         for (const ReplicaPtr& replica : self->replicas_.all()) {
+            replica->check_for_stall();
+            if (replica->is_stalled()) ++stalled;
             if (!replica->partition()->leadership().is_here) continue;
             self->look_after(replica, news);
             replica->hand_over_if_reach_is_less();
         }
+        self->environment_.cluster.stalled_replicas_ += stalled - std::exchange(reported, stalled);
         co_await self->tell(std::move(news), {}, {});
     }
-    self->is_watching_ = false;
 }
 
 Task<void> Member::tell(std::vector<std::pair<GroupId, Lead>> news, std::vector<GroupId> served,

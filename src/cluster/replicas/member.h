@@ -88,7 +88,7 @@ class Member final : public peers::Handler, private Outbox, private partition::L
               std::vector<Buffer> records) override;
     void leadership_changed(const partition::PartitionPtr& partition) override;
     static port::Task<void> take_note(Member* self);
-    static port::Task<void> watch_followers(Member* self);
+    static port::Task<void> watch_replicas(Member* self);
     void look_after(const ReplicaPtr& replica, std::vector<std::pair<GroupId, Lead>>& news);
     /// Reports to core 0 which partitions this node now leads, can serve, or no longer leads.
     [[nodiscard]] port::Task<void> tell(std::vector<std::pair<GroupId, Lead>> news,

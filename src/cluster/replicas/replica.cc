@@ -35,6 +35,8 @@ constexpr Duration kLoadRetry = seconds(1);
 static_assert(record::kBatchBytesMax <= raft::kFrameRecordsMax);
 
 constexpr std::size_t kEpochScanBytes = 1 << 20;
+/// A replica is stalled after this many checks without progress: two to four seconds.
+constexpr int kStuckChecksMax = 3;
 
 /// Returns the epochs of all batches in the log's files. The log drops epochs before its start
 /// offset, but followers receive the whole first segment and check each batch's epoch.
@@ -286,6 +288,20 @@ void Replica::hand_over_if_reach_is_less() {
         return is_better ? std::optional(peer.extra_reach) : std::nullopt;
     });
     if (heir) hand_over(*heir);
+}
+bool Replica::is_stalled() const {
+    return stuck_checks_ >= kStuckChecksMax;
+}
+void Replica::check_for_stall() {
+    const bool is_stuck = group_.persisted() == checked_ && checked_ < group_.commit();
+    checked_ = group_.persisted();
+    stuck_checks_ = is_stuck ? stuck_checks_ + 1 : 0;
+    if (stuck_checks_ == kStuckChecksMax) {
+        services_.ports.log.error(
+            "a replica does not store the records that the others have committed",
+            {{"topic", partition_->key().topic}, {"partition", partition_->key().partition}});
+    }
+    if (is_stalled() && group_.role() == raft::Role::kLeader) hand_over();
 }
 void Replica::set_learners(std::vector<NodeId> nodes) {
     feed(raft::SetLearners{.nodes = std::move(nodes)});

@@ -89,6 +89,10 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     bool hand_over();
     /// Transfers leadership to an in-sync voter that reaches more nodes, if there is one.
     void hand_over_if_reach_is_less();
+    /// Call once a second. A stalled leader transfers its leadership.
+    void check_for_stall();
+    /// True if the log has stored nothing for seconds, although a write quorum has more.
+    [[nodiscard]] bool is_stalled() const;
     /// Sets a recently committed offset. A follower that lags behind it may be throttled.
     void set_expected(Offset end) { expected_ = end; }
     /// Sets the non-voting nodes that this replica replicates to while it leads.
@@ -262,6 +266,9 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// The last durable position that was reported to the state machine.
     consensus::raft::LogPosition stored_;
     Offset expected_;
+    /// The persisted position at the last `check_for_stall`, and the checks that found it stuck.
+    consensus::raft::LogPosition checked_;
+    int stuck_checks_ = 0;
     TermTimes times_;
     bool is_granting_ = false;
     /// Set once write.caching has left a record unsynced, until the replica closes.

@@ -150,13 +150,20 @@ std::vector<std::uint64_t> fault_seeds(LastingFault fault) {
     return seeds;
 }
 
+node::Health verdict_on(LastingFault fault) {
+    if (fault <= LastingFault::kFailedDisk) return node::Health::kDiskFailed;
+    if (fault <= LastingFault::kOneWay) return node::Health::kHealthy;
+    return fault == LastingFault::kStalledLogs ? node::Health::kStalled : node::Health::kCutOff;
+}
+
 void check_progress(LastingFault fault, std::uint64_t seed) {
     FaultyCluster cluster(seed);
-    const bool is_link = fault == LastingFault::kLink || fault == LastingFault::kOneWay;
+    const node::Health expected = verdict_on(fault);
+    const bool is_link = expected == node::Health::kHealthy;
     const Instant began = cluster.world.now();
     cluster.inflict(fault);
     // An idle node does not use its disk.
-    if (fault <= LastingFault::kFailedDisk) (void)cluster.write_all(cluster.bystander());
+    if (!is_link && expected != node::Health::kCutOff) (void)cluster.write_all(cluster.bystander());
     cluster.world.run_for(began + kPauseMax - cluster.world.now());
     for (int round = 0; round < 3; ++round) {
         for (std::int32_t node = 1; node <= cluster.count; ++node) {
@@ -168,9 +175,9 @@ void check_progress(LastingFault fault, std::uint64_t seed) {
         }
         cluster.world.run_for(seconds(2));
     }
-    const node::Health expected = is_link                              ? node::Health::kHealthy
-                                  : fault <= LastingFault::kFailedDisk ? node::Health::kDiskFailed
-                                                                       : node::Health::kCutOff;
+    for (const auto& partition : cluster.core(cluster.victim).shard.partitions()) {
+        if (!is_link && partition->key().topic == "t") CHECK_FALSE(partition->leadership().is_here);
+    }
     CHECK(node::health_of(cluster.core(cluster.victim)) == expected);
     cluster.world.heal();
     cluster.world.run_for(seconds(4));

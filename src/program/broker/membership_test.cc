@@ -4,6 +4,7 @@
 
 #include "broker/testing_nodes.h"
 #include "metadata/features.h"
+#include "port/stored_twice.h"
 #include "protocol/messages/update_features.h"
 
 namespace dlog::broker::testing {
@@ -89,6 +90,26 @@ TEST_CASE("a node whose disk is gone comes back under its number and has everyth
     CHECK(values == std::vector<std::string>{"a", "b"});
 }
 
+TEST_CASE("a node with a new disk takes part in an election that waits for all controllers") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
+    nodes.world.run_for(seconds(1));
+    for (const std::int32_t node : {1, 2, 3}) nodes.world.crash(nodes.host(node));
+    nodes.host(2).disk().replace();
+    sim::HostDisk& disk = nodes.host(3).disk();
+    for (const std::string& path : disk.image.files_under("data/topics/__cluster_metadata")) {
+        const std::vector<std::uint8_t> torn{1, 2, 3};
+        if (path.ends_with(".log"))
+            REQUIRE(
+                disk.image.write(*disk.image.find(path).value(), disk.contents(path).size(), torn));
+    }
+    for (const std::int32_t node : {1, 2, 3}) nodes.world.restart(nodes.host(node));
+    nodes.wait_for_all();
+    CHECK(nodes.host(3).log().has("may have lost acknowledged records"));
+    CHECK(await_refill(nodes, 2));
+}
+
 TEST_CASE("a partition that is created while two of its three nodes refill elects a leader") {
     Nodes nodes(5, 1, {{"leader.replication.throttled.rate", "20000"}});
     nodes.wait_for_all();
@@ -136,6 +157,23 @@ TEST_CASE("a disk that was replaced is refused when it comes back") {
     CHECK(nodes.world.run_until(
         [&] { return nodes.world.last_lines(20).contains("reason=from an outdated process"); },
         seconds(20)));
+    CHECK(!nodes.program(2).has_started);
+}
+
+TEST_CASE("a copy of a disk from before the last start is refused") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.world.crash(nodes.host(2));
+    sim::HostDisk& disk = nodes.host(2).disk();
+    const std::vector<std::uint8_t> old = disk.contents("data/meta");
+    nodes.world.restart(nodes.host(2));
+    nodes.wait_for_all();
+    nodes.world.crash(nodes.host(2));
+    for (const std::string& path : port::copies_of("data/meta"))
+        REQUIRE(disk.image.write(*disk.image.find(path).value(), 0, old));
+    nodes.world.restart(nodes.host(2));
+    nodes.world.run_for(seconds(5));
+    CHECK(nodes.world.last_lines(20).contains("reason=from an outdated process"));
     CHECK(!nodes.program(2).has_started);
 }
 

@@ -16,10 +16,12 @@ enum class LastingFault : std::uint8_t {
     kOneWay,  ///< from the victim to one peer
     kMtu,     ///< The victim's links drop large packets.
     kIsolation,
+    kStalledLogs,  ///< Writes to segments hang, but not those to other files.
 };
 inline constexpr LastingFault kLastingFaults[] = {
     LastingFault::kStalledDisk, LastingFault::kFailedDisk, LastingFault::kLink,
-    LastingFault::kOneWay,      LastingFault::kMtu,        LastingFault::kIsolation};
+    LastingFault::kOneWay,      LastingFault::kMtu,        LastingFault::kIsolation,
+    LastingFault::kStalledLogs};
 
 /// The longest pause of the healthy nodes.
 inline constexpr Duration kPauseMax = seconds(5);
@@ -35,6 +37,8 @@ struct FaultSite {
 inline void inflict(sim::World& world, LastingFault fault, FaultSite site, Duration stall) {
     if (fault == LastingFault::kStalledDisk) site.victim.disk().stall(world.now() + stall);
     if (fault == LastingFault::kFailedDisk) site.victim.disk().options.write_error = {1};
+    if (fault == LastingFault::kStalledLogs)
+        site.victim.disk().segments_stalled_until = world.now() + stall;
     sim::Network& network = world.network();
     const std::uint32_t own = site.victim.number();
     for (const sim::Host* node : site.nodes) {

@@ -189,6 +189,8 @@ Task<DiskResult<void>> SimDisk::write(FilePtr file, std::uint64_t position,
         return host_.image.write(inode_of(*file), at, part);
     };
     const DiskResult<void> first = put(position, all.first(early));
+    if (host_.loop.now() < host_.segments_stalled_until && file->path().ends_with(".log"))
+        co_await Pause(host_.loop, place_, host_.segments_stalled_until);
     co_await busy(host_.options.write, bytes.size());
     fold("written", file->path(), position + bytes.size());
     if (!first) co_return unexpected(first.error());

@@ -31,6 +31,7 @@ class HostDisk {
     Image image;
     Random random;
     Instant stalled_until{0};
+    Instant segments_stalled_until{0};  // for writes to log segments only
     std::uint64_t life = 1;
     std::uint64_t syncs = 0;         // the number of successful syncs
     std::uint64_t failed_syncs = 0;  // since the last boot

@@ -165,6 +165,7 @@ void World::heal(std::uint64_t capacity_bytes) {
         disk.write_error = {};
         disk.sync_error = {};
         host->disk().stall(Instant{0});
+        host->disk().segments_stalled_until = {};
         host->disk().set_capacity(capacity_bytes);
         host->disk().image.heal_pages();
     }
