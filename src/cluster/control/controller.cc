@@ -429,8 +429,9 @@ port::Task<void> Controller::begin_change(Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     // Wait until all earlier records are committed and applied. They may come from an earlier
     // leader, or from a change that timed out on this leader and can still commit.
-    while ((log_->leadership().is_here || is_being_elected(core_)) && !knows_all() &&
-           may_wait(deadline)) {
+    // Another node's request can arrive before the log is open.
+    while (log_ != nullptr && (log_->leadership().is_here || is_being_elected(core_)) &&
+           !knows_all() && may_wait(deadline)) {
         const bool is_committed =
             log_->leadership().knows_committed && log_->high_watermark() >= log_->log_end_offset();
         port::Notifier& news = is_committed ? has_folded_ : log_->progress();
@@ -464,7 +465,8 @@ port::Task<partition::Result<void>> Controller::await_commit(partition::Admitted
 }
 
 Controller::Outcome Controller::check_leadership() const {
-    if (is_closing_ || !log_->leadership().is_here) return std::unexpected(not_controller());
+    if (is_closing_ || log_ == nullptr || !log_->leadership().is_here)
+        return std::unexpected(not_controller());
     if (!knows_all()) return std::unexpected(undecided());
     return {};
 }

@@ -73,9 +73,13 @@ Task<void> MetadataLeases::keep_renewing() {
 }
 
 Task<bool> MetadataLeases::renew() {
+    // Changes would wait for a lease that this node cannot use.
+    const bool is_behind = !co_await has_replayed(announced_);
     const Instant asked_at = core_.ports.clock.now();
-    const auto reply = co_await call_controller(LeaseAction::kRenew, kLeaseCallTimeout);
-    if (!reply || !co_await has_replayed(Offset(reply->offset)) || is_released_) co_return false;
+    const auto reply = co_await call_controller(
+        is_behind ? LeaseAction::kQuery : LeaseAction::kRenew, kLeaseCallTimeout);
+    if (reply) announced_ = Offset(reply->offset);
+    if (!reply || is_behind || !co_await has_replayed(announced_) || is_released_) co_return false;
     core_.shared.metadata_lease_end = asked_at + kHeldLease;
     co_return true;
 }
@@ -118,6 +122,8 @@ std::optional<LeaseReply> MetadataLeases::decide(const LeaseCall& call) {
     switch (static_cast<LeaseAction>(call.action)) {
         case LeaseAction::kRenew:
             lease_ends_[NodeId(call.node_id)] = now + kMetadataLease;
+            return reply;
+        case LeaseAction::kQuery:
             return reply;
         case LeaseAction::kRelease:
             lease_ends_.erase(NodeId(call.node_id));
@@ -205,7 +211,8 @@ Task<std::optional<Buffer>> MetadataLeases::serve_replay_call(node::Core& core, 
 
 void MetadataLeases::measure(node::MetricSums& sums) const {
     sums.peak("dlog_node_unhealthy",
-              "1 if this node's disk has failed, or it cannot reach a controller.",
+              "1 if this node's disk has failed, a replica on it is stalled, or it cannot reach a "
+              "controller.",
               node::health_of(core_) == node::Health::kHealthy ? 0 : 1);
 }
 

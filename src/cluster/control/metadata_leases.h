@@ -27,7 +27,7 @@ namespace dlog::control {
 inline constexpr Duration kMetadataLease = seconds(8);
 
 /// The values are sent between nodes.
-enum class LeaseAction : std::int8_t { kRenew, kRelease, kRequire };
+enum class LeaseAction : std::int8_t { kRenew, kRelease, kRequire, kQuery };
 
 /// Only the controller core's instance does anything, and only in a cluster.
 class MetadataLeases final : public node::Part {
@@ -59,6 +59,8 @@ class MetadataLeases final : public node::Part {
 
     node::Core& core_;
     bool is_released_ = false;
+    /// The required offset in the controller's last response.
+    Offset announced_;
     // The controller's record of the leases, which is valid in `epoch_`.
     LeaderEpoch epoch_ = kNoEpoch;
     Offset required_;

@@ -57,8 +57,7 @@ Task<bool> has_offset(node::Core* core, PartitionPtr partition, NodeId node, Off
 }
 
 bool is_compacted_at(const partition::Partition& partition, const storage::Corruption& range) {
-    return partition.config().compacts ||
-           range.first_offset < partition.commit_times().compacted_end();
+    return partition.commit_times().may_differ_elsewhere(range.first_offset);
 }
 
 /// Copies the range from `node` in pieces, since it can be a whole segment.
@@ -134,10 +133,18 @@ Task<bool> repair(node::Core* core, ReplicaPtr replica, storage::Corruption corr
 /// must be two of them, because one could have corruption elsewhere that only this log can replace.
 Task<void> replace_compacted(node::Core* core, ReplicaReconciler* reconciler, ReplicaPtr replica,
                              std::set<NodeId> incompatible) {
-    const std::optional<NodeId> leader = replica->group().leader();
-    if (leader == core->config.node_id && !incompatible.empty()) (void)replica->hand_over();
+    const auto leader = [&] { return replica->group().leader().value_or(core->config.node_id); };
+    if (replica->partition()->leadership().is_here && !incompatible.empty() &&
+        replica->hand_over()) {
+        // A preferred leader would have the partition back before the next round.
+        port::Clock& clock = core->ports.clock;
+        const Instant deadline = clock.now() + kRepairInterval;
+        while (leader() == core->config.node_id &&
+               co_await replica->partition()->progress().wait_until(clock, deadline)) {
+        }
+    }
     const bool is_redundant = incompatible.size() >= std::max(other_voters(*replica), 2UZ);
-    if (is_redundant && leader && incompatible.contains(*leader))
+    if (is_redundant && incompatible.contains(leader()))
         co_await reconciler->replace(std::move(replica));
 }
 
