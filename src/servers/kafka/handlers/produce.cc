@@ -455,6 +455,11 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               std::string(node::kNoSiteLeaseText));
     }
+    // The node's own clock may be days off, and must neither judge nor set timestamps.
+    if (owner.shard.hybrid_clock().physical() == HybridTime{}) {
+        return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
+                              "The node has not learned the cluster's time yet.");
+    }
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
     if (work.acks == kAcksAll && partition->live_replicas() < replicas_min) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas);
