@@ -307,6 +307,18 @@ def test_a_grant_takes_effect_at_commit(session):
     assert outcome(root, "BEGIN READ ONLY; REVOKE SELECT ON open FROM cy") == "25006"
 
 
+def test_a_transaction_sees_its_own_roles_and_grants(session):
+    root = session("root")
+    seen = """SELECT has_table_privilege('own', 'open', 'SELECT'), has_table_privilege('own', 'secret', 'SELECT'),
+        (SELECT count(*) FROM pg_roles WHERE rolname = 'own'), (SELECT count(*) FROM dlog_table_grants() g(role) WHERE role = 'own')"""
+    root.execute("BEGIN; CREATE ROLE own; GRANT SELECT ON open TO own; SAVEPOINT a; GRANT SELECT ON secret TO own")
+    assert root.execute(seen).fetchone() == (True, True, 1, 2)
+    root.execute("ROLLBACK TO a")
+    assert root.execute(seen).fetchone() == (True, False, 1, 1)
+    root.execute("ROLLBACK")
+    assert outcome(root, seen) == "42704"
+
+
 def test_a_grant_follows_savepoints_and_tables_of_its_transaction(session):
     root = session("root")
     root.execute("""BEGIN; CREATE TABLE people (id serial PRIMARY KEY, mail text UNIQUE); CREATE ROLE clerks ROLE di;

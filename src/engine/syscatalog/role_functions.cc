@@ -9,6 +9,7 @@
 #include "base/sqlstate.h"
 #include "base/trim.h"
 #include "contract/role_oid.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "names/databases.h"
 #include "namespaces/session_scope.h"
@@ -25,6 +26,12 @@ using contract::TablePrivileges;
 using duckdb::ClientContext;
 using duckdb::LogicalType;
 using duckdb::Value;
+
+/// Returns the number of role and privilege changes in the open transaction.
+std::int32_t staged_count(ClientContext& context) {
+    const LogTransaction* const transaction = LogTransaction::if_begun(context);
+    return transaction == nullptr ? 0 : transaction->staged().access_change_count();
+}
 
 /// Caches the node's responses for one statement, which may check privileges for every catalog row.
 class PrivilegeCache : public duckdb::ClientContextState {
@@ -47,7 +54,7 @@ class PrivilegeCache : public duckdb::ClientContextState {
         contract::Node* const node = session->log->node();
         return roles_ = std::make_shared<std::vector<Role>>(
                    node != nullptr
-                       ? value_or_raise(node->roles())
+                       ? value_or_raise(node->roles(staged_count(context)))
                        : std::vector<Role>{{session->user, contract::kOwnerOid, true, true}});
     }
 
@@ -58,7 +65,8 @@ class PrivilegeCache : public duckdb::ClientContextState {
         auto privileges = std::make_shared<Privileges>();
         contract::Log& log = *SessionState::of(context)->log;
         if (log.node() != nullptr) {
-            contract::UserPrivileges told = value_or_raise(log.node()->privileges_of(role));
+            contract::UserPrivileges told =
+                value_or_raise(log.node()->privileges_of(role, staged_count(context)));
             privileges->creatable = std::move(told.creatable);
             privileges->may_create = told.may_create;
             for (const TablePrivileges& table : told.tables)
@@ -313,7 +321,7 @@ NodeRows role_rows(duckdb::ClientContext& context) {
 NodeRows member_rows(duckdb::ClientContext& context) {
     contract::Node& node = node_of(context);
     NodeRows rows;
-    for (const Role& member : value_or_raise(node.roles()))
+    for (const Role& member : value_or_raise(node.roles(staged_count(context))))
         for (const std::int32_t role : member.member_of)
             rows.push_back({Value::INTEGER(role), Value::INTEGER(member.oid),
                             Value::INTEGER(contract::kOwnerOid), Value::BOOLEAN(false)});
@@ -324,7 +332,7 @@ NodeRows grant_rows(duckdb::ClientContext& context) {
     contract::Node& node = node_of(context);
     const auto catalog = SessionCatalog::of(context);
     NodeRows rows;
-    for (const TablePrivileges& grant : value_or_raise(node.grants())) {
+    for (const TablePrivileges& grant : value_or_raise(node.grants(staged_count(context)))) {
         const names::Name table = catalog->catalog().split(grant.table);
         if (table.database != catalog->catalog().database()) continue;
         const std::pair<const char*, bool> privileges[] = {{"SELECT", grant.may_read},

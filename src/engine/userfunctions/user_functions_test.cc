@@ -39,9 +39,11 @@ struct CheckingLog final : TestingLog, Node {
     std::vector<std::string> channels() override { return {}; }
     Result<std::vector<Pause::Watched>> offsets_of(std::vector<std::string>) override { return {}; }
     Result<std::string> refresh_views(std::vector<std::string>) override { return {}; }
-    Result<std::vector<Role>> roles() override { return std::vector{Role{.name = "u"}}; }
-    Result<std::vector<TablePrivileges>> grants() override { return {}; }
-    Result<UserPrivileges> privileges_of(const std::string&) override { return {}; }
+    Result<std::vector<Role>> roles(std::int32_t) override {
+        return std::vector{Role{.name = "u"}};
+    }
+    Result<std::vector<TablePrivileges>> grants(std::int32_t) override { return {}; }
+    Result<UserPrivileges> privileges_of(const std::string&, std::int32_t) override { return {}; }
     Result<std::vector<Error>> stage_access(const AccessChange&) override { return {}; }
 
     Result<void> verdict;

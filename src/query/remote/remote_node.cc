@@ -205,20 +205,26 @@ Result<std::int64_t> RemoteNode::change_lease(const contract::LeaseCall& call) {
     return token.value;
 }
 
-Result<std::vector<contract::Role>> RemoteNode::roles() {
-    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::RoleList>(ipc::ListRoles()));
+Result<std::vector<contract::Role>> RemoteNode::roles(std::int32_t staged_count) {
+    ipc::ListRoles question;
+    question.staged_count = staged_count;
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::RoleList>(question));
     if (told.roles.empty()) return std::unexpected(unexpected_response());
     return ipc::roles_in(told);
 }
 
-Result<std::vector<contract::TablePrivileges>> RemoteNode::grants() {
-    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::PrivilegeList>(ipc::ListGrants()));
+Result<std::vector<contract::TablePrivileges>> RemoteNode::grants(std::int32_t staged_count) {
+    ipc::ListGrants question;
+    question.staged_count = staged_count;
+    DLOG_TRY_ASSIGN(const auto told, call_node<ipc::PrivilegeList>(question));
     return ipc::privileges_in(told).tables;
 }
 
-Result<contract::UserPrivileges> RemoteNode::privileges_of(const std::string& role) {
+Result<contract::UserPrivileges> RemoteNode::privileges_of(const std::string& role,
+                                                           std::int32_t staged_count) {
     ipc::ListPrivileges question;
     question.role = role.substr(0, kRoleBytesMax);
+    question.staged_count = staged_count;
     DLOG_TRY_ASSIGN(const auto told, call_node<ipc::PrivilegeList>(question));
     return ipc::privileges_in(told);
 }

@@ -55,9 +55,11 @@ class RemoteNode final : public contract::Node {
     contract::Result<std::int64_t> generate(bool is_timestamp, std::int32_t count,
                                             std::int64_t after) override;
     contract::Result<std::int64_t> change_lease(const contract::LeaseCall& call) override;
-    contract::Result<std::vector<contract::Role>> roles() override;
-    contract::Result<std::vector<contract::TablePrivileges>> grants() override;
-    contract::Result<contract::UserPrivileges> privileges_of(const std::string& role) override;
+    contract::Result<std::vector<contract::Role>> roles(std::int32_t staged_count) override;
+    contract::Result<std::vector<contract::TablePrivileges>> grants(
+        std::int32_t staged_count) override;
+    contract::Result<contract::UserPrivileges> privileges_of(const std::string& role,
+                                                             std::int32_t staged_count) override;
     contract::Result<std::vector<contract::Error>> stage_access(
         const contract::AccessChange& change) override;
 

@@ -203,12 +203,16 @@ class Node {
     /// if another holder has the lease.
     [[nodiscard]] virtual Result<std::int64_t> change_lease(const LeaseCall& call) = 0;
 
+    // The next three functions include the first `staged_count` changes of `stage_access`.
+
     /// Returns the roles that are visible to the user, starting with the session's own.
-    [[nodiscard]] virtual Result<std::vector<Role>> roles() = 0;
+    [[nodiscard]] virtual Result<std::vector<Role>> roles(std::int32_t staged_count) = 0;
     /// Returns the privileges that ACLs grant to the visible roles by name, or to "PUBLIC".
-    [[nodiscard]] virtual Result<std::vector<TablePrivileges>> grants() = 0;
+    [[nodiscard]] virtual Result<std::vector<TablePrivileges>> grants(
+        std::int32_t staged_count) = 0;
     /// `role` is a name of `roles`, "public", or empty for the session itself.
-    [[nodiscard]] virtual Result<UserPrivileges> privileges_of(const std::string& role) = 0;
+    [[nodiscard]] virtual Result<UserPrivileges> privileges_of(const std::string& role,
+                                                               std::int32_t staged_count) = 0;
     /// Validates the change and stages it for `Writer::change_access`. Returns its warnings.
     [[nodiscard]] virtual Result<std::vector<Error>> stage_access(const AccessChange& change) = 0;
 };

@@ -216,6 +216,11 @@ Result<std::vector<Error>> StagedLog::change_access(AccessChange change) {
     return warnings;
 }
 
+std::int32_t StagedLog::access_change_count() {
+    const std::lock_guard lock(mutex_);
+    return static_cast<std::int32_t>(access_steps_.size());
+}
+
 Result<void> StagedLog::commit(const CommitRequest& request) {
     // Runs without the mutex, because the request's callbacks may read from this log.
     Result<void> committed = Commit(*this, request).run();

@@ -114,6 +114,7 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> set_owner(const TopicPtr& topic, const std::string& owner);
     /// Requires a `node`. Returns the warnings of the change.
     [[nodiscard]] Result<std::vector<Error>> change_access(AccessChange change);
+    [[nodiscard]] std::int32_t access_change_count();
     /// Call it when DDL has locked the topic. An alteration is then validated against the next
     /// snapshot instead of the first. Returns false if it was called before.
     bool note_locked(const Topic& topic);

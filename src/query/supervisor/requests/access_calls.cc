@@ -187,20 +187,22 @@ grants::Tables AccessCalls::tables(bool is_only_known,
     return tables;
 }
 
-std::vector<contract::Role> AccessCalls::roles() const {
-    return grants::list_roles(present_access(), may_administer(Operation::kDescribe));
+std::vector<contract::Role> AccessCalls::roles(const grants::Access& access) const {
+    return grants::list_roles(access, may_administer(Operation::kDescribe));
 }
 
-Result<std::vector<contract::TablePrivileges>> AccessCalls::grants() const {
+Result<std::vector<contract::TablePrivileges>> AccessCalls::grants(
+    const grants::Access& access) const {
     grants::Tables relations = tables(true);
     std::erase_if(relations, [](const auto& one) { return !one.second.object.empty(); });
-    return grants::list_grants(present_access(), relations, may_administer(Operation::kDescribe));
+    return grants::list_grants(access, relations, may_administer(Operation::kDescribe));
 }
 
-Result<contract::UserPrivileges> AccessCalls::privileges_of(const std::string& role) const {
+Result<contract::UserPrivileges> AccessCalls::privileges_of(const grants::Access& access,
+                                                            const std::string& role) const {
     const Privileges& own = log_.privileges();
     if (!role.empty() && role != own.caller().principal.name) {
-        return grants::privileges_of(present_access(), tables(true), role,
+        return grants::privileges_of(access, tables(true), role,
                                      may_administer(Operation::kDescribe));
     }
     contract::UserPrivileges privileges{.may_create = own.may_create_some()};
@@ -244,11 +246,16 @@ port::Task<Result<grants::Plan>> AccessCalls::plan_in_turn(const Staged* staged,
     co_return plan;
 }
 
-port::Task<Result<grants::Access>> AccessCalls::replay_staged() const {
+port::Task<Result<grants::Access>> AccessCalls::access_after(std::int32_t count) const {
+    if (count == 0) co_return present_access();
+    if (count < 0 || count > std::ssize(staged_)) co_return std::unexpected(out_of_step());
+    if (count == std::ssize(staged_) && after_staged_) co_return *after_staged_;
+    // Other requests of the session can change `staged_` between the turns.
+    const std::vector<Staged> statements(staged_.begin(), staged_.begin() + count);
     grants::Access access = present_access();
-    if (staged_.empty()) co_return access;
     const grants::Tables all = tables(false);
-    for (const Staged& staged : staged_) DLOG_CO_TRY(co_await plan_in_turn(&staged, &all, &access));
+    for (const Staged& staged : statements)
+        DLOG_CO_TRY(co_await plan_in_turn(&staged, &all, &access));
     co_return access;
 }
 
@@ -294,7 +301,7 @@ port::Task<Result<std::vector<contract::Error>>> AccessCalls::stage_next(
     if (earlier_count < staged_.size() || !after_staged_) {
         staged_.resize(earlier_count);
         after_staged_.reset();
-        DLOG_CO_TRY_ASSIGN(after_staged_, co_await replay_staged());
+        DLOG_CO_TRY_ASSIGN(after_staged_, co_await access_after(question->earlier_count));
     }
     if (auto* const privileges = std::get_if<grants::Privileges>(&next.statement.action))
         privileges->topics = question->topics;
@@ -318,7 +325,7 @@ port::Task<Result<std::vector<contract::Error>>> AccessCalls::stage_next(
 }
 
 Result<AccessCalls::Commit> AccessCalls::take_staged(std::int32_t count) {
-    // Another writer of the session may commit DDL while its transaction is open.
+    // A commit without such statements may be independent of the transaction that staged them.
     if (count == 0) return Commit();
     if (is_staging_) return std::unexpected(out_of_step());
     Commit commit{.statements = std::exchange(staged_, {})};

@@ -47,10 +47,14 @@ class AccessCalls {
     AccessCalls(NodeLog& log, const InternalAccess& access) : log_(log), access_(access) {}
 
     [[nodiscard]] grants::Access present_access() const;
-    [[nodiscard]] std::vector<contract::Role> roles() const;
-    [[nodiscard]] contract::Result<std::vector<contract::TablePrivileges>> grants() const;
+    /// Returns the users, roles and ACLs as the first `count` staged statements leave them.
+    [[nodiscard]] port::Task<contract::Result<grants::Access>> access_after(
+        std::int32_t count) const;
+    [[nodiscard]] std::vector<contract::Role> roles(const grants::Access& access) const;
+    [[nodiscard]] contract::Result<std::vector<contract::TablePrivileges>> grants(
+        const grants::Access& access) const;
     [[nodiscard]] contract::Result<contract::UserPrivileges> privileges_of(
-        const std::string& role) const;
+        const grants::Access& access, const std::string& role) const;
     [[nodiscard]] port::Task<contract::Result<std::vector<contract::Error>>> stage(
         const ipc::StageAccess* question);
     /// Returns the users, roles and ACLs as the staged statements leave them, or else the present
@@ -77,8 +81,6 @@ class AccessCalls {
                                         std::span<const metadata::TopicChange> changes = {}) const;
     [[nodiscard]] port::Task<contract::Result<std::vector<contract::Error>>> stage_next(
         const ipc::StageAccess* question);
-    /// Returns the users, roles and ACLs as the staged statements leave them.
-    [[nodiscard]] port::Task<contract::Result<grants::Access>> replay_staged() const;
     /// Plans one statement in a turn of its own, at the tenant's cost.
     [[nodiscard]] port::Task<contract::Result<grants::Plan>> plan_in_turn(
         const Staged* staged, const grants::Tables* tables, grants::Access* access) const;

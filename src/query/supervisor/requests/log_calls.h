@@ -57,7 +57,7 @@ class LogCalls {
     void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
 
     /// Commits that lock their own row do so as `process`. `on_declined` is called for each one
-    /// that could not, and so has written nothing.
+    /// that could not, and for each cancelled commit. Neither has written anything.
     void lock_as(std::int32_t process, std::function<void()> on_declined) {
         process_ = process;
         on_declined_ = std::move(on_declined);

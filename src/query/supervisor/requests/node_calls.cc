@@ -279,17 +279,20 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::CheckModule request) {
     co_return contract::fail(sqlstate::kObjectNotInPrerequisiteState, compiled->error());
 }
 
-NodeCalls::ReplyTask NodeCalls::answer(ipc::ListRoles /*question*/) {
-    co_return ipc::to_message(access_.roles());
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListRoles question) {
+    DLOG_CO_TRY_ASSIGN(const auto access, co_await access_.access_after(question.staged_count));
+    co_return ipc::to_message(access_.roles(access));
 }
 
-NodeCalls::ReplyTask NodeCalls::answer(ipc::ListGrants /*question*/) {
-    DLOG_CO_TRY_ASSIGN(auto grants, access_.grants());
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListGrants question) {
+    DLOG_CO_TRY_ASSIGN(const auto access, co_await access_.access_after(question.staged_count));
+    DLOG_CO_TRY_ASSIGN(auto grants, access_.grants(access));
     co_return ipc::to_message(contract::UserPrivileges{.tables = std::move(grants)});
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::ListPrivileges question) {
-    DLOG_CO_TRY_ASSIGN(const auto privileges, access_.privileges_of(question.role));
+    DLOG_CO_TRY_ASSIGN(const auto access, co_await access_.access_after(question.staged_count));
+    DLOG_CO_TRY_ASSIGN(const auto privileges, access_.privileges_of(access, question.role));
     co_return ipc::to_message(privileges);
 }
 
