@@ -7,7 +7,7 @@ include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
-        cluster/metadata/catalog/changes.cc cluster/node/health.cc cluster/replicas/replica.cc
+        cluster/metadata/catalog/changes.cc cluster/metadata/catalog/sweep.cc cluster/node/health.cc cluster/replicas/replica.cc
         cluster/snapshots/push.cc query/lockmanager/transaction.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/storage/recovery.cc
         log/partition/hybrid_clock.cc log/partition/tiered_log.cc
@@ -306,4 +306,5 @@ dlog_unit_canary(bft certificate bft/tally.cc "!has_quorum_ && is_quorum_for" "f
 dlog_unit_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power()" "2 * power >= total_power()")
 dlog_unit_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
 dlog_unit_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")
+dlog_unit_canary(broker purge metadata/catalog/sweep.cc "2 * count > std::ssize(one.replicas)" "count > 0")
 dlog_unit_canary(snapshots push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")

@@ -61,6 +61,15 @@ def test_views_users_and_connections_are_limited(node):
     eventually(admin.connect, ignoring=psycopg.OperationalError).close()
 
 
+def test_the_grants_of_one_transaction_are_limited_before_its_commit(node):
+    tables, roles = [f"t{n}" for n in range(20)], [f"r{n}" for n in range(600)]
+    with new_tenant(node, "generous").connect() as sql:
+        sql.execute("".join(f"CREATE TABLE {table} (n INT);" for table in tables))
+        sql.execute("BEGIN;" + "".join(f"CREATE ROLE {role};" for role in roles))
+        with pytest.raises(errors.ProgramLimitExceeded):
+            sql.execute(f"GRANT ALL ON {', '.join(tables)} TO {', '.join(roles)}")
+
+
 def test_metrics_report_usage_and_limits(node):
     new_tenant(node, "billed", "topics.max=7").run("produce", "billed..t", text="x" * 1000 + "\n")
 

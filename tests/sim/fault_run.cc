@@ -208,8 +208,9 @@ void FaultRun::endure_lasting_fault() {
             kPauseMax + std::max(patience, level_.fault_overtime));
     world_.run_for(kPauseMax);
     level_.begin_probes();
-    if (!world_.run_until([this] { return has_failed() || level_.are_probes_done(); }, patience)) {
-        level_.history.fail("the healthy nodes made no progress during a lasting fault");
+    const auto is_over = [this] { return has_failed() || level_.stuck_probes().empty(); };
+    if (!world_.run_until(is_over, patience)) {
+        level_.history.fail("during a lasting fault, " + level_.stuck_probes());
     }
     world_.run_for(level_.fault_overtime);
     heal();

@@ -75,7 +75,8 @@ class Level {
     [[nodiscard]] virtual bool is_fully_replicated() const { return true; }
     /// Starts a write and a read on each partition.
     virtual void begin_probes() {}
-    [[nodiscard]] virtual bool are_probes_done() const { return true; }
+    /// Says which progress is missing. Empty once all probes are done.
+    [[nodiscard]] virtual std::string stuck_probes() const { return {}; }
     /// The faults have ended and the clients are quiet. The final readings follow.
     virtual void settle() {}
     /// The final readings are done.

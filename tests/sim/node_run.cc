@@ -154,6 +154,7 @@ class NodeLevel final : public Level {
         clients_->canary = options.canary;
         clients_->is_upgraded = !is_cluster() || random.chance(2, 3);
         node::NodeConfig config = random_node_config(random, "");
+        config.is_encrypted = options.is_encrypted;
         if (is_cluster()) {
             config.cluster_nodes = cluster;
             config.default_replication_factor = std::min(node_count_, 3);
@@ -225,8 +226,9 @@ class NodeLevel final : public Level {
             client_spawn().spawn(probe_tail(*clients_, target, random.next()));
         }
     }
-    [[nodiscard]] bool are_probes_done() const override {
-        return clients_->tail_probes == probes_ && sql_commits() >= probed_commits_;
+    [[nodiscard]] std::string stuck_probes() const override {
+        if (clients_->tail_probes != probes_) return "a partition was not written and read";
+        return sql_commits() < probed_commits_ ? "too few SQL transactions committed" : "";
     }
 
     void start() override {

@@ -231,13 +231,20 @@ class SqlTransaction {
     }
     ~SqlTransaction() { --node_.sql.busy_sessions; }
 
-    Task<void> run() {
+    Task<void> run(bool may_migrate) {
         static constexpr decltype(&SqlTransaction::transfer) kKinds[] = {
             &SqlTransaction::transfer,    &SqlTransaction::transfer, &SqlTransaction::take_ticket,
             &SqlTransaction::take_ticket, &SqlTransaction::insert,   &SqlTransaction::migrate};
-        const auto kind = kKinds[random_.below(std::size(kKinds))];
+        const auto kind = kKinds[random_.below(std::size(kKinds) - (may_migrate ? 0 : 1))];
+        const Instant began = node_.core.ports.clock.now();
         const contract::Result<void> done = co_await (this->*kind)();
         co_await locks_.release();
+        if (const Duration took = node_.core.ports.clock.now() - began; took > seconds(1)) {
+            node_.core.ports.log.info("an SQL transaction was slow",
+                                      {{"took_ms", took.ms()},
+                                       {"is_ddl", !change_.topics.empty()},
+                                       {"result", done ? "committed" : done.error().message}});
+        }
         if (done) {
             node_.sql.committed.insert(label_);
         } else if (done.error().sqlstate != sqlstate::kTransactionResolutionUnknown) {
@@ -407,7 +414,8 @@ class SqlSessions final : public NodeGuest {
             if (node_.table(kJournalTable) == nullptr) continue;
             if (sql.is_writing) {
                 SqlTransaction transaction(node_, random);
-                co_await transaction.run();
+                // DDL may wait for a faulty node's lease, and one session must show progress.
+                co_await transaction.run(!audits);
             }
             const std::uint64_t wanted = sql.wanted_audit;
             std::uint64_t& finished = sql.finished_audits[node_.core.config.node_id];

@@ -93,6 +93,8 @@ def other_seeds() -> Outcome:
     found = programs.seeds("brokers", 13724107420038, 1) + programs.seeds("partitions", 11157084390039, 1)
     # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
     found += programs.seeds("sql", 25, 1)
+    # A damaged compacted replica is its partition's preferred leader; another one must load its keys.
+    found += programs.seeds("brokers", 6000206, 1) + programs.seeds("brokers", 6000059, 1)
     rare = found + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
@@ -100,7 +102,7 @@ def other_seeds() -> Outcome:
 def other_canaries() -> Outcome:
     raft = [functools.partial(programs.raft_canary, name) for name in ("terms", "fence", "quorum")]
     federation = [functools.partial(programs.federation_canary, name) for name in FEDERATION_CANARIES]
-    units = programs.in_parallel(lambda run: run(), [*raft, *federation, programs.snapshot_canary])
+    units = programs.in_parallel(lambda run: run(), [*raft, *federation, programs.snapshot_canary, programs.purge_canary])
     return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), units)
 
 
@@ -236,7 +238,7 @@ GROUPS = {
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
                                                       python=ML_PYTHON), setup="ml"),
-    "more_governance": python_slice("Vault, moto's KMS, and single sign-on with Keycloak, OTP and SAML", 10,
+    "more_governance": python_slice("Vault, moto's KMS, single sign-on, and nodes with stale privileges", 10,
                                     "tests/governance", "-m", "full"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
                              "tests/identity"),

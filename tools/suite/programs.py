@@ -283,6 +283,11 @@ def snapshot_canary() -> Outcome:
     return unit_canary("the canary 'push'", command, "violates")
 
 
+def purge_canary() -> Outcome:
+    command = [BUILD / "release/src/test_broker_purge", "--test-case=*purged for space*", "--abort-after=1"]
+    return unit_canary("the canary 'purge'", command, "is NOT correct")
+
+
 def canaries() -> list[str]:
     """The planted bugs that the program offers, from its usage line."""
     usage = execute([BUILD / "release/src/sim_seeds", "--help"], 20)[1]
