@@ -310,7 +310,8 @@ def test_a_grant_takes_effect_at_commit(session):
 def test_a_transaction_sees_its_own_roles_and_grants(session):
     root = session("root")
     seen = """SELECT has_table_privilege('own', 'open', 'SELECT'), has_table_privilege('own', 'secret', 'SELECT'),
-        (SELECT count(*) FROM pg_roles WHERE rolname = 'own'), (SELECT count(*) FROM dlog_table_grants() g(role) WHERE role = 'own')"""
+        (SELECT count(*) FROM pg_roles WHERE rolname = 'own'),
+        (SELECT count(*) FROM dlog_table_grants() g(role) WHERE role = 'own')"""
     root.execute("BEGIN; CREATE ROLE own; GRANT SELECT ON open TO own; SAVEPOINT a; GRANT SELECT ON secret TO own")
     assert root.execute(seen).fetchone() == (True, True, 1, 2)
     root.execute("ROLLBACK TO a")

@@ -102,7 +102,8 @@ def other_seeds() -> Outcome:
 def other_canaries() -> Outcome:
     raft = [functools.partial(programs.raft_canary, name) for name in ("terms", "fence", "quorum")]
     federation = [functools.partial(programs.federation_canary, name) for name in FEDERATION_CANARIES]
-    units = programs.in_parallel(lambda run: run(), [*raft, *federation, programs.snapshot_canary, programs.purge_canary])
+    scenarios = [programs.snapshot_canary, programs.purge_canary]
+    units = programs.in_parallel(operator.call, [*raft, *federation, *scenarios])
     return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), units)
 
 
