@@ -63,19 +63,31 @@ void FileFetch::go_on(VerifiedRanges& verified) {
             return locate(verified);
         case Phase::kTake:
             return take(verified);
-        case Phase::kResync: {
-            const IndexEntry next = next_entry(corruption_.position);
-            if (chunk_.size() < 2) return end_corruption(next, verified);
-            const ByteView bytes = chunk_.view().subspan(1);
-            const Resync found = find_intact_batch(bytes, {.low = corruption_.first_offset,
-                                                           .high = next.offset,
-                                                           .is_high_known = true,
-                                                           .size_max = bytes.size()});
-            if (found.outcome != Resync::Outcome::kFound) return end_corruption(next, verified);
-            return end_corruption({found.offset, corruption_.position + 1 + found.position},
-                                  verified);
-        }
+        case Phase::kResync:
+            return end_corruption(resync(), verified);
     }
+}
+
+/// Returns the first intact batch after the corrupt one at the start of `chunk_`, or else the next
+/// index entry.
+IndexEntry FileFetch::resync() const {
+    const IndexEntry next = next_entry(corruption_.position);
+    const ByteView bytes = chunk_.view();
+    if (bytes.size() < 2) return next;
+    // Usually the header is right, and confirms the next batch even if its successor is corrupt.
+    const auto header = record::read_batch_header(bytes);
+    if (header && header->size_bytes() < bytes.size()) {
+        const Offset end = corruption_.first_offset + header->last_offset_delta + 1;
+        if (end < next.offset &&
+            verify_range(bytes.subspan(header->size_bytes()), end).size_bytes > 0)
+            return {end, corruption_.position + header->size_bytes()};
+    }
+    const Resync found = find_intact_batch(bytes.subspan(1), {.low = corruption_.first_offset,
+                                                              .high = next.offset,
+                                                              .is_high_known = true,
+                                                              .size_max = bytes.size() - 1});
+    if (found.outcome != Resync::Outcome::kFound) return next;
+    return {found.offset, corruption_.position + 1 + found.position};
 }
 
 void FileFetch::want(std::uint64_t size_bytes) {

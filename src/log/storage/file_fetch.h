@@ -54,6 +54,7 @@ class FileFetch {
     void take(VerifiedRanges& verified);
     void want_more(std::uint64_t needed, VerifiedRanges& verified);
     void begin_corruption(IndexEntry at, CorruptionReason reason, VerifiedRanges& verified);
+    [[nodiscard]] IndexEntry resync() const;
     void end_corruption(IndexEntry end, VerifiedRanges& verified);
     void finish(std::uint64_t size_bytes, Offset next_offset, VerifiedRanges& verified);
     [[nodiscard]] std::optional<IndexEntry> end_of_unread(const VerifiedRanges& verified) const;

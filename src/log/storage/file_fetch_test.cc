@@ -203,6 +203,17 @@ TEST_CASE("a batch whose base offset is damaged with its predecessor is not serv
     }
 }
 
+TEST_CASE("a batch between a damaged one and one with a wrong offset is served") {
+    for (std::size_t i = 1; i < 20; ++i) {
+        Filled filled(1 << 20);
+        Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
+        file[filled.starts[i].position - 1] ^= 1;
+        file[filled.starts[i + 1].position + 7] ^= 1;
+        const auto read = filled.partition.read_all(Offset{0}, kFar);
+        CHECK(read.corruption.value().next_offset == filled.starts[i].offset);
+    }
+}
+
 TEST_CASE("a reader that begins behind damage in the same stretch finds its batch") {
     for (std::size_t hurt = 100; hurt < 130; ++hurt) {
         Filled filled(1 << 20);
