@@ -457,7 +457,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     }
     // The node's own clock may be days off, and must neither judge nor set timestamps.
     if (owner.shard.hybrid_clock().physical() == HybridTime{}) {
-        return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
+        return reject_produce(answer, ErrorCode::kNotLeaderOrFollower,
                               "The node has not learned the cluster's time yet.");
     }
     const auto replicas_min = static_cast<std::size_t>(part.topic->config.min_insync_replicas);
