@@ -96,6 +96,7 @@ void TierHistory::check_start(Watched& one, const Partition& partition, Timestam
     if (partition.is_closed()) return;
     const Offset start = partition.log_start_offset();
     one.highest_start = std::max(one.highest_start, start);
+    if (is_serving_leader(partition)) one.leader_start = start;
     if (is_serving_leader(partition) && start < one.removed_to) {
         history_.fail(one.name + ": the leader's log starts at " + std::to_string(start.value) +
                       ", but segments up to " + std::to_string(one.removed_to.value) +
@@ -243,7 +244,7 @@ std::string TierHistory::find_store_difference() const {
     std::set<std::string> wanted;
     for (const auto& [key, one] : partitions_) {
         if (one.owner.cluster_id.empty()) continue;
-        if (one.list.start < one.highest_start) return one.name + ": the list is not trimmed";
+        if (one.list.start < one.leader_start) return one.name + ": the list is not trimmed";
         for (const tier::RemoteSegment& segment : one.segments) {
             if (segment.end <= one.list.start) return one.name + ": an expired segment is listed";
             wanted.insert(tier::log_object_name(segment.id));

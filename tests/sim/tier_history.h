@@ -58,7 +58,9 @@ class TierHistory {
         tier::SegmentList list = {};  ///< The newest that was seen.
         std::vector<tier::RemoteSegment> segments = {};
         Offset highest_start = {};  ///< The highest log start offset of any replica.
-        Offset removed_to = {};     ///< The end of the last segment that was unlisted.
+        /// That of the latest leader. An earlier one may have lost a start that it never confirmed.
+        Offset leader_start = {};
+        Offset removed_to = {};  ///< The end of the last segment that was unlisted.
     };
 
     /// Returns null for a partition that is not inspected.

@@ -95,6 +95,8 @@ def other_seeds() -> Outcome:
     found += programs.seeds("sql", 25, 1)
     # A damaged compacted replica is its partition's preferred leader; another one must load its keys.
     found += programs.seeds("brokers", 6000206, 1) + programs.seeds("brokers", 6000059, 1)
+    # A leader loses a log start offset that it has not confirmed.
+    found += programs.seeds("tiers", 54351036083010, 1)
     rare = found + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
