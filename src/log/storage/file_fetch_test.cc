@@ -205,7 +205,7 @@ TEST_CASE("a batch whose base offset is damaged with its predecessor is not serv
 
 TEST_CASE("a batch between a damaged one and one with a wrong offset is served") {
     for (std::size_t i = 1; i < 20; ++i) {
-        Filled filled(1 << 20);
+        Filled filled;
         Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
         file[filled.starts[i].position - 1] ^= 1;
         file[filled.starts[i + 1].position + 7] ^= 1;

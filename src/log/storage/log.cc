@@ -390,7 +390,8 @@ SyncTarget Log::sync_target() {
         const bool is_last = segment->base_offset == mark.at.segment;
         const std::uint64_t begin = is_first ? from.position : 0;
         const std::uint64_t end = is_last ? mark.at.position : segment->size_bytes;
-        if (end > begin || is_cut_pending(segment->base_offset))
+        // A killed process may have left a truncation of a sealed segment unsynced.
+        if (end > begin || (!is_last && end > 0) || is_cut_pending(segment->base_offset))
             target.segments.push_back(segment->base_offset);
     }
     return target;

@@ -256,7 +256,9 @@ void Recovery::end_of_tail_segment() {
     out_.has_active_file = true;
     // If the checkpoint covers nothing of this file, its directory entry may be unsynced too.
     const bool is_new = active().size_bytes == scanner_->scanned_bytes();
-    if (scanner_->scanned_bytes() > 0 || is_new) {
+    // If a killed process has left a truncation unsynced, a power loss could put bytes between this
+    // segment and the next.
+    if (scanner_->scanned_bytes() > 0 || is_new || is_listed(active().end_offset)) {
         const std::uint64_t begin = file_size - scanner_->scanned_bytes();
         out_.unsynced.push_back({base, begin, std::max(begin, active().size_bytes)});
     }
