@@ -97,6 +97,8 @@ def other_seeds() -> Outcome:
     found += programs.seeds("brokers", 6000206, 1) + programs.seeds("brokers", 6000059, 1)
     # A leader loses a log start offset that it has not confirmed.
     found += programs.seeds("tiers", 54351036083010, 1)
+    # A full disk: a kill leaves a truncation unsynced; a rollback drops an abort marker during a read.
+    found += programs.seeds("node", 53668633113131, 1) + programs.seeds("cluster", 53668633113000, 1)
     rare = found + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 

@@ -181,7 +181,7 @@ Task<Result<ReadResult>> LogReader::read_skipping_empty(ReadRequest request) {
     }
 }
 
-/// Reads records that are not in memory. Returns kReplaced if compaction replaced the segment.
+/// Reads records that are not in memory. Returns kReplaced if the read must be planned again.
 Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     auto plan = log_.read({.from = request.from,
                            .limit = limit_of(request),
@@ -197,13 +197,17 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     result.size_bytes = slice.size_bytes;
     result.next_offset = slice.next_offset;
     if (slice.size_bytes == 0) co_return result;
-    if (!slice.bytes.empty()) {
-        add_aborted(request, result);
+    port::FilePtr file;
+    if (slice.bytes.empty()) {
+        DLOG_CO_TRY_ASSIGN(file, co_await segments_.open(segment));
+    }
+    // A failed write may have rolled the log back meanwhile, and dropped an abort marker.
+    if (slice.next_offset > limit_of(request)) co_return unexpected(Error::kReplaced);
+    add_aborted(request, result);
+    if (file == nullptr) {
         result.parts.emplace_back(std::move(slice.bytes));
         co_return result;
     }
-    DLOG_CO_TRY_ASSIGN(const port::FilePtr file, co_await segments_.open(segment));
-    add_aborted(request, result);
     port::OutPart& part = result.parts.emplace_back(
         port::FileRange{.file = file, .position = slice.position, .length = slice.size_bytes});
     if (file->supports_zero_copy()) co_return result;
