@@ -52,6 +52,7 @@ struct SlotHolder {
     std::uint64_t number = 0;
     std::uint64_t incarnation = 0;
     Timestamp started_at;
+    bool has_new_directory = false;
 };
 
 struct Shared {

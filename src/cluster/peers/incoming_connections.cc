@@ -145,7 +145,9 @@ port::Task<std::optional<std::string_view>> take_slot(CoreState* home, SlotId id
                (slot.first.node == id.node && slot.second.incarnation < holder.incarnation);
     };
     SlotHolder& latest = shared.processes[id.node];
-    if (latest.incarnation < holder.incarnation) latest = holder;
+    // Two directories that are created in one second begin with the same incarnation.
+    const bool replaces = holder.has_new_directory && latest.incarnation == holder.incarnation;
+    if (latest.incarnation < holder.incarnation || replaces) latest = holder;
     while (!home->stopping.is_raised()) {
         if (holder.incarnation < latest.incarnation || holder.started_at != latest.started_at)
             co_return "from an outdated process or data directory of the node";
@@ -243,7 +245,8 @@ port::Task<void> attend(CoreState* core_state, port::Connection* connection,
     const SlotHolder holder{.at = core_state->id(),
                             .number = open_connection.number(),
                             .incarnation = greeting.incarnation,
-                            .started_at = greeting.started_at};
+                            .started_at = greeting.started_at,
+                            .has_new_directory = greeting.cluster_id.empty()};
     if (const auto refused = co_await claim(core_state, slot, holder)) {
         if (!core_state->stopping.is_raised())
             reject(*core_state, greeting.from, *connection, *refused);
