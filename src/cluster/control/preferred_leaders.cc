@@ -21,9 +21,10 @@ namespace {
 /// metadata requests.
 constexpr std::size_t kTogether = 10;
 constexpr Duration kPause = milliseconds(100);
-/// The backoff before retrying a transfer that the preferred leader could not accept. It is long
-/// because clients cannot write to a partition during a transfer.
-constexpr Duration kLeaderReturnRetryPause = seconds(30);
+/// The backoff before retrying a transfer that the preferred leader could not accept. It grows
+/// long, because clients cannot write to a partition during a transfer.
+constexpr Duration kLeaderReturnPauseMin = seconds(2);
+constexpr Duration kLeaderReturnPauseMax = seconds(30);
 
 }  // namespace
 
@@ -76,7 +77,8 @@ Instant PreferredLeaders::hand_over_some() {
             at = displaced_.erase(at);
             continue;
         }
-        const Instant due = std::max(at->second, returns_.due(*preferred));
+        Retry& retry = at->second;
+        const Instant due = std::max(retry.at, returns_.due(*preferred));
         next = std::min(next, std::max(due, now + kPause));
         const partition::Partition& partition = *replica->partition();
         // The preferred leader would give it back while one of its links is broken.
@@ -84,7 +86,8 @@ Instant PreferredLeaders::hand_over_some() {
             partition.leadership().accepts_appends &&
             replica->is_held_by(*preferred, partition.high_watermark())) {
             replica->hand_over(*preferred);
-            at->second = now + kLeaderReturnRetryPause;
+            retry.pause = std::clamp(retry.pause * 4, kLeaderReturnPauseMin, kLeaderReturnPauseMax);
+            retry.at = now + retry.pause;
             --left;
         }
         ++at;

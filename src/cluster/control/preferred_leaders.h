@@ -51,9 +51,12 @@ class PreferredLeaders {
 
     node::Core& core_;
     PreferredLeaderDelay returns_;
-    /// Partitions led by this core that prefer another node, each with the earliest time of the
-    /// next attempt.
-    std::map<consensus::raft::GroupId, Instant> displaced_;
+    struct Retry {
+        Instant at;
+        Duration pause;
+    };
+    /// Partitions led by this core that prefer another node, each with its next attempt.
+    std::map<consensus::raft::GroupId, Retry> displaced_;
     port::Notifier woken_;
     port::Gate work_;
     bool is_running_ = false;
