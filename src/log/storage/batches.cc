@@ -156,6 +156,11 @@ bool confirms_end(ByteView following, Offset end, const ResyncLimits& limits) {
 
 }  // namespace
 
+Offset claimed_end(ByteView bytes, Offset first) {
+    const auto header = record::read_batch_header(bytes);
+    return header ? first + header->last_offset_delta + 1 : kNoOffset;
+}
+
 Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
     std::size_t at = 0;
     for (; at + record::kBatchHeaderSize <= bytes.size(); ++at) {
@@ -171,7 +176,8 @@ Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
         if (needed > rest.size()) {
             return {.outcome = Resync::Outcome::kMoreBytes, .position = at, .bytes_needed = needed};
         }
-        if (!confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits))
+        if (header->base_offset != limits.claimed &&
+            !confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits))
             continue;
         if (!record::verify_crc(rest.first(header->size_bytes()))) continue;
         return {.outcome = Resync::Outcome::kFound, .position = at, .offset = header->base_offset};

@@ -74,20 +74,17 @@ IndexEntry FileFetch::resync() const {
     const IndexEntry next = next_entry(corruption_.position);
     const ByteView bytes = chunk_.view();
     if (bytes.size() < 2) return next;
-    // Usually the header is right, and confirms the next batch even if its successor is corrupt.
-    const auto header = record::read_batch_header(bytes);
-    if (header && header->size_bytes() < bytes.size()) {
-        const Offset end = corruption_.first_offset + header->last_offset_delta + 1;
-        if (end < next.offset &&
-            verify_range(bytes.subspan(header->size_bytes()), end).size_bytes > 0)
-            return {end, corruption_.position + header->size_bytes()};
-    }
-    const Resync found = find_intact_batch(bytes.subspan(1), {.low = corruption_.first_offset,
-                                                              .high = next.offset,
-                                                              .is_high_known = true,
-                                                              .size_max = bytes.size() - 1});
+    // A record's value can look like a batch, so do not search a batch whose size is known.
+    const Offset first = corruption_.first_offset;
+    const std::size_t skip = size_unless_torn(bytes, first).value_or(1);
+    const Resync found =
+        find_intact_batch(bytes.subspan(skip), {.low = first,
+                                                .high = next.offset,
+                                                .is_high_known = true,
+                                                .size_max = bytes.size() - skip,
+                                                .claimed = claimed_end(bytes, first)});
     if (found.outcome != Resync::Outcome::kFound) return next;
-    return {found.offset, corruption_.position + 1 + found.position};
+    return {found.offset, corruption_.position + skip + found.position};
 }
 
 void FileFetch::want(std::uint64_t size_bytes) {

@@ -204,8 +204,9 @@ TEST_CASE("a batch whose base offset is damaged with its predecessor is not serv
 }
 
 TEST_CASE("a batch between a damaged one and one with a wrong offset is served") {
-    for (std::size_t i = 1; i < 20; ++i) {
-        Filled filled;
+    for (std::size_t i = 1; i < 40; ++i) {
+        // Recovery scans an active segment, and the read itself a sealed one.
+        Filled filled(i < 20 ? 4'000 : 1 << 20);
         Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
         file[filled.starts[i].position - 1] ^= 1;
         file[filled.starts[i + 1].position + 7] ^= 1;

@@ -105,6 +105,7 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
     is_corrupt_ = true;
     corruption_position_ = position_;
     corruption_reason_ = reason;
+    claimed_end_ = claimed_end(bytes, expected_);
     const std::optional<std::size_t> size = size_unless_torn(bytes, expected_);
     looks_torn_ = !size;
     // A record's value can look like a batch, so do not search a batch whose size is known.
@@ -128,9 +129,11 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_after_corruption() {
     bytes = bytes.subspan(std::min(skip, bytes.size()));
     const std::uint64_t begin = position_ + skip;
     const std::uint64_t left = end_.position > begin ? end_.position - begin : 0;
-    const Resync found = find_intact_batch(
-        bytes,
-        {.low = expected_, .high = end_.offset, .is_high_known = is_end_known_, .size_max = left});
+    const Resync found = find_intact_batch(bytes, {.low = expected_,
+                                                   .high = end_.offset,
+                                                   .is_high_known = is_end_known_,
+                                                   .size_max = left,
+                                                   .claimed = claimed_end_});
     // The next batch is invalid too, so what is found may be inside a torn one.
     if (found.position > 0) looks_torn_ = true;
     switch (found.outcome) {

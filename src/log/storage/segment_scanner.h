@@ -82,6 +82,7 @@ class SegmentScanner {
     bool looks_torn_ = false;
     std::uint64_t corruption_position_ = 0;
     CorruptionReason corruption_reason_ = CorruptionReason::kBadHeader;
+    Offset claimed_end_ = kNoOffset;
 };
 
 /// Rebuilds the index of a segment by scanning its batches.
