@@ -71,9 +71,14 @@ Offset LogReader::limit_of(const ReadRequest& request) const {
 }
 
 /// Must be called before compaction can run, because it drops aborted records and their metadata.
-void LogReader::add_aborted(const ReadRequest& request, ReadResult& result) const {
-    if (request.isolation == Isolation::kUncommitted || result.size_bytes == 0) return;
+/// Returns kReplaced if a failed write has rolled the log back during the read, which may have
+/// dropped an abort marker.
+Result<void> LogReader::add_aborted(const ReadRequest& request, ReadResult& result) const {
+    if (result.size_bytes == 0) return {};
+    if (result.next_offset > limit_of(request)) return unexpected(Error::kReplaced);
+    if (request.isolation == Isolation::kUncommitted) return {};
     result.aborted = log_.transactions().aborted_in(request.from, result.next_offset);
+    return {};
 }
 
 std::optional<Result<ReadResult>> LogReader::read_now(const ReadRequest& request) {
@@ -138,12 +143,12 @@ std::optional<Result<ReadResult>> LogReader::read_held_now(const ReadRequest& re
     }
     ReadResult result = state_.empty_read();
     if (auto* memory = std::get_if<storage::MemoryRead>(&*plan)) {
-        DLOG_ASSERT(memory->parts.empty() || memory->next_offset <= limit_of(request));
         result.size_bytes = memory->size_bytes;
         result.next_offset = memory->next_offset;
         result.parts.reserve(memory->parts.size());
         for (Buffer& part : memory->parts) result.parts.emplace_back(std::move(part));
-        add_aborted(request, result);
+        const bool is_within_limit = add_aborted(request, result).has_value();
+        DLOG_ASSERT(is_within_limit, result.next_offset, limit_of(request));
     }
     return Result<ReadResult>(std::move(result));
 }
@@ -201,9 +206,7 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     if (slice.bytes.empty()) {
         DLOG_CO_TRY_ASSIGN(file, co_await segments_.open(segment));
     }
-    // A failed write may have rolled the log back meanwhile, and dropped an abort marker.
-    if (slice.next_offset > limit_of(request)) co_return unexpected(Error::kReplaced);
-    add_aborted(request, result);
+    DLOG_CO_TRY(add_aborted(request, result));
     if (file == nullptr) {
         result.parts.emplace_back(std::move(slice.bytes));
         co_return result;

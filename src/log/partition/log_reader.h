@@ -55,7 +55,7 @@ class LogReader {
     [[nodiscard]] port::Task<Result<ReadResult>> read_skipping_empty(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_file(ReadRequest request);
     [[nodiscard]] Offset limit_of(const ReadRequest& request) const;
-    void add_aborted(const ReadRequest& request, ReadResult& result) const;
+    [[nodiscard]] Result<void> add_aborted(const ReadRequest& request, ReadResult& result) const;
     [[nodiscard]] port::Task<Result<TimestampOffset>> scan_segment(storage::TimeScan scan,
                                                                    Offload offload);
     [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(Timestamp time, Offset first,

@@ -100,15 +100,17 @@ Task<Result<ReadResult>> LogReader::read_spread(ReadRequest request) {
 
 /// Reads complete records, from other replicas if necessary.
 Task<Result<ReadResult>> LogReader::read_whole(ReadRequest request) {
-    DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await read_replicas(request));
-    ReadResult result = state_.empty_read();
-    const bool is_too_large = bytes.size() > request.max_bytes && !request.at_least_one;
-    if (bytes.empty() || is_too_large) co_return result;
-    result.size_bytes = bytes.size();
-    result.next_offset = record::end_of(bytes.view());
-    add_aborted(request, result);
-    result.parts.emplace_back(std::move(bytes));
-    co_return result;
+    while (true) {
+        DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await read_replicas(request));
+        ReadResult result = state_.empty_read();
+        const bool is_too_large = bytes.size() > request.max_bytes && !request.at_least_one;
+        if (bytes.empty() || is_too_large) co_return result;
+        result.size_bytes = bytes.size();
+        result.next_offset = record::end_of(bytes.view());
+        if (!add_aborted(request, result)) continue;
+        result.parts.emplace_back(std::move(bytes));
+        co_return result;
+    }
 }
 
 }  // namespace dlog::partition
