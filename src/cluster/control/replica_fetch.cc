@@ -9,6 +9,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/log_replay.h"
+#include "partition/commit_times.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/run.h"
@@ -41,6 +42,8 @@ Task<std::optional<Buffer>> read_here(node::Core& core, RecordsCall call) {
         partition->epoch_of(next - 1) != LeaderEpoch(call.last_epoch)) {
         co_return std::nullopt;
     }
+    if (call.wants_times)
+        co_return co_await partition->commit_times().export_page(Offset(call.first), next);
     const auto most = std::min(static_cast<std::uint32_t>(call.max_bytes), kRecordsCallBytes);
     auto read = co_await partition->read(
         {.from = Offset(call.first), .max_bytes = most, .at_least_one = true, .limit = next});
@@ -62,6 +65,7 @@ Task<std::optional<Buffer>> fetch_from_replica(node::Core& core, NodeId node,
     call.first = range.first.value;
     call.next = range.next.value;
     call.last_epoch = range.last_epoch.value;
+    call.wants_times = range.wants_times;
     call.max_bytes =
         static_cast<std::int32_t>(std::clamp<std::size_t>(range.max_bytes, 1, kRecordsCallBytes));
     peers::Links& links = core.shared.cluster->at(core.id()).links();
@@ -100,15 +104,22 @@ std::vector<NodeId> ReplicaFetcher::most_likely_first(const replicas::Replica& r
 
 Task<std::optional<Buffer>> ReplicaFetcher::records(partition::PartitionKey key, Offset from,
                                                     Offset next, std::size_t max_bytes) {
+    return fetch(std::move(key), {.first = from, .next = next, .max_bytes = max_bytes});
+}
+
+Task<std::optional<Buffer>> ReplicaFetcher::commit_page(partition::PartitionKey key, Offset from,
+                                                        Offset next) {
+    return fetch(std::move(key), {.first = from, .next = next, .wants_times = true});
+}
+
+Task<std::optional<Buffer>> ReplicaFetcher::fetch(partition::PartitionKey key, RecordRange range) {
     const GroupId group{.topic = key.topic_id, .partition = key.partition};
     const ReplicaPtr replica = core_.shared.cluster->at(core_.id()).replicas().find(group);
     if (replica == nullptr) co_return std::nullopt;
-    const RecordRange range{.first = from,
-                            .next = next,
-                            .last_epoch = replica->partition()->epoch_of(next - 1),
-                            .max_bytes = max_bytes};
+    range.last_epoch = replica->partition()->epoch_of(range.next - 1);
     for (const NodeId node : most_likely_first(*replica)) {
-        if (core_.stopping.is_raised()) break;
+        // Replication reads timestamps too, and must not wait for a failed node.
+        if (core_.stopping.is_raised() || (range.wants_times && !replica->is_live(node))) break;
         auto bytes = co_await fetch_from_replica(core_, node, key, range);
         if (!bytes) continue;
         found_at_.insert_or_assign(group, node);

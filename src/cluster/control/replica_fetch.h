@@ -35,8 +35,9 @@ struct RecordRange {
     Offset first;
     Offset next;
     /// The leader epoch of the last record in the range.
-    LeaderEpoch last_epoch;
+    LeaderEpoch last_epoch = {};
     std::size_t max_bytes = 0;
+    bool wants_times = false;  ///< Fetch a page of the commit index instead of the batches.
 };
 
 /// Fetches batches from `node`, starting with the one that contains the first offset of the range.
@@ -57,8 +58,13 @@ class ReplicaFetcher final : public partition::RecordSource {
     [[nodiscard]] port::Task<std::optional<Buffer>> records(partition::PartitionKey key,
                                                             Offset from, Offset next,
                                                             std::size_t max_bytes) override;
+    [[nodiscard]] port::Task<std::optional<Buffer>> commit_page(partition::PartitionKey key,
+                                                                Offset from, Offset next) override;
 
   private:
+    /// Tries the other replicas in turn. It sets the range's `last_epoch`.
+    [[nodiscard]] port::Task<std::optional<Buffer>> fetch(partition::PartitionKey key,
+                                                          RecordRange range);
     using GroupId = consensus::raft::GroupId;
     [[nodiscard]] std::vector<NodeId> most_likely_first(const replicas::Replica& replica) const;
 

@@ -11,6 +11,7 @@
 #include "partition/hybrid_clock.h"
 #include "partition/partition.h"
 #include "partition/partition_state.h"
+#include "partition/record_source.h"
 #include "partition/services.h"
 #include "partition/tiered_log.h"
 #include "port/clock.h"
@@ -440,6 +441,35 @@ Task<void> CommitTimes::checkpointed(const storage::CommitIndex* saved) {
 }
 
 Task<std::optional<CommitPage>> CommitTimes::read_page(CommitFile file, Offset from) {
+    if (auto page = co_await read_file(file, from)) co_return page;
+    RecordSource* const others = state_.services.other_replicas;
+    if (others == nullptr || state_.is_closed || file.end <= index_.start()) co_return std::nullopt;
+    const std::optional<Buffer> fetched = co_await others->commit_page(state_.key, from, file.end);
+    if (!fetched) co_return std::nullopt;
+    ByteView bytes = fetched->view();
+    auto page = storage::take_page(bytes);
+    if (!page || page->start != from || page->entries.empty() || page->end() > file.end)
+        co_return std::nullopt;
+    co_return *std::move(page);
+}
+
+Task<std::optional<Buffer>> CommitTimes::export_page(Offset from, Offset to) {
+    if (state_.is_closed || from < index_.start() || to > index_.end()) co_return std::nullopt;
+    const PartitionState::Work work = state_.begin_work();
+    std::optional<CommitPage> page;
+    if (const CommitFile* const file = file_with(index_, from)) {
+        page = co_await read_file(*file, from);
+    } else {
+        page = index_.recent_page(from, to, kMessageEntriesMax, log_.producers().first_open());
+    }
+    if (!page) co_return std::nullopt;
+    page->truncate_end(to);
+    std::string bytes;
+    storage::put_page(bytes, *page);
+    co_return Buffer::copy_of(as_bytes(bytes));
+}
+
+Task<std::optional<CommitPage>> CommitTimes::read_file(CommitFile file, Offset from) {
     port::Disk& disk = state_.services.ports.disk;
     const std::uint64_t generation = log_.generation();
     Buffer bytes = Buffer::allocate(file.size_bytes);
@@ -474,8 +504,8 @@ void CommitTimes::report_corrupt(const CommitFile& file) {
     if (!corrupt_files_.insert(file.start).second) return;
     ++state_.services.metrics.corrupt_commit_files;
     state_.services.ports.log.error(
-        "a commit index file is missing or corrupt: no record is lost, but this replica cannot "
-        "serve time travel into the file's period",
+        "a commit index file is missing or corrupt: no record is lost, but time travel into "
+        "the file's period needs another replica",
         {{"file", path_of(file)}});
 }
 
@@ -486,7 +516,7 @@ Task<void> CommitTimes::scrub(Offset from, Offset to) {
         const CommitFile* const file = file_with(index_, from);
         if (file == nullptr || file->end > to) break;
         from = file->end;
-        (void)co_await read_page(*file, file->start);
+        (void)co_await read_file(*file, file->start);
     }
 }
 

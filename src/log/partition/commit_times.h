@@ -41,9 +41,9 @@ class CommitTimes {
     /// once all batches up to `time` are committed and no leader can append another. Errors:
     /// kNotLeader, kTimedOut, kClosed, kStorageFull, kStorageFailed.
     [[nodiscard]] port::Task<Result<void>> advance_to(HybridTime time, Instant deadline);
-    /// Returns the cut at `time` (see storage::CutFinder). An unreadable file counts as a gap.
-    /// A cut that ends before the local entries needs tiered storage, and can fail with
-    /// kRemoteFailed.
+    /// Returns the cut at `time` (see storage::CutFinder). An unreadable file counts as a gap,
+    /// unless another replica has its entries. A cut that ends before the local entries needs
+    /// tiered storage, and can fail with kRemoteFailed.
     [[nodiscard]] port::Task<Result<storage::CutResult>> find_cut(HybridTime time);
     /// True if the log has no marker for the transaction, committed or not.
     [[nodiscard]] bool is_open(const storage::TransactionStart& transaction) const;
@@ -68,6 +68,9 @@ class CommitTimes {
     /// Returns a page of limited size that ends at or before the high watermark, as `from` must.
     /// The page starts after `from` if the earlier entries are deleted or unreadable.
     [[nodiscard]] port::Task<Result<storage::CommitPage>> read_index(Offset from);
+    /// Encodes the first page of the committed range [from, to), for a replica whose file is
+    /// corrupt. Returns nullopt if this replica cannot read it either.
+    [[nodiscard]] port::Task<std::optional<Buffer>> export_page(Offset from, Offset to);
 
     // The partition's Raft replica calls the functions below.
 
@@ -116,6 +119,9 @@ class CommitTimes {
     [[nodiscard]] std::string path_of(const storage::CommitFile& file) const;
     [[nodiscard]] port::Task<port::DiskResult<void>> write_block(storage::CommitSeal seal);
     /// Returns the sealed entries and transactions from `from` to the end of their file.
+    [[nodiscard]] port::Task<std::optional<storage::CommitPage>> read_file(storage::CommitFile file,
+                                                                           Offset from);
+    /// Like `read_file`, but falls back to another replica, whose page may end earlier.
     [[nodiscard]] port::Task<std::optional<storage::CommitPage>> read_page(storage::CommitFile file,
                                                                            Offset from);
 

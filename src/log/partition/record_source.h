@@ -1,4 +1,4 @@
-/// Fetches records for which a partition has only placeholder batches.
+/// Fetches from other replicas what is corrupt here, or stored only as placeholder batches.
 #pragma once
 
 #include <cstddef>
@@ -22,6 +22,10 @@ class RecordSource {
     [[nodiscard]] virtual port::Task<std::optional<Buffer>> records(PartitionKey key, Offset from,
                                                                     Offset next,
                                                                     std::size_t max_bytes) = 0;
+    /// Like `records`, for the result of another replica's `CommitTimes::export_page`.
+    [[nodiscard]] virtual port::Task<std::optional<Buffer>> commit_page(PartitionKey key,
+                                                                        Offset from,
+                                                                        Offset next) = 0;
 };
 
 }  // namespace dlog::partition
