@@ -13,7 +13,7 @@
 /// 5. Commit at the coordinator, above these timestamps (third sync). The outcome is now final, and
 ///    every new snapshot has the records. A commit that validates its reads first fixes its commit
 ///    timestamp at the coordinator (one more sync), and validates them up to that timestamp.
-///    One that relies on locks confirms them at that point.
+///    A commit that holds locks confirms them at that point.
 /// 6. Wait briefly for the transaction's own markers (fourth sync), and return the offsets. The
 ///    next reader would wait for them anyway, and with them it needs only the shared page.
 ///

@@ -325,7 +325,7 @@ port::Task<Result<std::vector<contract::Error>>> AccessCalls::stage_next(
 }
 
 Result<AccessCalls::Commit> AccessCalls::take_staged(std::int32_t count) {
-    // A commit without such statements may be independent of the transaction that staged them.
+    // Keep the staged statements: this commit may not belong to their transaction.
     if (count == 0) return Commit();
     if (is_staging_) return std::unexpected(out_of_step());
     Commit commit{.statements = std::exchange(staged_, {})};

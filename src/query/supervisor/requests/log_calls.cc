@@ -483,7 +483,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question)
     contract::Result<ipc::Appended> done = co_await std::move(writing);
     if (question.is_commit) --commits_;
     // If the end of the session has interrupted the commit, the client gets that reason.
-    if (!done && done.error().sqlstate == sqlstate::kQueryCanceled) on_declined_();
+    if (question.is_commit && !done && done.error().sqlstate == sqlstate::kQueryCanceled)
+        on_declined_();
     if (!done && contract::is_outdated_definition(done.error())) {
         co_await log_.await_definitions(names_in(question));
     }
