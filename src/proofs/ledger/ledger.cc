@@ -346,13 +346,13 @@ Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
 Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
     auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
     if (!fetched.empty()) co_return fetched;
-    const bool is_alone = peer_replicas(core_, *log_).empty();
-    if (const auto own = co_await files_.read_leaves(next_range(tree_, end)); own && is_alone) {
-        std::vector<proof::Hash> leaves = proof::hashes_in(own->view());
+    if (peer_replicas(core_, *log_).empty()) {
+        const auto own = co_await files_.read_leaves(next_range(tree_, end));
+        std::vector<proof::Hash> leaves = proof::hashes_in(own ? own->view() : ByteView());
         // A crash can leave zeros in place of bytes that were never synced. In an encrypted file
         // they decrypt to random bytes, so a saved root must confirm the leaves.
         const bool is_checkable = !core_.config.is_encrypted || wanted_;
-        if (is_checkable && std::ranges::find(leaves, proof::Hash{}) == leaves.end())
+        if (own && is_checkable && std::ranges::find(leaves, proof::Hash{}) == leaves.end())
             co_return leaves;
     }
     co_return unexpected("the records from offset " + std::to_string(tree_.size()) +
