@@ -129,6 +129,9 @@ std::vector<SocketAddress> resolve(const port::Endpoint& endpoint, Resolve how) 
 
 void set_stream_options(int fd) {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    // Requests and heartbeats are too few for fast retransmit. With exponential backoff, five
+    // losses in a row would pause them for over six seconds.
+    set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
     set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
     set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, kKeepaliveIdleSeconds);
     set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, kKeepaliveIntervalSeconds);
