@@ -51,9 +51,22 @@ END_TO_END = {
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28),
          "encrypted": (4, 24), "sql": (2, 16)}
+# Seeds that have found a bug which the fixed ones miss.
+FOUND_SEEDS = (
+    ("cluster", 53668633113000),  # A rollback on a full disk drops an abort marker during a read.
+    ("sql", 25),  # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
+    ("brokers", 13724107420038),  # A verified partition's leader has a clock that is days ahead.
+    ("brokers", 6000206),  # A damaged compacted replica is its partition's preferred leader.
+    ("brokers", 6000059),  # A damaged compacted replica must load its keys.
+    ("tiers", 54351036083010),  # A leader loses a log start offset that it has not confirmed.
+    ("partitions", 11157084390039),  # A power loss follows a kill during retention.
+    ("node", 53668633113131),  # A kill on a full disk leaves a truncation unsynced.
+)
 RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")
 FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
+SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
+                     ("broker_purge", "purged for space", "is NOT correct"))
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
@@ -89,24 +102,14 @@ def raft_seeds(first: int, count: int) -> Outcome:
 
 
 def other_seeds() -> Outcome:
-    # A verified partition's leader has a clock that is days ahead; a power loss follows a kill during retention.
-    found = programs.seeds("brokers", 13724107420038, 1) + programs.seeds("partitions", 11157084390039, 1)
-    # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
-    found += programs.seeds("sql", 25, 1)
-    # A damaged compacted replica is its partition's preferred leader; another one must load its keys.
-    found += programs.seeds("brokers", 6000206, 1) + programs.seeds("brokers", 6000059, 1)
-    # A leader loses a log start offset that it has not confirmed.
-    found += programs.seeds("tiers", 54351036083010, 1)
-    # A full disk: a kill leaves a truncation unsynced; a rollback drops an abort marker during a read.
-    found += programs.seeds("node", 53668633113131, 1) + programs.seeds("cluster", 53668633113000, 1)
-    rare = found + raft_seeds(6, 25)
+    rare = programs.in_parallel(lambda found: programs.seeds(*found, 1), FOUND_SEEDS) + raft_seeds(6, 25)
     return sum((programs.seeds(level, few, total - few) for level, (few, total) in SEEDS.items()), rare)
 
 
 def other_canaries() -> Outcome:
     raft = [functools.partial(programs.raft_canary, name) for name in ("terms", "fence", "quorum")]
     federation = [functools.partial(programs.federation_canary, name) for name in FEDERATION_CANARIES]
-    scenarios = [programs.snapshot_canary, programs.purge_canary]
+    scenarios = [functools.partial(programs.scenario_canary, *scenario) for scenario in SCENARIO_CANARIES]
     units = programs.in_parallel(operator.call, [*raft, *federation, *scenarios])
     return sum((programs.canary(name) for name in programs.canaries() if name != FIRST_CANARY), units)
 

@@ -278,14 +278,10 @@ def federation_canary(name: str) -> Outcome:
     return unit_canary(f"the federation's canary '{name}'", command, "violates")
 
 
-def snapshot_canary() -> Outcome:
-    command = [BUILD / "release/src/test_snapshots_push", "--test-case=*lagging clock*"]
-    return unit_canary("the canary 'push'", command, "violates")
-
-
-def purge_canary() -> Outcome:
-    command = [BUILD / "release/src/test_broker_purge", "--test-case=*purged for space*", "--abort-after=1"]
-    return unit_canary("the canary 'purge'", command, "is NOT correct")
+def scenario_canary(name: str, case: str, evidence: str) -> Outcome:
+    """A planted bug must fail the test whose name contains `case`."""
+    command = [BUILD / f"release/src/test_{name}", f"--test-case=*{case}*", "--abort-after=1"]
+    return unit_canary(f"the canary '{name}'", command, evidence)
 
 
 def canaries() -> list[str]:
