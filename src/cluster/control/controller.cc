@@ -381,7 +381,7 @@ port::Task<void> Controller::publish(Offset end) {
         watch_neighbours(core_, *view_);
         fence_old_leaders(core_, old.get(), *view_);
     }
-    co_await install_metadata(core_, old, view_, [this, end] { installed_ = end; });
+    co_await install_metadata(core_, old, view_, [this, end] { installed_ = end; }, &following_);
     has_published_ = true;
     auto deleted = std::exchange(deleted_, {});
     if (!deleted.empty()) {
@@ -429,7 +429,7 @@ port::Task<void> Controller::begin_change(Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     // Wait until all earlier records are committed and applied. They may come from an earlier
     // leader, or from a change that timed out on this leader and can still commit.
-    // Another node's request can arrive before the log is open.
+    // `log_` is null if an RPC arrives during startup.
     while (log_ != nullptr && (log_->leadership().is_here || is_being_elected(core_)) &&
            !knows_all() && may_wait(deadline)) {
         const bool is_committed =

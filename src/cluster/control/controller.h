@@ -65,8 +65,8 @@ class Controller {
     [[nodiscard]] port::Task<std::optional<NodeId>> find_leader(Instant deadline);
     /// The offset up to which the metadata log has been replayed.
     [[nodiscard]] Offset folded() const { return folded_; }
-    /// The offset up to which all cores use the metadata. It precedes the removal of files, which
-    /// `folded` waits for.
+    /// The offset up to which all cores use the metadata. It precedes the removal of files, for
+    /// which `folded` waits up to a second.
     [[nodiscard]] Offset installed() const { return std::max(folded_, installed_); }
     /// Waits until the log has been replayed up to `end`, or until the deadline.
     [[nodiscard]] port::Task<void> await_replay(Offset end, Instant deadline);

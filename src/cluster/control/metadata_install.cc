@@ -1,6 +1,7 @@
 #include "control/metadata_install.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,6 +13,8 @@
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"
 #include "partition/partition.h"
+#include "port/clock.h"
+#include "port/run_all.h"
 
 namespace dlog::control {
 
@@ -19,6 +22,8 @@ namespace {
 
 /// The maximum number of partitions that one core opens concurrently.
 constexpr std::size_t kOpensAtOnce = 64;
+/// A removal that takes longer must not delay later changes: the node would lose its lease.
+constexpr Duration kRemovalWaitMax = seconds(1);
 
 struct Place {
     const node::TopicView* topic = nullptr;
@@ -174,20 +179,52 @@ void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
     if (core.cluster_side != nullptr) core.cluster_side->keeper().view_changed();
 }
 
-/// Removes the replicas that the metadata snapshot no longer assigns to this core.
+/// Removes the replicas that the metadata snapshot no longer assigns to this core. A later snapshot
+/// may assign a moved one again, so all of those begin to close before this first suspends.
 port::Task<void> clear_away(node::Core& core, const Changes* changes) {
-    co_await remove_partitions(core, changes->removed);
-    for (const Place& place : changes->left) {
-        co_await core.cluster_side->keeper().leave(place.topic->topic->id, place.partition);
+    std::vector<port::Task<void>> tasks;
+    for (const Place& place : changes->left)
+        tasks.push_back(core.cluster_side->keeper().leave(place.topic->topic->id, place.partition));
+    tasks.push_back(remove_partitions(core, changes->removed));
+    co_await port::run_all(&core.ports.spawn, std::move(tasks));
+}
+
+port::Task<void> clear_away_on(node::Core* home, node::Core* owner, const Changes* changes) {
+    co_await node::on(home, owner,
+                      [changes](node::Core& there) { return clear_away(there, changes); });
+}
+
+struct Installation {
+    node::MetadataPtr old;
+    node::MetadataPtr next;
+    Difference difference;  ///< Points into both snapshots.
+    port::Gate removing = {};
+};
+
+port::Task<void> remove_files(node::Core* home, std::shared_ptr<Installation> installation,
+                              port::Gate::Hold /*background*/) {
+    const port::Gate::Hold hold = installation->removing.enter();
+    const Difference& difference = installation->difference;
+    std::vector<port::Task<void>> tasks;
+    for (node::Core* const core : home->shared.cores) {
+        const Changes& changes = difference.cores[core->id().value];
+        if (changes.removed.empty() && changes.left.empty()) continue;
+        tasks.push_back(clear_away_on(home, core, &changes));
     }
+    co_await port::run_all(&home->ports.spawn, std::move(tasks));
+    for (const std::string& name : difference.deleted_directories)
+        co_await remove_topic_dir(home->ports, home->config.data_dir, name);
 }
 
 }  // namespace
 
 port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
-                                  node::MetadataPtr next, std::function<void()> on_switched) {
+                                  node::MetadataPtr next, std::function<void()> on_switched,
+                                  port::Gate* background) {
     const std::vector<node::Core*>& cores = controller_core.shared.cores;
-    const auto [changes, deleted, directories] = compare(old.get(), *next, cores.size());
+    const auto installation =
+        std::make_shared<Installation>(old, next, compare(old.get(), *next, cores.size()));
+    const auto& [changes, deleted, directories] = installation->difference;
     port::Gate opening;
     for (std::size_t i = 0; i < cores.size(); ++i) {
         if (changes[i].opened.empty()) continue;
@@ -202,13 +239,12 @@ port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr
     on_switched();
     // Remove files only after all cores have switched. Removal waits for the disk, and other cores
     // would serve deleted topics in the meantime.
-    for (std::size_t i = 0; i < cores.size(); ++i) {
-        if (changes[i].removed.empty() && changes[i].left.empty()) continue;
-        co_await node::on(&controller_core, cores[i],
-                          [&](node::Core& core) { return clear_away(core, &changes[i]); });
-    }
-    for (const std::string& name : directories) {
-        co_await remove_topic_dir(controller_core.ports, controller_core.config.data_dir, name);
+    const port::Ports& ports = controller_core.ports;
+    ports.spawn.spawn(remove_files(&controller_core, installation, background->enter()));
+    const Instant deadline =
+        controller_core.shared.cluster == nullptr ? kNever : ports.clock.now() + kRemovalWaitMax;
+    while (installation->removing.held() > 0 &&
+           co_await installation->removing.left().wait_until(ports.clock, deadline)) {
     }
 }
 
