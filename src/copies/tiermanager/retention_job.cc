@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "control/catalog_calls.h"
+#include "node/health.h"
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
@@ -184,8 +185,9 @@ TieredPartition::Step TieredPartition::expire_in_pages() {
             if (scan.expire(extent)) return Visit::kNext;
             return segment == nullptr && scan.may_expire_more() ? Visit::kOpen : Visit::kStop;
         });
-    // The operator may have raised the retention while a slow store was read.
-    if (config == log_->config())
+    // The operator may have raised the retention while a slow store was read, or while this node
+    // was cut off.
+    if (config == log_->config() && node::has_metadata_lease(context_.core))
         DLOG_CO_TRY(co_await move_start(std::min(scan.finish(local()), expirable_end(*log_))));
     if (!visited) co_return unexpected(visited.error().text);
     co_return Result<void>();

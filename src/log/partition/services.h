@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,7 @@ struct ShardServices {
     ShardMetrics metrics;
     /// Null on a standalone node.
     RecordSource* other_replicas = nullptr;
+    std::function<bool()> has_current_settings = [] { return true; };
     /// Null on a node without tiered storage.
     RemoteLog* remote_log = nullptr;
     RemoteFetches remote_fetches;

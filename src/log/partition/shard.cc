@@ -58,6 +58,10 @@ Shard::Shard(const port::Ports& ports, ShardConfig config)
 
 Shard::~Shard() = default;
 
+void Shard::set_settings_check(std::function<bool()> is_current) {
+    services_->has_current_settings = std::move(is_current);
+}
+
 void Shard::set_other_replicas(RecordSource& source) {
     services_->other_replicas = &source;
 }

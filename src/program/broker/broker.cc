@@ -77,6 +77,7 @@ constexpr Duration kLeadershipTransferMax = seconds(5);
 void start_shard(node::Core& core) {
     if (core.cluster_side != nullptr) {
         core.shard.set_other_replicas(core.cluster_side->other_replicas());
+        core.shard.set_settings_check([&core] { return node::has_metadata_lease(core); });
     }
     core.shard.start();
 }

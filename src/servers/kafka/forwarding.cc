@@ -42,22 +42,29 @@ Response forwarded_response(Buffer frame) {
     return response;
 }
 
+/// True if a node that lacks the setting could delete records that it protects.
+bool may_protect_records(std::string_view setting) {
+    return setting == "legal.hold" || setting.starts_with("retention.");
+}
+
 template <class Message>
-bool alters_access(const Request& request) {
+bool alters_protection(const Request& request) {
     const auto body = decode_request<Message>(request);
     return body && std::ranges::any_of(body->resources, [](const auto& resource) {
+               using enum metadata::ConfigResource;
                const auto type = static_cast<metadata::ConfigResource>(resource.resource_type);
-               return type == metadata::ConfigResource::kRole ||
-                      type == metadata::ConfigResource::kTenant;
+               const auto protects = [](const auto& one) { return may_protect_records(one.name); };
+               return type == kRole || type == kTenant || type == kCaller ||
+                      (type == kTopic && std::ranges::any_of(resource.configs, protects));
            });
 }
 
 bool revokes(const Request& request) {
     switch (static_cast<protocol::ApiKey>(request.api->key)) {
         case protocol::ApiKey::kAlterConfigs:
-            return alters_access<protocol::AlterConfigsRequest>(request);
+            return alters_protection<protocol::AlterConfigsRequest>(request);
         case protocol::ApiKey::kIncrementalAlterConfigs:
-            return alters_access<protocol::IncrementalAlterConfigsRequest>(request);
+            return alters_protection<protocol::IncrementalAlterConfigsRequest>(request);
         default:
             return request.api->revokes;
     }
