@@ -16,7 +16,7 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }} has a failed disk or a stalled replica, or cannot reach a controller."
+      summary: "{{ $labels.instance }} has a failed disk or a stalled replica, or cannot reach another node."
       description: The node's `/readyz` and its log say which. Check its disk and its network.
   - alert: DLogSiteLeaseExpired
     expr: dlog_site_lease_expired > 0

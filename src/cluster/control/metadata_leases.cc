@@ -212,7 +212,7 @@ Task<std::optional<Buffer>> MetadataLeases::serve_replay_call(node::Core& core, 
 void MetadataLeases::measure(node::MetricSums& sums) const {
     sums.peak("dlog_node_unhealthy",
               "1 if this node's disk has failed, a replica on it is stalled, or it cannot reach a "
-              "controller.",
+              "controller or a node that others reach.",
               node::health_of(core_) == node::Health::kHealthy ? 0 : 1);
 }
 

@@ -42,8 +42,9 @@ Health health_of(const Core& core) {
     if (core.shared.has_failed_disk) return Health::kDiskFailed;
     if (!has_metadata_lease(core)) return Health::kCutOff;
     const replicas::Cluster* const cluster = core.shared.cluster;
-    return cluster != nullptr && cluster->has_stalled_replica() ? Health::kStalled
-                                                                : Health::kHealthy;
+    if (cluster == nullptr) return Health::kHealthy;
+    if (cluster->has_stalled_replica()) return Health::kStalled;
+    return cluster->has_broken_link() ? Health::kLinkBroken : Health::kHealthy;
 }
 
 std::string_view health_text(Health health) {
@@ -54,8 +55,11 @@ std::string_view health_text(Health health) {
             return "This node cannot reach a controller, so its ACLs and topics may be outdated. "
                    "Use another node, or see `dlog cluster status`.";
         case Health::kStalled:
-            return "A replica on this node does not store the records that the others have "
-                   "committed. The node's log names it. Check the disk, and its free space.";
+            return "A replica on this node does not store its records. The node's log names it. "
+                   "Check the disk, and its free space.";
+        case Health::kLinkBroken:
+            return "This node cannot reach a node that others reach, and transfers its "
+                   "leaderships. `dlog cluster status` on it names that node. Check the network.";
         case Health::kHealthy:
             break;
     }

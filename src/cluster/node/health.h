@@ -19,7 +19,8 @@ enum class Health : std::uint8_t {
     kHealthy,
     kDiskFailed,  ///< Writes hang or fail.
     kCutOff,      ///< The metadata lease has expired.
-    kStalled,     ///< A replica does not store what the other replicas have committed.
+    kStalled,     ///< A replica does not store its records.
+    kLinkBroken,  ///< A node that others reach is unreachable. This node still serves.
 };
 
 [[nodiscard]] Health health_of(const Core& core);

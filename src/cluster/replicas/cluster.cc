@@ -169,6 +169,14 @@ Task<void> Cluster::set_refilling(std::optional<LeaderEpoch> epoch) {
     }
 }
 
+void Cluster::check_reach() {
+    const bool reaches_fewer = std::ranges::any_of(mesh_.others(), [this](const auto& other) {
+        const auto& peer = members_.front()->links().peers().of(other.first);
+        return peer.is_supported && peer.extra_reach > 0;
+    });
+    broken_link_checks_ = reaches_fewer ? broken_link_checks_ + 1 : 0;
+}
+
 bool Cluster::has_stalled_metadata() const {
     if (!has_stalled_replica()) return false;
     const ReplicaPtr metadata = members_.front()->replicas().find(kMetadataGroup);
@@ -181,7 +189,7 @@ Introduction Cluster::introduction() const {
     introduction.addresses.insert_or_assign(config_.self, config_.nodes.at(config_.self));
     const ReplicaPtr metadata = members_.front()->replicas().find(kMetadataGroup);
     introduction.has_leader = metadata != nullptr && metadata->group().leader();
-    // A new disk has only the list that another node gave it.
+    // An empty data directory has no configuration of its own until a leader has sent one.
     if (introduction.has_leader || (metadata != nullptr && !own_.is_refilling)) {
         introduction.controllers = metadata->group().history().configuration().nodes();
     }

@@ -72,7 +72,11 @@ class Cluster final : private peers::Owners {
     [[nodiscard]] Member& at(CoreId core) { return *members_.at(core.value); }
     /// See `Replica::is_stalled`. Callable on any core.
     [[nodiscard]] bool has_stalled_replica() const { return stalled_replicas_ > 0; }
+    /// True if a peer has reached more nodes than this one for seconds. Callable on any core.
+    [[nodiscard]] bool has_broken_link() const { return broken_link_checks_ > 2; }
     // Use only on core 0.
+    /// Call once a second.
+    void check_reach();
     [[nodiscard]] bool has_stalled_metadata() const;
     [[nodiscard]] Leaders& leaders() { return leaders_; }
     [[nodiscard]] peers::Mesh& mesh() { return mesh_; }
@@ -100,6 +104,7 @@ class Cluster final : private peers::Owners {
     /// cluster.
     bool is_joining_ = false;
     std::atomic<int> stalled_replicas_ = 0;
+    std::atomic<std::int64_t> broken_link_checks_ = 0;
     peers::Mesh mesh_;
     Leaders leaders_;
     std::vector<std::unique_ptr<Member>> members_;

@@ -152,7 +152,9 @@ Task<void> Member::watch_replicas(Member* self) {
             self->look_after(replica, news);
             replica->hand_over_if_reach_is_less();
         }
-        self->environment_.cluster.stalled_replicas_ += stalled - std::exchange(reported, stalled);
+        Cluster& cluster = self->environment_.cluster;
+        cluster.stalled_replicas_ += stalled - std::exchange(reported, stalled);
+        if (self->environment_.ports.spawn.core() == kHomeCore) cluster.check_reach();
         co_await self->tell(std::move(news), {}, {});
     }
 }

@@ -37,6 +37,8 @@ static_assert(record::kBatchBytesMax <= raft::kFrameRecordsMax);
 constexpr std::size_t kEpochScanBytes = 1 << 20;
 /// A replica is stalled after this many checks without progress: two to four seconds.
 constexpr int kStuckChecksMax = 3;
+/// The limit if the others have not committed more: all disks may just be busy.
+constexpr int kUncommittedChecksMax = 10;
 
 /// Returns the epochs of all batches in the log's files. The log drops epochs before its start
 /// offset, but followers receive the whole first segment and check each batch's epoch.
@@ -289,19 +291,20 @@ void Replica::hand_over_if_reach_is_less() {
     });
     if (heir) hand_over(*heir);
 }
-bool Replica::is_stalled() const {
-    return stuck_checks_ >= kStuckChecksMax;
-}
 void Replica::check_for_stall() {
-    const bool is_stuck = group_.persisted() == checked_ && checked_ < group_.commit();
+    const bool is_behind = checked_ < group_.commit();
+    const bool is_stuck =
+        group_.persisted() == checked_ && (is_behind || checked_ < group_.history().end());
     checked_ = group_.persisted();
     stuck_checks_ = is_stuck ? stuck_checks_ + 1 : 0;
-    if (stuck_checks_ == kStuckChecksMax) {
+    const bool was_stalled = std::exchange(
+        is_stalled_, stuck_checks_ >= (is_behind ? kStuckChecksMax : kUncommittedChecksMax));
+    if (is_stalled_ && !was_stalled) {
         services_.ports.log.error(
-            "a replica does not store the records that the others have committed",
+            "a replica does not store its records",
             {{"topic", partition_->key().topic}, {"partition", partition_->key().partition}});
     }
-    if (is_stalled() && group_.role() == raft::Role::kLeader) hand_over();
+    if (is_stalled_ && is_behind && group_.role() == raft::Role::kLeader) hand_over();
 }
 void Replica::set_learners(std::vector<NodeId> nodes) {
     feed(raft::SetLearners{.nodes = std::move(nodes)});

@@ -91,8 +91,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void hand_over_if_reach_is_less();
     /// Call once a second. A stalled leader transfers its leadership.
     void check_for_stall();
-    /// True if the log has stored nothing for seconds, although a write quorum has more.
-    [[nodiscard]] bool is_stalled() const;
+    /// True if the log has stored nothing for seconds, although there is more to store.
+    [[nodiscard]] bool is_stalled() const { return is_stalled_; }
     /// Sets a recently committed offset. A follower that lags behind it may be throttled.
     void set_expected(Offset end) { expected_ = end; }
     /// Sets the non-voting nodes that this replica replicates to while it leads.
@@ -269,6 +269,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     /// The persisted position at the last `check_for_stall`, and the checks that found it stuck.
     consensus::raft::LogPosition checked_;
     int stuck_checks_ = 0;
+    bool is_stalled_ = false;
     TermTimes times_;
     bool is_granting_ = false;
     /// Set once write.caching has left a record unsynced, until the replica closes.

@@ -72,7 +72,14 @@ port::Task<partition::Result<partition::PartitionPtr>> open_replica_log(ReplicaL
     if (state.integrity == LogIntegrity::kDamaged || !contradicts(state, *log, logs.self)) {
         co_return log;
     }
-    if (co_await distrust(logs, key, LogIntegrity::kDamaged, LogIntegrity::kDamaged)) co_return log;
+    if (has_only_copies) {
+        logs.ports.log.error(
+            "a replica's log contradicts its Raft journal; it stays offline, because it has the "
+            "only copy of some records",
+            {{"topic", key.topic}, {"partition", key.partition}});
+    } else if (co_await distrust(logs, key, worst, worst)) {
+        co_return log;
+    }
     co_await logs.shard.close(group.topic, group.partition);
     co_return unexpected(partition::Error::kStorageFailed);
 }

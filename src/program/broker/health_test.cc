@@ -16,6 +16,7 @@
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/list_ranges.h"
+#include "sim/run_task.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -152,14 +153,14 @@ std::vector<std::uint64_t> fault_seeds(LastingFault fault) {
 
 node::Health verdict_on(LastingFault fault) {
     if (fault <= LastingFault::kFailedDisk) return node::Health::kDiskFailed;
-    if (fault <= LastingFault::kOneWay) return node::Health::kHealthy;
+    if (fault <= LastingFault::kOneWay) return node::Health::kLinkBroken;
     return fault == LastingFault::kStalledLogs ? node::Health::kStalled : node::Health::kCutOff;
 }
 
 void check_progress(LastingFault fault, std::uint64_t seed) {
     FaultyCluster cluster(seed);
     const node::Health expected = verdict_on(fault);
-    const bool is_link = expected == node::Health::kHealthy;
+    const bool is_link = expected == node::Health::kLinkBroken;
     const Instant began = cluster.world.now();
     cluster.inflict(fault);
     // An idle node does not use its disk.
@@ -171,6 +172,7 @@ void check_progress(LastingFault fault, std::uint64_t seed) {
             CAPTURE(node);
             CHECK(cluster.write_all(node) == "");
             CHECK(cluster.cut_all(node) == ErrorCode::kNone);
+            if (is_link && (node == cluster.victim || node == cluster.peer)) continue;
             CHECK(node::health_of(cluster.core(node)) == node::Health::kHealthy);
         }
         cluster.world.run_for(seconds(2));
@@ -237,6 +239,54 @@ TEST_CASE("a fetch that waits beyond its node's lease returns no records") {
         CHECK(reply.message.responses.at(0).partitions.at(0).error_code ==
               ErrorCode::kNotLeaderOrFollower);
     });
+}
+
+TEST_CASE("a deleted partition whose write hangs delays no later change") {
+    FaultyCluster cluster(1);
+    const std::int32_t node = cluster.bystander();
+    cluster.host(cluster.victim).disk().segments_stalled_until = cluster.world.now() + seconds(60);
+    (void)cluster.write_all(node);
+    cluster.host(cluster.victim).disk().segments_stalled_until = {};
+    cluster.run(node, [](Wire& wire) -> Task<void> { CHECK(co_await drop_topic(wire)); });
+    cluster.run(node, [](Wire& wire) { return create_replicated(wire, "t", 3); });
+    cluster.world.run_for(seconds(3));
+    CHECK(cluster.core(cluster.victim).view->find("t") != nullptr);
+    CHECK(cluster.write_all(cluster.victim) == "");
+}
+
+TEST_CASE("a sole replica whose write hangs makes its node unhealthy") {
+    FaultyCluster cluster(2);
+    cluster.run(1, [&](Wire& wire) { return reassign(wire, "t", {cluster.victim}); });
+    REQUIRE(await_replicas(cluster, 1, {cluster.victim}));
+    cluster.host(cluster.victim).disk().segments_stalled_until = cluster.world.now() + seconds(60);
+    cluster.run(cluster.victim, [](Wire& wire) -> Task<void> {
+        CHECK((co_await produce(wire, "t", 0, batch_of({"x"}))).error_code != ErrorCode::kNone);
+    });
+    cluster.world.run_for(seconds(11));
+    CHECK(node::health_of(cluster.core(cluster.victim)) == node::Health::kStalled);
+}
+
+TEST_CASE("a leader applies no retention while its settings may be stale") {
+    FaultyCluster cluster(2);
+    cluster.run(1, [&](Wire& wire) { return reassign(wire, "t", {cluster.victim}); });
+    REQUIRE(await_replicas(cluster, 1, {cluster.victim}));
+    REQUIRE(cluster.write_all(1) == "");
+    cluster.inflict(LastingFault::kIsolation);
+    cluster.world.run_for(control::kMetadataLease);
+    node::Core& home = cluster.core(cluster.victim);
+    node::Core& core = home.other(home.view->find("t")->owner(0));
+    const TopicId topic = core.view->find("t")->topic->id;
+    storage::LogConfig config = core.view->find("t")->log_config;
+    config.retention_ms = 1;
+    core.shard.set_config(topic, PartitionId(0), config);
+    const partition::PartitionPtr log = core.shard.find(topic, PartitionId(0));
+    REQUIRE(log->leadership().is_here);
+    REQUIRE(sim::run_task(cluster.world, core.ports, log->apply_retention()));
+    CHECK(log->log_start_offset() == Offset(0));
+    cluster.world.heal();
+    cluster.world.run_for(seconds(4));
+    REQUIRE(sim::run_task(cluster.world, core.ports, log->apply_retention()));
+    CHECK(log->log_start_offset() == Offset(1));
 }
 
 TEST_CASE("a DENY does not wait for a node that has stopped") {

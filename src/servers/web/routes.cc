@@ -60,7 +60,8 @@ port::Task<http::Response> tell_readiness(node::Core* home, bool is_serving) {
     co_await node::check_disk(home, true);
     const node::Health health = node::health_of(*home);
     if (health == node::Health::kHealthy) co_return http::say(200, "ready");
-    co_return http::say(503, std::string(node::health_text(health)));
+    const bool is_ready = health == node::Health::kLinkBroken;
+    co_return http::say(is_ready ? 200 : 503, std::string(node::health_text(health)));
 }
 
 }  // namespace
