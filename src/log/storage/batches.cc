@@ -162,9 +162,13 @@ Offset claimed_end(ByteView bytes, Offset first) {
 }
 
 Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
+    constexpr std::uint64_t kDebtMax = 4 << 20;
+    constexpr std::uint64_t kCreditPerByte = 64;
+    std::uint64_t debt = limits.debt;
     std::size_t at = 0;
     for (; at + record::kBatchHeaderSize <= bytes.size(); ++at) {
-        if (bytes[at + record::kMagicAt] != record::kMagic) continue;
+        debt -= std::min(debt, kCreditPerByte);
+        if (bytes[at + record::kMagicAt] != record::kMagic || debt > kDebtMax) continue;
         const ByteView rest = bytes.subspan(at);
         const auto header = record::read_batch_header(rest);
         if (!header || at + header->size_bytes() > limits.size_max) continue;
@@ -174,15 +178,21 @@ Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
         const std::size_t needed = std::min<std::uint64_t>(
             header->size_bytes() + record::kBatchHeaderSize, limits.size_max - at);
         if (needed > rest.size()) {
-            return {.outcome = Resync::Outcome::kMoreBytes, .position = at, .bytes_needed = needed};
+            return {.outcome = Resync::Outcome::kMoreBytes,
+                    .position = at,
+                    .bytes_needed = needed,
+                    .debt = debt};
         }
-        if (header->base_offset != limits.claimed &&
-            !confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits))
-            continue;
-        if (!record::verify_crc(rest.first(header->size_bytes()))) continue;
-        return {.outcome = Resync::Outcome::kFound, .position = at, .offset = header->base_offset};
+        const bool is_confirmed =
+            header->base_offset == limits.claimed ||
+            confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits);
+        if (is_confirmed && record::verify_crc(rest.first(header->size_bytes()))) {
+            return {
+                .outcome = Resync::Outcome::kFound, .position = at, .offset = header->base_offset};
+        }
+        debt += header->size_bytes();
     }
-    return {.position = at};
+    return {.position = at, .debt = debt};
 }
 
 }  // namespace dlog::storage

@@ -120,6 +120,7 @@ struct ResyncLimits {
     bool is_high_known = false;  ///< The last batch ends exactly at `high`.
     std::uint64_t size_max = 0;  ///< No batch ends after this position in the buffer.
     Offset claimed = kNoOffset;  ///< `claimed_end` of the corrupt batch.
+    std::uint64_t debt = 0;      ///< From the previous result, if this continues its search.
 };
 struct Resync {
     enum class Outcome : std::uint8_t {
@@ -131,13 +132,15 @@ struct Resync {
     std::size_t position = 0;
     std::size_t bytes_needed = 0;
     Offset offset;
+    std::uint64_t debt = 0;  ///< The size of the false candidates, less what the distance has paid.
 };
 /// Returns where the corrupt batch at the start of `bytes` ends according to its header, or
 /// kNoOffset. The batch begins at `first`.
 [[nodiscard]] Offset claimed_end(ByteView bytes, Offset first);
 /// Searches byte by byte for the first batch with a valid CRC. The CRC does not cover the base
 /// offset, so the corrupt batch's header, the next batch or the known end must confirm it. The last
-/// batch before an unknown end is accepted unconfirmed.
+/// batch before an unknown end is accepted unconfirmed. A value can consist of batch headers, so
+/// candidates are skipped while the false ones exceed a multiple of the distance searched.
 [[nodiscard]] Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits);
 
 }  // namespace dlog::storage

@@ -57,6 +57,26 @@ TEST_CASE("behind damage only a batch that ends within the segment counts as int
     CHECK(look(sample.end - 1).outcome == Resync::Outcome::kNone);
 }
 
+TEST_CASE("a value made of batch headers has few candidates checked, and hides no later batch") {
+    const Sample sample(4);
+    Bytes header(sample.bytes.begin(), sample.bytes.begin() + record::kBatchHeaderSize);
+    store_big_endian<std::int32_t>(header.data() + sizeof(Offset), 1 << 20);
+    Bytes bytes;
+    while (bytes.size() < 3 << 19) bytes.insert(bytes.end(), header.begin(), header.end());
+    const auto look = [&](std::size_t size_max) {
+        return find_intact_batch(
+            bytes,
+            {.low = Offset{0}, .high = sample.end, .size_max = size_max, .claimed = Offset{0}});
+    };
+    // Only the last candidate may exceed the limit of 4 MiB.
+    const Resync halfway = look(2 * bytes.size());
+    CHECK(halfway.outcome == Resync::Outcome::kMoreBytes);
+    CHECK(halfway.debt < 6 << 20);
+    const std::size_t position = bytes.size();
+    bytes.insert(bytes.end(), sample.bytes.begin(), sample.bytes.end());
+    CHECK(look(bytes.size()).position == position);
+}
+
 TEST_CASE("bytes that end inside a batch say how many more it needs") {
     const Sample sample(3);
     const std::size_t last = sample.starts[2].position;

@@ -133,7 +133,9 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_after_corruption() {
                                                    .high = end_.offset,
                                                    .is_high_known = is_end_known_,
                                                    .size_max = left,
-                                                   .claimed = claimed_end_});
+                                                   .claimed = claimed_end_,
+                                                   .debt = resync_debt_});
+    resync_debt_ = found.debt;
     // The next batch is invalid too, so what is found may be inside a torn one.
     if (found.position > 0) looks_torn_ = true;
     switch (found.outcome) {

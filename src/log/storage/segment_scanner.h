@@ -83,6 +83,7 @@ class SegmentScanner {
     std::uint64_t corruption_position_ = 0;
     CorruptionReason corruption_reason_ = CorruptionReason::kBadHeader;
     Offset claimed_end_ = kNoOffset;
+    std::uint64_t resync_debt_ = 0;
 };
 
 /// Rebuilds the index of a segment by scanning its batches.
