@@ -1,5 +1,6 @@
 #include "console/console.h"
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +37,11 @@ struct Entry {
     Task<Response> (*answer)(const Request*);
     std::size_t body_bytes_max = 0;
 };
+
+/// A node without a metadata lease may accept a revoked password or cookie. So it serves only these
+/// descriptions, which the operator needs to find out what is wrong.
+constexpr std::string_view kPathsWithoutLease[] = {"/v1/sign-in", "/v1/cluster",
+                                                   "/v1/cluster/past"};
 
 constexpr Entry kEntries[] = {
     {"GET", "/v1/sign-in", get_user},
@@ -122,7 +128,7 @@ std::vector<web::Route> Console::routes() {
                  [context = context_.get(), &entry](http::Request request, access::Caller caller) {
                      return serve_route(context, &entry, std::move(request), std::move(caller));
                  },
-             .needs_metadata_lease = false});
+             .needs_metadata_lease = std::ranges::count(kPathsWithoutLease, entry.path) == 0});
     }
     return routes;
 }
