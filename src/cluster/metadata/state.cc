@@ -92,7 +92,15 @@ Image State::after(std::span<const Record> records) const {
     const std::shared_ptr<State> next(new State(*this));
     next->unshared_.clear();
     next->has_shared_quotas_ = true;
-    for (const Record& record : records) next->apply(record);
+    for (const Record& record : records) {
+        // Pending grants are left as they are. Each removal would search them, which is quadratic.
+        decltype(pending_changes_) pending;
+        const bool is_grant = std::holds_alternative<AclRecord>(record) ||
+                              std::holds_alternative<RoleMemberRecord>(record);
+        if (is_grant) std::swap(pending, next->pending_changes_);
+        next->apply(record);
+        if (is_grant) std::swap(pending, next->pending_changes_);
+    }
     return next;
 }
 
