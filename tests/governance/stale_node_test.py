@@ -2,8 +2,10 @@
 
 import concurrent.futures
 import contextlib
+import http.client
 import os
 import signal
+import struct
 
 import psycopg
 import pytest
@@ -12,18 +14,23 @@ from protected_nodes import PASSWORD, as_owner
 from sql_clients import connect
 from tenant_clients import new_tenant, value
 from waiting import eventually
+from wire import Connection, sized, text
 
 pytestmark = pytest.mark.full
 
 
 class AuthenticatingCluster(NodeCluster):
-    """Its PostgreSQL listeners require a password."""
+    """Its PostgreSQL listeners, and a second Kafka listener of each node, require a password."""
 
     def start(self, number, known):
-        port = free_port()
+        self.plain_port, sasl_port, port = free_port(), free_port(), free_port()
+        self.settings["listen"] = f"127.0.0.1:{self.plain_port},sasl://127.0.0.1:{sasl_port}"
         self.settings["postgres"] = f"sasl://127.0.0.1:{port}"
         super().start(number, known)
-        self.nodes[number].postgres_port = port
+        self.nodes[number].postgres_port, self.nodes[number].sasl_port = port, sasl_port
+
+    def place(self, number):
+        return {"port": self.plain_port}
 
 
 def login(node, user: str) -> psycopg.Connection:
@@ -83,6 +90,43 @@ def test_a_session_with_an_old_password_ends_when_its_node_learns_of_the_change(
     eventually(lambda: stale.metric("dlog_node_unhealthy"), "a new lease", equals=0)
     with pytest.raises(psycopg.Error):
         thief.execute("ALTER USER CURRENT_USER PASSWORD 'stolen'")
+
+
+def test_the_console_of_a_node_without_a_lease_serves_only_its_overview(nodes):
+    stale, *others = nodes
+
+    def status(method: str, path: str) -> int:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", stale.http_port, timeout=60)) as line:
+            line.request(method, path, headers={"X-Requested-With": "test"})
+            return line.getresponse().status
+
+    with paused(*others):
+        eventually(lambda: stale.metric("dlog_node_unhealthy"), "the end of the lease", equals=1)
+        assert status("GET", "/v1/cluster") == 200
+        assert [status("GET", "/v1/access"), status("PATCH", "/v1/access"), status("GET", "/v1/tenants")] == [503] * 3
+
+
+def test_a_forwarded_request_does_not_act_for_a_new_user_of_the_same_name(nodes):
+    stale, *others = nodes
+    old = Connection(stale.sasl_port, 60)
+    old.call(17, 1, text("PLAIN"))
+    assert old.call(36, 0, sized(f"\0acme..eve\0{PASSWORD}".encode())).number("h") == 0
+    with paused(stale):
+        for node in others:
+            eventually(lambda node=node: "considered down" in node.log, "the failure is detected")
+        with login(others[0], "admin") as admin:
+            admin.execute("REVOKE ALL ON t FROM eve; DROP USER eve; CREATE USER eve PASSWORD 'new'")
+        as_owner(others[0], "topic", "create", "acme..payroll", "--replication-factor", "2")
+        as_owner(others[0], "acl", "add", "--allow=acme..eve", "--operation=all", "--topic=acme..payroll")
+        for node in others:
+            node.kill()
+    old.send(20, 1, struct.pack(">i", 1) + text("payroll") + struct.pack(">i", 30_000))  # DeleteTopics
+    for node in others:
+        node.start(wait_s=0)
+    with pytest.raises(OSError):
+        old.receive()
+    eventually(lambda: stale.metric("dlog_node_unhealthy"), "a new lease", equals=0)
+    assert "payroll" in as_owner(stale, "topic", "list")
 
 
 def test_a_repeated_revoke_waits_like_the_first(nodes):

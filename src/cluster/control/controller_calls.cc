@@ -75,7 +75,7 @@ struct CallAttempt {
 };
 
 Task<CallAttempt> call_until_deadline(node::Core* core, std::uint16_t kind, Buffer body,
-                                      Instant deadline) {
+                                      Instant deadline, bool is_repeatable = false) {
     port::Clock& clock = core->ports.clock;
     peers::Links& links = core->shared.cluster->at(core->id()).links();
     while (!core->stopping.is_raised()) {
@@ -85,8 +85,8 @@ Task<CallAttempt> call_until_deadline(node::Core* core, std::uint16_t kind, Buff
         auto answer = co_await links.call(*controller, kind, body, deadline);
         if (answer) co_return CallAttempt{.answer = *std::move(answer)};
         // The request may have been executed, so only the client can decide to retry.
-        if (answer.error() == CallError::kLost || answer.error() == CallError::kTimedOut) break;
-        if (clock.now() >= deadline) break;
+        if (answer.error() == CallError::kLost && !is_repeatable) break;
+        if (answer.error() == CallError::kTimedOut || clock.now() >= deadline) break;
         (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
     }
     co_return CallAttempt{};
@@ -105,10 +105,11 @@ Task<Offset> replayed_offset(node::Core& core) {
                     [](node::Core& there) { return there.shared.controller->folded(); });
 }
 
-Task<std::optional<Buffer>> forward_request(node::Core& core, ClientCall call, bool* is_learned) {
+Task<std::optional<Buffer>> forward_request(node::Core& core, ClientCall call, bool* is_learned,
+                                            bool is_repeatable) {
     const Instant deadline = core.ports.clock.now() + kClientPatience;
-    const CallAttempt asked = co_await call_until_deadline(&core, replicas::kClientCall,
-                                                           encode_body(std::move(call)), deadline);
+    const CallAttempt asked = co_await call_until_deadline(
+        &core, replicas::kClientCall, encode_body(std::move(call)), deadline, is_repeatable);
     const auto answer = asked.answer ? decode_body<ClientCallReply>(asked.answer->view())
                                      : std::optional<ClientCallReply>();
     if (!answer) co_return std::nullopt;

@@ -27,9 +27,11 @@ namespace dlog::control {
 
 /// Forwards a client request to the controller. Returns the response frame once this node's cores
 /// have the resulting metadata, or nullopt if this node is the controller or no controller
-/// responds. Sets `is_learned` to false if the metadata did not arrive in time.
+/// responds. Sets `is_learned` to false if the metadata did not arrive in time. A request that
+/// `is_repeatable` is sent again if the controller fails before it responds.
 [[nodiscard]] port::Task<std::optional<Buffer>> forward_request(node::Core& core, ClientCall call,
-                                                                bool* is_learned = nullptr);
+                                                                bool* is_learned = nullptr,
+                                                                bool is_repeatable = false);
 
 /// Creates topics outside of a client's CreateTopics request, on whichever node is the controller.
 [[nodiscard]] port::Task<metadata::CreateTopicsReply> make_topics(node::Core& core,

@@ -289,6 +289,18 @@ TEST_CASE("a leader applies no retention while its settings may be stale") {
     CHECK(log->log_start_offset() == Offset(1));
 }
 
+TEST_CASE("a validation is repeated if the controller fails before it responds") {
+    FaultyCluster cluster(1);
+    cluster.inflict(LastingFault::kIsolation);
+    cluster.run(cluster.peer, [](Wire& wire) -> Task<void> {
+        protocol::CreateTopicsRequest request;
+        request.validate_only = true;
+        request.topics.push_back({.name = "u", .num_partitions = 1, .replication_factor = 1});
+        CHECK((co_await call(wire, 7, request)).message.topics.at(0).error_code ==
+              ErrorCode::kNone);
+    });
+}
+
 TEST_CASE("a DENY does not wait for a node that has stopped") {
     FaultyCluster cluster(1);
     cluster.program(cluster.victim).stop_soon();

@@ -47,7 +47,7 @@ struct Caller {
     /// fewer claims never has more privileges (condition.h).
     std::vector<std::string> claims = {};
     /// The `metadata::ScramCredentials::user_id` at authentication, or 0 if the cluster has no
-    /// password for the user. It is never stored or sent to another node.
+    /// password for the user. It is never stored, and sent only to the controller.
     std::int64_t user_id = 0;
     /// Set if a node without a metadata lease has checked the password, which may have been changed
     /// already. The session then lasts only while `metadata::password_id_of` is this. Otherwise 0.

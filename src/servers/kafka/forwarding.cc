@@ -13,8 +13,10 @@
 #include "kafka/capabilities.h"
 #include "kafka/handlers/respond.h"
 #include "metadata/alter_configs.h"
+#include "metadata/scram_users.h"
 #include "node/core.h"
 #include "protocol/messages/alter_configs.h"
+#include "protocol/messages/create_topics.h"
 #include "protocol/messages/incremental_alter_configs.h"
 
 namespace dlog::kafka {
@@ -32,7 +34,8 @@ control::ClientCall call_of(const Request& request) {
     call.body = request.body;
     control::put_caller(call, *request.caller);
     call.has_token = request.caller->has_token;
-    call.has_user_id = request.caller->user_id != 0;
+    call.user_id = request.caller->user_id;
+    call.password_id = request.caller->password_id;
     return call;
 }
 
@@ -70,6 +73,24 @@ bool revokes(const Request& request) {
     }
 }
 
+template <class Message>
+bool is_validation(const Request& request) {
+    const auto body = decode_request<Message>(request);
+    return body && body->validate_only;
+}
+
+/// SQL's DDL is checked with these requests.
+bool only_validates(const Request& request) {
+    switch (static_cast<protocol::ApiKey>(request.api->key)) {
+        case protocol::ApiKey::kCreateTopics:
+            return is_validation<protocol::CreateTopicsRequest>(request);
+        case protocol::ApiKey::kIncrementalAlterConfigs:
+            return is_validation<protocol::IncrementalAlterConfigsRequest>(request);
+        default:
+            return false;
+    }
+}
+
 }  // namespace
 
 port::Task<Response> handle_on_controller(Request request) {
@@ -78,17 +99,20 @@ port::Task<Response> handle_on_controller(Request request) {
     if (core.shared.cluster == nullptr || capability_of(request) != nullptr)
         co_return co_await handle_audited(std::move(request));
     bool is_learned = true;
+    const bool changes_nothing = only_validates(request);
     std::optional<Buffer> frame =
-        co_await control::forward_request(core, call_of(request), &is_learned);
+        co_await control::forward_request(core, call_of(request), &is_learned, changes_nothing);
     // Do not report success before this node has applied the change: the client would expect, for
     // example, a new ACL to be in effect here.
     if (!is_learned)
         co_return broken_request("this node has not yet applied the change that it forwarded");
-    const bool is_revocation = revokes(request);
+    const bool is_revocation = !changes_nothing && revokes(request);
     const node::MetadataPtr before = core.view;
     Response response;
     if (frame) {
         response = forwarded_response(*std::move(frame));
+    } else if (metadata::is_deleted(core.view->state(), *request.caller)) {
+        co_return broken_request("the user has been deleted, or its password changed");
     } else {
         // No other node is the controller. The local handler responds, possibly with a
         // no-controller error.

@@ -179,12 +179,10 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     access::Caller caller = control::take_caller(call, principal.value_or(access::Principal()));
     caller.is_owner |= call.is_for_node;
     caller.has_token = call.has_token;
-    // The sender may not know yet that the user was deleted. No user has an even id.
-    if (call.has_user_id) {
-        constexpr std::int64_t kDeletedUserId = 2;
-        const std::int64_t id = metadata::user_id_of(here.view->state(), caller.principal.name);
-        caller.user_id = id != 0 ? id : kDeletedUserId;
-    }
+    caller.user_id = call.user_id;
+    caller.password_id = call.password_id;
+    // The sender may not know yet that the user was deleted, or created again.
+    if (metadata::is_deleted(here.view->state(), caller)) co_return std::nullopt;
     ClientThrottle throttle(guard_, {});
     RequestQuota quota = throttle.begin(caller.principal.name, call.client_id);
     Affinity affinity(here.id(), here.ports.spawn.core_count());
