@@ -68,6 +68,7 @@ struct Shared {
     // Only core 0 accesses the fields below.
     Heartbeats* heartbeats = nullptr;
     std::map<SlotId, SlotHolder> slots;
+    std::uint64_t known_incarnation = 0;  ///< See `Mesh::known_incarnation`.
     port::Notifier slots_changed;
 };
 

@@ -101,6 +101,8 @@ port::Task<void> Heartbeats::received(NodeId from, raft::Heartbeat heartbeat) {
     const Instant now = home_.ports.clock.now();
     NodeMetrics& metrics = home_.metrics.nodes[from];
     ++metrics.heartbeats_received;
+    home_.shared.known_incarnation =
+        std::max(home_.shared.known_incarnation, heartbeat.to_incarnation);
     const bool has_echo =
         heartbeat.to_incarnation == home_.shared.config.incarnation && heartbeat.echo > Instant{};
     if (has_echo && heartbeat.echo <= now) metrics.heartbeat_round_trip = now - heartbeat.echo;

@@ -145,6 +145,10 @@ void Mesh::set_phase(raft::NodePhase phase) {
     impl_->heartbeats->set_phase(phase);
 }
 
+std::uint64_t Mesh::known_incarnation() const {
+    return impl_->shared.known_incarnation;
+}
+
 void Mesh::set_silent(bool is_silent) {
     impl_->heartbeats->set_silent(is_silent);
 }

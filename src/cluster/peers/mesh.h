@@ -47,6 +47,9 @@ class Mesh {
     void set_phase(consensus::raft::NodePhase phase);
     /// A silent node sends no heartbeats, so its peers fail over. Call it on core 0.
     void set_silent(bool is_silent);
+    /// The latest incarnation of this node that a peer has reported. Peers reject an earlier one.
+    /// Call it on core 0.
+    [[nodiscard]] std::uint64_t known_incarnation() const;
     /// Returns the peers and their addresses. Call it on core 0.
     [[nodiscard]] const std::map<NodeId, port::Endpoint>& others() const;
 

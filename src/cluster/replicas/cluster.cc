@@ -129,6 +129,9 @@ Task<std::expected<Membership, std::string>> Cluster::form() {
     Instant next_word = ports.clock.now() + kBeforeFirstWord;
     while (!giving_up_.is_raised()) {
         co_await ask_others();
+        if (mesh_.known_incarnation() > incarnation_)
+            co_return std::unexpected(
+                std::string("The other nodes know a later epoch of this node."));
         Bootstrap formation = replicas::form(config_.self, own_, heard_);
         if (!formation.error.empty()) co_return std::unexpected(std::move(formation.error));
         is_joining_ = formation.membership.has_value();

@@ -198,6 +198,31 @@ replicas::Introduction introduction_of(const node::NodeConfig& config, const nod
     return own;
 }
 
+/// A new data directory takes its epoch from the clock. If that clock or its predecessor's was
+/// wrong, the cluster rejects the epoch as outdated. Stores one that follows `known`, and returns
+/// the message with which the node exits.
+port::Task<std::string> raise_epoch(node::Core* home, LeaderEpoch known) {
+    node::NodeMeta& meta = home->shared.dir.meta;
+    meta.epoch = known;
+    const auto written = co_await node::write_node_meta(home->ports, home->config.data_dir, meta);
+    if (!written) co_return written.error();
+    co_return "An earlier data directory of this node had a later epoch, so the clock was wrong "
+              "when one of them was created. The epoch has been corrected: start the node again.";
+}
+
+/// Returns this node's registered epoch once the local metadata log has a later one than its own.
+port::Task<std::optional<LeaderEpoch>> await_later_epoch(node::Core* home) {
+    const Instant deadline = home->ports.clock.now() + seconds(10);
+    do {
+        const auto& nodes = home->shared.controller->state().nodes();
+        const auto own = nodes.find(home->config.node_id);
+        if (own != nodes.end() && own->second.epoch > home->shared.dir.meta.epoch)
+            co_return own->second.epoch;
+    } while (home->ports.clock.now() < deadline &&
+             co_await home->stopping.pause_for(home->ports.clock, milliseconds(100)));
+    co_return std::nullopt;
+}
+
 /// Returns true if the node has topics but no member list. A cluster node writes no log before it
 /// knows the members, so such topics were written in standalone mode.
 port::Task<std::expected<bool, std::string>> has_run_standalone(node::Core& home) {
@@ -235,7 +260,12 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
     self.shared.cluster = self.cluster.get();
     // cancel_start() may have been called before the cluster object existed.
     if (self.controller_core().stopping.is_raised()) self.cluster->give_up();
-    DLOG_CO_TRY_ASSIGN(replicas::Membership membership, co_await self.cluster->start());
+    auto started = co_await self.cluster->start();
+    const LeaderEpoch known(static_cast<std::int32_t>(
+        std::min<std::uint64_t>(self.cluster->mesh().known_incarnation(), INT32_MAX - 1)));
+    if (!started && meta.members.empty() && known > meta.epoch)
+        co_return std::unexpected(co_await raise_epoch(&self.controller_core(), known));
+    DLOG_CO_TRY_ASSIGN(replicas::Membership membership, std::move(started));
     if (meta.members.empty()) {
         meta.members = membership.members;
         const auto name = node::ClusterName::parse(membership.cluster_id);
@@ -314,6 +344,11 @@ port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
     }
     const control::ControllerReply reply =
         co_await control::register_with_controller(self.controller_core(), std::move(registration));
+    if (!reply && reply.error().code == protocol::ErrorCode::kStaleBrokerEpoch &&
+        self.shared.dir.meta.is_refilling) {
+        if (const auto known = co_await await_later_epoch(&self.controller_core()))
+            co_return std::unexpected(co_await raise_epoch(&self.controller_core(), *known));
+    }
     if (!reply) co_return std::unexpected(reply.error().message);
     co_await self.controller->publish_from(*reply);
     co_return {};

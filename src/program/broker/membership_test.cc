@@ -177,6 +177,33 @@ TEST_CASE("a copy of a disk from before the last start is refused") {
     CHECK(!nodes.program(2).has_started);
 }
 
+TEST_CASE("a new disk joins at its second start if its predecessor was created in the future") {
+    for (const bool have_peers_forgotten : {false, true}) {
+        Nodes nodes(3);
+        nodes.wait_for_all();
+        const auto replace_disk = [&](Duration skew) {
+            nodes.world.crash(nodes.host(2));
+            nodes.host(2).disk().replace();
+            nodes.host(2).set_wall_skew(skew);
+        };
+        replace_disk(seconds(365 * 86'400));
+        nodes.world.restart(nodes.host(2));
+        nodes.wait_for_all();
+        REQUIRE(await_refill(nodes, 2));
+        replace_disk({});
+        if (have_peers_forgotten) {
+            for (const std::int32_t node : {1, 3}) nodes.world.crash(nodes.host(node));
+            for (const std::int32_t node : {1, 3}) nodes.world.restart(nodes.host(node));
+        }
+        nodes.world.restart(nodes.host(2));
+        nodes.world.run_for(seconds(8));
+        REQUIRE(!nodes.program(2).has_started);
+        nodes.kill_and_restart(2);
+        nodes.wait_for_all();
+        CHECK(await_refill(nodes, 2));
+    }
+}
+
 TEST_CASE("what replicas get that catch up has a limit, and others are not slowed down by it") {
     Nodes nodes(3, 1, {{"leader.replication.throttled.rate", "20000"}});
     nodes.wait_for_all();
