@@ -79,7 +79,7 @@ port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* c
     const client::Result<void> result =
         created ? created->at(0).result : std::unexpected(created.error());
     if (result || result.error().code == protocol::ErrorCode::kTopicAlreadyExists) co_return {};
-    co_return std::unexpected(engine_error(result.error()));
+    co_return std::unexpected(client->error_of(result.error()));
 }
 
 Notifications::Notifications(node::Core& core, const InternalAccess& access,
