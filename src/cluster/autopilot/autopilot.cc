@@ -273,7 +273,7 @@ Task<bool> Autopilot::write_records() {
         const std::size_t count = std::min(unwritten_.size(), kRecordsPerBatchMax);
         record::BatchBuilder batch(record::BatchSpec{});
         for (std::size_t i = 0; i < count; ++i)
-            batch.append(clock.wall_now(), std::nullopt, as_bytes(unwritten_[i]));
+            batch.append(core_.shard.wall_now(), std::nullopt, as_bytes(unwritten_[i]));
         const auto written = co_await control::append_internal_topic(
             &core_, topic, std::move(batch), clock.now() + kAutopilotCallTimeout);
         if (!written) {

@@ -424,6 +424,8 @@ Task<confluent::Result<void>> SchemaLog::create_topic() {
     topic.configs = {{"cleanup.policy", "compact"},
                      {"compaction.strategy", "offset"},
                      {"max.message.bytes", "8388608"},
+                     // The writer's clock may be ahead of the cluster's.
+                     {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
                      {"write.caching", "false"}};
     if (co_await control::ensure_topic(core_, std::move(topic))) co_return {};
     co_return fail(Code::kStoreError, "The topic _schemas cannot be created. See the node's log.");
