@@ -171,6 +171,7 @@ TieredPartition::Step TieredPartition::expire() {
         needs_page_ = true;
     }
     if (claim_) retention_at_ = context_.now() + context_.core.config.retention_interval;
+    if (!node::has_metadata_lease(context_.core)) co_return Result<void>();
     co_return co_await move_start(std::min(scan.finish(log), expirable_end(*log_)));
 }
 

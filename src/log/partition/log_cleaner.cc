@@ -106,7 +106,8 @@ Task<double> LogCleaner::urgency() {
     const bool is_wanted = !is_suspended_ && services_.ports.clock.now() >= wanted_from_;
     if (state_.is_closed || !is_wanted) co_return 0;
     if (log_.swapping()) co_return kSwapping;
-    if (!state_.config().compacts) co_return 0;
+    // Stale settings may lack a legal hold.
+    if (!state_.config().compacts || !services_.has_current_settings()) co_return 0;
     const PartitionState::Work work = state_.begin_work();
     const Timestamp now = times_.clock().expiry_now();
     if (auto rolled = log_.roll_for_compaction(now)) {
@@ -170,7 +171,7 @@ void LogCleaner::put_off() {
 Task<bool> LogCleaner::clean_once() {
     if (log_.swapping() && !co_await finish_swap()) co_return false;
     if (log_.is_swap_noted() && !co_await writer_.write_checkpoint(false)) co_return false;
-    if (!state_.config().compacts) co_return false;
+    if (!state_.config().compacts || !services_.has_current_settings()) co_return false;
 
     const Offset end = co_await history_start();
     const Timestamp now = times_.clock().expiry_now();
