@@ -40,7 +40,9 @@ void CoordinatorShard<Machine>::stop() {
 template <class Machine>
 port::Task<void> CoordinatorShard<Machine>::load(Self self) {
     const port::Gate::Hold hold = self->work_.enter();
-    while (true) {
+    // Corruption is usually repaired within a second.
+    for (Duration pause = milliseconds(500);;
+         pause = std::min(pause * 2, detail::kReloadInterval)) {
         const auto folded = co_await self->replay_partition();
         if (self->phase_ == Phase::kStopped) co_return;
         if (folded) break;
@@ -52,7 +54,7 @@ port::Task<void> CoordinatorShard<Machine>::load(Self self) {
         self->phase_ = Phase::kUnavailable;
         self->machine_.reset();
         co_await self->stopped_.wait_until(self->core_.ports.clock,
-                                           self->core_.ports.clock.now() + detail::kReloadInterval);
+                                           self->core_.ports.clock.now() + pause);
         if (self->phase_ == Phase::kStopped) co_return;
         self->phase_ = Phase::kLoading;
     }
