@@ -25,6 +25,8 @@ constexpr Duration kPause = milliseconds(100);
 /// long, because clients cannot write to a partition during a transfer.
 constexpr Duration kLeaderReturnPauseMin = seconds(2);
 constexpr Duration kLeaderReturnPauseMax = seconds(30);
+/// A damaged replica gives the leadership back within this time. The backoff then continues.
+constexpr Duration kBounceWindow = seconds(3);
 
 }  // namespace
 
@@ -47,7 +49,7 @@ std::optional<NodeId> PreferredLeaders::other_preferred(const GroupId& group) co
 
 void PreferredLeaders::consider(const GroupId& group) {
     if (!core_.config.rebalances_leaders || is_stopping_ || !other_preferred(group)) return;
-    if (!displaced_.try_emplace(group).second) return;
+    displaced_.try_emplace(group);
     woken_.notify_all();
     if (std::exchange(is_running_, true)) return;
     core_.ports.spawn.spawn(run(this));
@@ -73,11 +75,14 @@ Instant PreferredLeaders::hand_over_some() {
     for (auto at = displaced_.begin(); at != displaced_.end() && left > 0;) {
         const auto replica = find(at->first);
         const std::optional<NodeId> preferred = other_preferred(at->first);
+        Retry& retry = at->second;
         if (replica == nullptr || !preferred) {
-            at = displaced_.erase(at);
+            const Instant forget_at = retry.at - retry.pause + kBounceWindow;
+            const bool may_bounce = preferred && retry.pause > Duration{} && now < forget_at;
+            if (may_bounce) next = std::min(next, forget_at);
+            at = may_bounce ? std::next(at) : displaced_.erase(at);
             continue;
         }
-        Retry& retry = at->second;
         const Instant due = std::max(retry.at, returns_.due(*preferred));
         next = std::min(next, std::max(due, now + kPause));
         const partition::Partition& partition = *replica->partition();
