@@ -40,6 +40,7 @@ void InternalClient::end() {
 
 contract::Error InternalClient::error_of(const client::Error& error) const {
     if (!is_ended_) return engine_error(error);
+    if (error.kind == client::ErrorKind::kClosed) return statement_cancelled();
     return {.sqlstate = sqlstate::kQueryCanceled,
             .message = "canceling statement due to user request",
             .detail = "It was waiting to retry after: " + error.text()};
