@@ -161,6 +161,15 @@ Offset claimed_end(ByteView bytes, Offset first) {
     return header ? first + header->last_offset_delta + 1 : kNoOffset;
 }
 
+std::optional<std::size_t> confirmed_size(ByteView bytes, Offset first) {
+    const auto header = record::read_batch_header(bytes);
+    const bool has_successor =
+        header && header->size_bytes() < bytes.size() &&
+        BatchWalker(bytes.subspan(header->size_bytes()), claimed_end(bytes, first), CrcCheck::kYes)
+            .next();
+    return has_successor ? header->size_bytes() : size_unless_torn(bytes, first);
+}
+
 Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
     constexpr std::uint64_t kDebtMax = 4 << 20;
     constexpr std::uint64_t kCreditPerByte = 64;

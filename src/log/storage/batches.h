@@ -134,6 +134,10 @@ struct Resync {
     Offset offset;
     std::uint64_t debt = 0;  ///< The size of the false candidates, less what the distance has paid.
 };
+/// Returns the size of the corrupt batch at the start of `bytes`, which begins at `first`, if its
+/// CRC or an intact successor confirms it. A record's value can look like a batch, so a search must
+/// skip these bytes.
+[[nodiscard]] std::optional<std::size_t> confirmed_size(ByteView bytes, Offset first);
 /// Returns where the corrupt batch at the start of `bytes` ends according to its header, or
 /// kNoOffset. The batch begins at `first`.
 [[nodiscard]] Offset claimed_end(ByteView bytes, Offset first);

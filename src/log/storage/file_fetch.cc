@@ -74,9 +74,8 @@ IndexEntry FileFetch::resync() const {
     const IndexEntry next = next_entry(corruption_.position);
     const ByteView bytes = chunk_.view();
     if (bytes.size() < 2) return next;
-    // A record's value can look like a batch, so do not search a batch whose size is known.
     const Offset first = corruption_.first_offset;
-    const std::size_t skip = size_unless_torn(bytes, first).value_or(1);
+    const std::size_t skip = confirmed_size(bytes, first).value_or(1);
     const Resync found =
         find_intact_batch(bytes.subspan(skip), {.low = first,
                                                 .high = next.offset,

@@ -106,10 +106,8 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
     corruption_position_ = position_;
     corruption_reason_ = reason;
     claimed_end_ = claimed_end(bytes, expected_);
-    const std::optional<std::size_t> size = size_unless_torn(bytes, expected_);
-    looks_torn_ = !size;
-    // A record's value can look like a batch, so do not search a batch whose size is known.
-    position_ += size.value_or(0);
+    looks_torn_ = !size_unless_torn(bytes, expected_);
+    position_ += confirmed_size(bytes, expected_).value_or(0);
     return std::nullopt;
 }
 
