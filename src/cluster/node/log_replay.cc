@@ -105,7 +105,7 @@ Offset end_of_corruption(const partition::Partition& log, Offset from) {
 bool has_other_replicas(const Core& core, const partition::Partition& log) {
     const TopicView* const topic =
         core.view == nullptr ? nullptr : core.view->find(log.key().topic_id);
-    return topic != nullptr && topic->partition(log.key().partition.value).full_replicas.size() > 1;
+    return topic != nullptr && topic->partition(log.key().partition.value).replicas.size() > 1;
 }
 
 }  // namespace

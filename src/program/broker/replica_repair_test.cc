@@ -4,6 +4,7 @@
 #include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
 #include "node/core.h"
+#include "node/log_replay.h"
 #include "sim/run_task.h"
 #include "storage/checkpoint.h"
 
@@ -62,6 +63,32 @@ TEST_CASE("damage that nobody reads is found and mended within log.scrub.interva
     });
     CHECK(answer.error == ErrorCode::kNone);
     CHECK(!answer.values.empty());
+}
+
+TEST_CASE("a replay skips no corrupt records while the partition has other replicas") {
+    Nodes nodes(3, 1, {{"log.segment.bytes", "1048576"}});
+    const std::int32_t follower = corrupt_follower(nodes, flip_bit);
+    nodes.world.run_for(seconds(2));
+    for (const std::int32_t node : {1, 2, 3}) {
+        if (node != follower) nodes.world.crash(nodes.host(node));
+    }
+    node::Core& home = *nodes.program(follower).node->cores().front();
+    const auto replay = [](node::Core* core) -> Task<void> {
+        const auto log = core->shard.find(core->view->find("t")->topic->id, PartitionId(0));
+        Offset next;
+        node::SkippedRecords skipped;
+        const auto fold = [](const auto&, const auto&) {
+            return std::expected<void, std::string>();
+        };
+        CHECK_FALSE(co_await node::replay_log(*core, log, &next, fold, &skipped));
+        CHECK(skipped.count == 0);
+    };
+    node::Core& owner = home.other(home.view->find("t")->owner(0));
+    // The first reads get a retriable error.
+    for (int i = 0; i < 2; ++i) {
+        REQUIRE(sim::run_task(nodes.world, owner.ports, replay(&owner)));
+        nodes.world.run_for(seconds(11));
+    }
 }
 
 void check_repaired_when_read(bool (*corruption)(sim::HostDisk&, const std::string&)) {
