@@ -65,6 +65,7 @@ struct Broker::Impl {
     std::unique_ptr<replicas::Cluster> cluster;
     std::atomic<bool> is_ready{false};
     bool is_started = false;
+    bool has_new_directory = false;  ///< It has joined a cluster at this start.
 
     [[nodiscard]] node::Core& controller_core() { return *cores[node::kControllerCore.value]; }
 };
@@ -199,8 +200,8 @@ replicas::Introduction introduction_of(const node::NodeConfig& config, const nod
 }
 
 /// A new data directory takes its epoch from the clock. If that clock or its predecessor's was
-/// wrong, the cluster rejects the epoch as outdated. Stores one that follows `known`, and returns
-/// the message with which the node exits.
+/// wrong, the cluster rejects the epoch as outdated. Stores `known`, which the next start
+/// increments. Returns the message with which the node exits.
 port::Task<std::string> raise_epoch(node::Core* home, LeaderEpoch known) {
     node::NodeMeta& meta = home->shared.dir.meta;
     meta.epoch = known;
@@ -266,6 +267,7 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
     if (!started && meta.members.empty() && known > meta.epoch)
         co_return std::unexpected(co_await raise_epoch(&self.controller_core(), known));
     DLOG_CO_TRY_ASSIGN(replicas::Membership membership, std::move(started));
+    self.has_new_directory = meta.members.empty() && !was_standalone;
     if (meta.members.empty()) {
         meta.members = membership.members;
         const auto name = node::ClusterName::parse(membership.cluster_id);
@@ -345,7 +347,7 @@ port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
     const control::ControllerReply reply =
         co_await control::register_with_controller(self.controller_core(), std::move(registration));
     if (!reply && reply.error().code == protocol::ErrorCode::kStaleBrokerEpoch &&
-        self.shared.dir.meta.is_refilling) {
+        self.has_new_directory) {
         if (const auto known = co_await await_later_epoch(&self.controller_core()))
             co_return std::unexpected(co_await raise_epoch(&self.controller_core(), *known));
     }
