@@ -212,8 +212,11 @@ port::Task<void> remove_files(node::Core* home, std::shared_ptr<Installation> in
         tasks.push_back(clear_away_on(home, core, &changes));
     }
     co_await port::run_all(&home->ports.spawn, std::move(tasks));
-    for (const std::string& name : difference.deleted_directories)
+    for (const std::string& name : difference.deleted_directories) {
+        // A new topic of that name may be about to create a partition's directory in it.
+        if (home->view != nullptr && home->view->find(name) != nullptr) continue;
         co_await remove_topic_dir(home->ports, home->config.data_dir, name);
+    }
 }
 
 }  // namespace
