@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "base/assert.h"
@@ -52,13 +53,15 @@ bool may_protect_records(std::string_view setting) {
 
 template <class Message>
 bool alters_protection(const Request& request) {
+    constexpr bool kResetsOthers = std::is_same_v<Message, protocol::AlterConfigsRequest>;
     const auto body = decode_request<Message>(request);
     return body && std::ranges::any_of(body->resources, [](const auto& resource) {
                using enum metadata::ConfigResource;
                const auto type = static_cast<metadata::ConfigResource>(resource.resource_type);
                const auto protects = [](const auto& one) { return may_protect_records(one.name); };
                return type == kRole || type == kTenant || type == kCaller ||
-                      (type == kTopic && std::ranges::any_of(resource.configs, protects));
+                      (type == kTopic &&
+                       (kResetsOthers || std::ranges::any_of(resource.configs, protects)));
            });
 }
 
