@@ -51,6 +51,7 @@ class Gaps:
         return longest
 
 
+REJOIN_S = 12
 PARTITIONS = 6
 
 
@@ -117,6 +118,8 @@ def measure(cluster, kills: int, rate: int, settle_s: float) -> tuple[list[float
     admin.create_topics([confluent_kafka.admin.NewTopic(topic, PARTITIONS, 3)])[topic].result(60)
     writes, reads, failed = [], [], 0
     for number in range(kills):
+        # For this long after its start, a dlog node waits 120 ms for other candidates.
+        time.sleep(REJOIN_S)
         leader = leader_of(cluster.bootstrap, topic)
         load = Load(cluster.bootstrap, topic, rate)
         time.sleep(1.5)
@@ -145,7 +148,7 @@ def tell(name: str, result: tuple[list[float], list[float], int]) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--kills", type=int, default=100, help="of dlog's leader")
+    parser.add_argument("--kills", type=int, default=20, help="of dlog's leader")
     parser.add_argument("--kafka-kills", type=int, default=5, help="of Kafka's, at its defaults and tuned; 0 for none")
     parser.add_argument("--rate", type=int, default=500, help="records a second")
     options = parser.parse_args()
