@@ -42,8 +42,8 @@ struct SkippedRecords {
 /// Calls `fold` for every committed record of `log` in order, from `next` (or the log start) to the
 /// high watermark, and advances `next`. Yields to other tasks in between, even within a batch.
 ///
-/// Unreadable records are skipped and noted in `passed_over`; if that is null, the replay stops
-/// there with an error message. Consumer groups skip, so that one bad record does not take down
+/// Unreadable records that no other replica may have are skipped and noted in `passed_over`. If it
+/// is null, the replay fails there. Consumer groups skip, so that one bad record does not take down
 /// state that many groups share. The metadata log stops: all nodes must replay it identically, only
 /// controllers write it, and other nodes have already acted on a record that this version does not
 /// know.

@@ -88,7 +88,7 @@ class Shard {
 
     /// Called on a node in a cluster before it opens a partition. `source` outlives the shard.
     void set_other_replicas(RecordSource& source);
-    /// Leaders apply retention only while `is_current` says that their settings are not stale.
+    /// Retention and compaction run only while `is_current` says that the settings are not stale.
     void set_settings_check(std::function<bool()> is_current);
     /// `remote` must stay valid until `stop` has returned, which waits for the calls in flight.
     void set_remote_log(RemoteLog& remote);
