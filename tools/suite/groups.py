@@ -54,6 +54,7 @@ SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "clus
 # Seeds that have found a bug which the fixed ones miss.
 FOUND_SEEDS = (
     ("cluster", 53668633113000),  # A rollback on a full disk drops an abort marker during a read.
+    ("sql", 54865663792006),  # A node asks for a lease between the new start of its metadata log and the snapshot.
     ("sql", 25),  # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
     ("brokers", 13724107420038),  # A verified partition's leader has a clock that is days ahead.
     ("brokers", 6000206),  # A damaged compacted replica is its partition's preferred leader.

@@ -290,6 +290,8 @@ port::Task<std::expected<void, std::string>> Controller::catch_up() {
     before_fold_.reset();
     // Publish the replayed records even if the rest of the log could not be read.
     if (may_publish(next) && (view_ == nullptr || unpublished_records_ > 0)) co_await publish(next);
+    // After a jump to a new log start, the cores are stale until the whole snapshot has arrived.
+    if (may_publish(next)) installed_ = next;
     folded_ = next;
     has_folded_.notify_all();
     // Records deleted during the read are not an error: a later snapshot contains their changes.

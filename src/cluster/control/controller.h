@@ -67,7 +67,7 @@ class Controller {
     [[nodiscard]] Offset folded() const { return folded_; }
     /// The offset up to which all cores use the metadata. It precedes the removal of files, for
     /// which `folded` waits up to a second.
-    [[nodiscard]] Offset installed() const { return std::max(folded_, installed_); }
+    [[nodiscard]] Offset installed() const { return installed_; }
     /// Waits until the log has been replayed up to `end`, or until the deadline.
     [[nodiscard]] port::Task<void> await_replay(Offset end, Instant deadline);
 
