@@ -245,6 +245,39 @@ TEST_CASE("every node of a cluster forgets, one that was away before it serves")
     }
 }
 
+TEST_CASE("a node with a lost or corrupt keyring forms no majority with one that missed a forget") {
+    for (const bool is_lost : {true, false}) {
+        CAPTURE(is_lost);
+        Nodes nodes(3);
+        nodes.wait_for_all();
+        nodes.run(1, create_encrypted);
+        put_at_leader(nodes, 1, {{"ann", std::string(kSecret)}, {"bob", "1"}});
+        const std::string secret = root_secret(nodes.host(1));
+        nodes.world.crash(nodes.host(3));
+        CHECK(next_leader_of(nodes, 1, "t", 3) > 0);
+        nodes.run(1, [](Wire& wire) -> Task<void> { co_await forget(wire, "ann"); });
+
+        for (const std::int32_t node : {1, 2}) nodes.world.crash(nodes.host(node));
+        sim::HostDisk& disk = nodes.host(1).disk();
+        const std::string path = disk.image.files_under("data/keyrings").at(0);
+        REQUIRE((is_lost ? disk.image.remove(path).has_value() : disk.flip_bit(path, 40, 0)));
+        for (const std::int32_t node : {1, 3}) nodes.world.restart(nodes.host(node));
+        nodes.world.run_for(seconds(20));
+        for (const std::int32_t node : {1, 3}) {
+            nodes.run(node, [](Wire& wire) -> Task<void> { CHECK(co_await read_all(wire) == ""); });
+        }
+
+        nodes.world.restart(nodes.host(2));
+        nodes.wait_for_all();
+        CHECK(values_at_leader(nodes, 1) == "ann=null bob=1 ");
+        nodes.world.run_for(seconds(3));
+        for (std::int32_t node = 1; node <= 3; ++node) {
+            CHECK(nodes.host(node).disk().image.files_under("data/keyrings").size() == 1);
+            CHECK_FALSE(has_anywhere(nodes.host(node), secret));
+        }
+    }
+}
+
 TEST_CASE("nodes tell each other which keys are gone, and not their whole keyrings") {
     Nodes nodes(3);
     nodes.wait_for_all();

@@ -23,9 +23,9 @@ class KeyringFiles {
   public:
     KeyringFiles(port::Disk& disk, std::string dir) : disk_(disk), dir_(std::move(dir)) {}
 
-    using Saved = std::map<TopicId, sealing::Keyring>;
-    /// Reads all keyrings, and wipes older versions left behind by a crash. The error names the
-    /// unreadable file.
+    /// An error names the file that is corrupt or unreadable. It stays until it is replaced.
+    using Saved = std::map<TopicId, std::expected<sealing::Keyring, std::string>>;
+    /// Reads all keyrings, and wipes older versions left behind by a crash.
     [[nodiscard]] port::Task<std::expected<Saved, std::string>> open();
 
     /// On success, the new keyring is on stable storage and the old file has been overwritten.

@@ -57,7 +57,7 @@ Task<void> live(sim::Host* host, Notes* notes) {
     auto opened = co_await files.open();
     if (!opened) notes->failure = opened.error();
     if (!opened) co_return;
-    Keyring keyring = opened->empty() ? new_keyring() : opened->at(kTopic);
+    Keyring keyring = opened->empty() ? new_keyring() : opened->at(kTopic).value();
     notes->found = forgotten_by(keyring);
     for (int next = notes->found;; ++next) {
         const auto replaced = co_await files.replace(kTopic, Buffer::copy_of(keyring.encode()));
@@ -80,6 +80,7 @@ Task<void> come_and_go(sim::Host* host, Notes* notes) {
     const auto opened = co_await files.open();
     if (!opened) notes->failure = opened.error();
     if (!opened) co_return;
+    for (const auto& [topic, keyring] : *opened) CHECK(keyring.has_value());
     notes->found = static_cast<int>(opened->size());
     while (true) {
         const std::vector<std::uint8_t> keyring = new_keyring().encode();

@@ -161,6 +161,11 @@ struct KeyringStore::Entry {
     std::uint64_t rounds_agreed = 0;
     bool is_agreeing = false;
     bool is_gone = false;
+    /// The node started without an intact file, so it may have lost an erasure that it had
+    /// acknowledged. The keyring is neither saved nor used, and counts towards no majority.
+    bool is_suspect = false;
+    /// The file is corrupt, so the topic must not begin with new keys.
+    bool is_corrupt = false;
     port::Notifier progress;
 };
 
@@ -172,11 +177,7 @@ KeyringStore::~KeyringStore() = default;
 Task<std::expected<void, std::string>> KeyringStore::open() {
     DLOG_ASSERT(core_.id() == node::kControllerCore, core_.id());
     auto saved = co_await files_.open();
-    if (!saved) {
-        co_return std::unexpected(saved.error() +
-                                  "\n  restore the file from a copy; in a cluster, remove it, "
-                                  "since the other nodes have it too");
-    }
+    if (!saved) co_return std::unexpected(std::move(saved).error());
     for (auto& [topic, keyring] : *saved) {
         if (core_.view->find(topic) == nullptr) {
             // The topic was deleted while this node was down. If the removal fails, the next
@@ -184,7 +185,14 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
             (void)co_await files_.remove(topic);
             continue;
         }
-        const auto entry = std::make_shared<Entry>(topic, std::move(keyring));
+        if (!keyring && other_nodes().empty())
+            co_return std::unexpected(keyring.error() + "\n  restore the file from a copy");
+        if (!keyring) {
+            core_.ports.log.error("a keyring is damaged, and will be copied from the other nodes",
+                                  {{"reason", keyring.error()}});
+        }
+        const auto entry = std::make_shared<Entry>(topic, keyring.value_or(Keyring()));
+        entry->is_corrupt = !keyring;
         entries_.emplace(topic, entry);
         co_await install(entry);
     }
@@ -197,13 +205,47 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
 Task<void> KeyringStore::fetch_missing() {
     const node::MetadataPtr view = core_.view;
     const Instant deadline = core_.ports.clock.now() + kPatience;
-    for (const NodeId node : other_nodes()) {
-        for (const auto& [id, topic] : view->topics()) {
-            const EntryPtr entry = entry_of(id);
-            if (entry == nullptr || !entry->keyring.is_empty()) continue;
-            (void)co_await compare(entry, node, {}, deadline);
+    std::vector<EntryPtr> missing;
+    for (const auto& [id, topic] : view->topics()) {
+        const EntryPtr entry = entry_of(id);
+        if (entry == nullptr || !entry->keyring.is_empty()) continue;
+        entry->is_suspect = true;
+        missing.push_back(entry);
+    }
+    for (const EntryPtr& entry : missing) {
+        if (co_await recover(entry, deadline)) (void)co_await save(entry);
+    }
+}
+
+Task<bool> KeyringStore::recover(EntryPtr entry, Instant deadline) {
+    KeyringCall call;
+    call.topic_id = entry->topic;
+    call.is_recovery = true;
+    const Buffer request = replicas::encode_body(std::move(call));
+    const std::vector<NodeId> others = other_nodes();
+    PeerResponses responses{.asked = others.size(), .silent = {}};
+    std::size_t trusted = 0;
+    for (const NodeId node : others) {
+        const auto body = co_await call_peer(node, request, deadline);
+        const auto reply = body ? replicas::decode_body<KeyringReply>(body->view()) : std::nullopt;
+        if (!reply || !co_await take_over(entry, reply->keyring, reply->changes)) {
+            responses.silent.push_back(node);
+        } else if (!reply->is_suspect) {
+            ++trusted;
         }
     }
+    // Half of all nodes, without this one, intersect every majority that this one was part of. If
+    // all nodes have responded, nothing more can be learned.
+    const bool is_complete = 2 * trusted >= others.size() + 1 || responses.silent.empty();
+    // A topic has no keyring before its first use.
+    const bool is_unused = !entry->is_corrupt && responses.is_majority();
+    if (entry->keyring.is_empty() ? is_unused : is_complete) entry->is_suspect = false;
+    co_return !entry->is_suspect;
+}
+
+Task<std::optional<Buffer>> KeyringStore::call_peer(NodeId node, Buffer call, Instant deadline) {
+    return core_.cluster_side->ask(node, replicas::kKeyringCall, std::move(call),
+                                   std::min(deadline, core_.ports.clock.now() + kPatience));
 }
 
 void KeyringStore::start_following() {
@@ -350,10 +392,8 @@ Task<bool> KeyringStore::compare(EntryPtr entry, NodeId node, CompareOptions opt
         call.is_last = options.is_last;
         call.trees = told_trees(entry->keyring);
         if (their_trees) call.changes = changes.view();
-        const Instant patience = core_.ports.clock.now() + kPatience;
-        const auto answer = co_await core_.cluster_side->ask(node, replicas::kKeyringCall,
-                                                             replicas::encode_body(std::move(call)),
-                                                             std::min(deadline, patience));
+        const auto answer =
+            co_await call_peer(node, replicas::encode_body(std::move(call)), deadline);
         if (!answer) co_return false;
         const auto told = replicas::decode_body<KeyringReply>(answer->view());
         if (!told || !co_await take_over(entry, told->keyring, told->changes)) co_return false;
@@ -370,6 +410,10 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
     if (entry == nullptr || !co_await take_over(entry, call->keyring, call->changes)) {
         co_return std::nullopt;
     }
+    KeyringReply answer;
+    answer.is_suspect = entry->is_suspect;
+    if (call->is_recovery && entry->is_suspect) co_return replicas::encode_body(std::move(answer));
+    if (!co_await save(entry)) co_return std::nullopt;
     if (call->wants_tree && entry->keyring.is_empty()) add_tree(*entry);
     if (!co_await save(entry)) co_return std::nullopt;
     const proof::Hash digest = entry->on_disk.digest;
@@ -383,7 +427,6 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
         co_await install_again(entry);
     }
     std::vector<std::uint8_t> trees;
-    KeyringReply answer;
     answer.digest = ByteView(digest);
     answer.trees = told_trees(entry->keyring);
     if (!is_same) {
@@ -602,6 +645,8 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
 // The functions below save keyrings to disk and publish them to the cores.
 
 Task<bool> KeyringStore::save(EntryPtr entry) {
+    if (entry->is_suspect && !co_await recover(entry, core_.ports.clock.now() + kPatience))
+        co_return false;
     while (entry->saved < entry->changes) {
         if (entry->is_saving) {
             co_await entry->progress.wait();

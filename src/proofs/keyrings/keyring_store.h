@@ -155,10 +155,13 @@ class KeyringStore {
     /// false if no majority responded.
     [[nodiscard]] port::Task<bool> inherit_erasures(sealing::Keyring* keyring, TopicId topic,
                                                     Instant deadline);
-    /// Fetches missing keyrings before the node starts serving. Otherwise two new nodes out of
-    /// three would form a majority, and could agree on a keyring that lacks the third node's keys.
-    /// `follow` retries failures.
+    /// Marks the missing keyrings as suspect, and tries to recover them. `follow` retries failures.
     [[nodiscard]] port::Task<void> fetch_missing();
+    /// Merges the other nodes' keyrings into a suspect one. Returns true, and ends the suspicion,
+    /// once it must have every erasure that a majority has acknowledged.
+    [[nodiscard]] port::Task<bool> recover(EntryPtr entry, Instant deadline);
+    [[nodiscard]] port::Task<std::optional<Buffer>> call_peer(NodeId node, Buffer call,
+                                                              Instant deadline);
     void start_following();
     /// Synchronizes keyrings with every node that joins or reconnects.
     static port::Task<void> follow(KeyringStore* self);
