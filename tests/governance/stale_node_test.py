@@ -75,6 +75,16 @@ def test_a_node_without_a_lease_serves_no_open_transaction_and_no_other_session(
                 session.execute(statement)
 
 
+def test_drop_if_exists_succeeds_only_once_no_node_can_serve_the_table(nodes):
+    """It may repeat a DROP whose outcome was unknown."""
+    first, *others = nodes
+    with login(first, "admin") as admin:
+        admin.execute("DROP TABLE t; DROP TABLE IF EXISTS t")
+        with paused(*others), pytest.raises(psycopg.errors.CannotConnectNow, match="dropped on all nodes"):
+            eventually(lambda: first.log.count("considered down") >= 2, "the failures are detected")
+            admin.execute("DROP TABLE IF EXISTS t")
+
+
 def test_a_session_with_an_old_password_ends_when_its_node_learns_of_the_change(nodes):
     stale, *others = nodes
     with paused(stale):

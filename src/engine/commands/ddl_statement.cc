@@ -206,6 +206,10 @@ class SessionDatabase : public ddl::Database {
             client->notice(
                 {.sqlstate = sqlstate::kSuccessfulCompletion, .message = std::move(message)});
     }
+    Done skip_drop(const std::string& object) override {
+        notice(object + " does not exist, skipping");
+        return session_.state().log->await_drops();
+    }
 
     Done set_value(const TopicPtr& sequence, ddl::SequenceValue value) override {
         return in_transaction([&] { set_sequence_value(context_, sequence, value); });

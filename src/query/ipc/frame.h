@@ -28,15 +28,17 @@ using ToEngine =
                  ActivityRequest, OpenRequest, LockGrants, WatchedList, RefreshedViews, SchemaList,
                  CommitTimeList, ObjectList, ObjectBytes, Number, NotificationsTopic>;
 /// The messages from the engine to the node.
-using ToNode = std::variant<
-    Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow, FindRanges,
-    FindOffsets, CheckMark, ReadNext, EndRead, CheckWrite, WriteRecords, EndWrite, CreateTopic,
-    DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy, EndCopy, FreeSlot, Returned,
-    TableUsage, ColumnUsage, Charge, TakeLock, ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks,
-    ListLocks, ListSessions, SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
-    ListPrivileges, StageAccess, ActivityList, CheckPrivilege, FindWatched, RefreshViews,
-    FindSchemas, FindCommitTimes, CheckModule, ListObjects, ReadObject, CheckTarget, CreateObject,
-    WriteObject, EndObject, GenerateValues, ChangeLease, Denied, ConfirmLocks, CheckCurrent>;
+using ToNode =
+    std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
+                 FindRanges, FindOffsets, CheckMark, ReadNext, EndRead, CheckWrite, WriteRecords,
+                 EndWrite, CreateTopic, DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy,
+                 EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge, TakeLock,
+                 ReleaseLock, ReleaseLocks, AcquireLocks, UndoLocks, ListLocks, ListSessions,
+                 SignalSession, PrepareToNotify, SetListening, ListRoles, ListGrants,
+                 ListPrivileges, StageAccess, ActivityList, CheckPrivilege, FindWatched,
+                 RefreshViews, FindSchemas, FindCommitTimes, CheckModule, ListObjects, ReadObject,
+                 CheckTarget, CreateObject, WriteObject, EndObject, GenerateValues, ChangeLease,
+                 Denied, ConfirmLocks, CheckCurrent, AwaitDrops>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.

@@ -276,6 +276,11 @@ contract::Result<void> RemoteLog::check_current(const contract::Topic& topic) {
     return {};
 }
 
+contract::Result<void> RemoteLog::await_drops() {
+    DLOG_TRY(ask<ipc::Done>(link_, session_, ipc::AwaitDrops()));
+    return {};
+}
+
 bool RemoteLog::has_read(std::span<const contract::TopicPtr> topics) {
     const std::int64_t version = trusted_version_;
     if (version < 0 || pages_.latest_topics_version() > version) return false;

@@ -89,6 +89,7 @@ class RemoteLog final : public contract::Log,
                                        contract::TopicChange change) override;
     contract::Result<void> check_change(const contract::CatalogChange& change) override;
     contract::Result<void> check_current(const contract::Topic& topic) override;
+    contract::Result<void> await_drops() override;
     void forget_topics() override { trust_topics(-1); }
     contract::Node* node() override { return node_.get(); }
     contract::Objects* objects() override { return &objects_; }

@@ -192,6 +192,8 @@ class Log {
     /// Call it before a statement reads a cut that an earlier one took. Fails with 57P03 if the
     /// node may have missed a revocation.
     [[nodiscard]] virtual Result<void> check_current(const Topic& /*topic*/) { return {}; }
+    /// Waits until no node serves a topic whose DROP has committed.
+    [[nodiscard]] virtual Result<void> await_drops() { return {}; }
     /// Checks the privileges for a new name or owner, but not whether the name is free.
     [[nodiscard]] virtual Result<void> check_change(const CatalogChange& /*change*/) { return {}; }
     /// Invalidates cached topic metadata, so that `find` returns fresh results.

@@ -87,6 +87,10 @@ class Database {
     /// Fails unless the engine supports the index. Normalizes column names to the topic's spelling.
     [[nodiscard]] virtual Done check_index(const contract::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;
+    /// Completes DROP IF EXISTS of an object that does not exist, such as `table "t"`. The
+    /// statement may repeat one whose outcome was unknown, so it waits for stale nodes like any
+    /// DROP.
+    [[nodiscard]] virtual Done skip_drop(const std::string& object) = 0;
 
     /// Unlike `setval`, it takes effect at COMMIT.
     [[nodiscard]] virtual Done set_value(const contract::TopicPtr& sequence,

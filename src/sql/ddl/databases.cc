@@ -152,10 +152,7 @@ Done drop_database(Database& database, SqlReader& reader) {
     DLOG_TRY(expect_end(reader));
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, lock_database(database, name));
     if (topic == nullptr && !is_optional) return no_such_database(name);
-    if (topic == nullptr) {
-        database.notice("database " + quoted(name) + " does not exist, skipping");
-        return {};
-    }
+    if (topic == nullptr) return database.skip_drop("database " + quoted(name));
     if (database.database_name() == name)
         return fail(sqlstate::kObjectInUse, "cannot drop the currently open database");
     DLOG_TRY(wait_until_unused(database, name, is_forced));

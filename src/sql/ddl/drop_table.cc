@@ -31,7 +31,7 @@ Result<std::vector<std::string>> find_topics(Database& database,
         DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
         if (topic == nullptr && !is_optional) return Failure(database.missing(name));
         if (topic == nullptr)
-            database.notice("table " + quoted(name) + " does not exist, skipping");
+            DLOG_TRY(database.skip_drop("table " + quoted(name)));
         else if (!topic->sequence.empty())
             return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table",
                         "It is a sequence.");

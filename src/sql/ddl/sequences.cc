@@ -41,9 +41,7 @@ Result<contract::TopicPtr> find_sequence(Database& database, const std::string& 
     DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.lock(name));
     if (topic != nullptr && topic->sequence.empty())
         return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a sequence");
-    if (topic != nullptr) return topic;
-    if (!is_optional) return Failure(database.missing(name));
-    database.notice("sequence " + quoted(name) + " does not exist, skipping");
+    if (topic == nullptr && !is_optional) return Failure(database.missing(name));
     return topic;
 }
 
@@ -148,7 +146,10 @@ Done alter_sequence(Database& database, SqlReader& reader) {
         return reject("a temporary sequence cannot be changed",
                       "Use setval, or recreate the sequence.");
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
-    if (topic == nullptr) return {};
+    if (topic == nullptr) {
+        database.notice("sequence " + quoted(name) + " does not exist, skipping");
+        return {};
+    }
     if (reader.take({"owner", "to"})) {
         DLOG_TRY(set_owner(database, topic, reader));
         return expect_end(reader);
@@ -191,7 +192,10 @@ Done drop_sequences(Database& database, SqlReader& reader) {
             continue;
         }
         DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
-        if (topic == nullptr) continue;
+        if (topic == nullptr) {
+            DLOG_TRY(database.skip_drop("sequence " + quoted(name)));
+            continue;
+        }
         DLOG_TRY(detach_sequence(database, topic, cascades));
         DLOG_TRY(database.drop(topic));
     }

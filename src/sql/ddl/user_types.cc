@@ -442,7 +442,7 @@ Done drop_types(Database& database, SqlReader& reader) {
             if (database.type_name(quoted(name)))
                 DLOG_TRY(database.ask("DROP TYPE " + quoted(name)));
             else if (is_optional)
-                database.notice("type " + quoted(name) + " does not exist, skipping");
+                DLOG_TRY(database.skip_drop("type " + quoted(name)));
             else
                 return missing_type(database, name);
             continue;

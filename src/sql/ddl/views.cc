@@ -230,7 +230,7 @@ Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
         DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
         if (topic == nullptr && !is_optional) return Failure(database.missing(name));
         if (topic == nullptr) {
-            database.notice(name_of(kind) + ' ' + quoted(name) + " does not exist, skipping");
+            DLOG_TRY(database.skip_drop(name_of(kind) + ' ' + quoted(name)));
             continue;
         }
         if (view_kind_of(*topic) != kind) return is_no(*topic, kind);

@@ -361,6 +361,10 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckCurrent question)
     tell(call, ipc::Number{.value = node::metadata_lease_end(core_).ns});
 }
 
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::AwaitDrops /*request*/) {
+    tell_done(call, co_await log_.await_drops());
+}
+
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckWrite question) {
     tell_done(call, log_.check_write(question.topic));
     co_return;

@@ -122,6 +122,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, ipc::EndCopy question);
     port::Task<void> answer(std::int64_t call, ipc::Charge question);
     port::Task<void> answer(std::int64_t call, ipc::CheckCurrent question);
+    port::Task<void> answer(std::int64_t call, ipc::AwaitDrops request);
     /// Serves the requests for object stores, and rejects all other message types.
     template <class Message>
     port::Task<void> answer(std::int64_t call, Message message);

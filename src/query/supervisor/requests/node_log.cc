@@ -23,6 +23,7 @@
 #include "contract/node.h"
 #include "contract/topic_name.h"
 #include "control/catalog_calls.h"
+#include "control/metadata_leases.h"
 #include "definitions/leader_checks.h"
 #include "grants/roles.h"
 #include "keyrings/keyrings.h"
@@ -400,6 +401,16 @@ port::Task<void> NodeLog::await_definitions(std::vector<std::string> names) {
     for (std::string& name : names) {
         if (!co_await await_settled(std::move(name))) break;
     }
+}
+
+port::Task<contract::Result<void>> NodeLog::await_drops() {
+    const std::optional<bool> is_enforced = co_await await_detached(
+        &core_, control::enforce_metadata(&core_), [this] { return is_interrupted(); });
+    if (!is_enforced) co_return std::unexpected(statement_cancelled());
+    if (*is_enforced) co_return {};
+    co_return contract::fail(sqlstate::kCannotConnectNow,
+                             "cannot confirm that the object is dropped on all nodes",
+                             "The controller is unavailable: see dlog cluster status.");
 }
 
 ipc::TopicList NodeLog::list_topics() const {

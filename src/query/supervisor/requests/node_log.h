@@ -60,6 +60,8 @@ class NodeLog {
     /// Call it before reporting `contract::outdated_definition`, so that the next lookups of these
     /// names are at least as recent as the leader's that has rejected them.
     [[nodiscard]] port::Task<void> await_definitions(std::vector<std::string> names);
+    /// See `contract::Log::await_drops`.
+    [[nodiscard]] port::Task<contract::Result<void>> await_drops();
     /// See `contract::Log::find`. The message has the same lifetime limit as in `list_topics`.
     [[nodiscard]] ipc::TopicList find_topic(std::string_view name) const;
     /// Returns whether the user may learn whether a topic with this name exists.
