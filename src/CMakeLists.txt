@@ -8,7 +8,8 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/metadata/catalog/changes.cc cluster/metadata/catalog/sweep.cc cluster/node/health.cc cluster/replicas/replica.cc
-        cluster/snapshots/push.cc query/lockmanager/transaction.cc log/storage/batches.cc
+        cluster/control/metadata_leases.cc cluster/snapshots/push.cc query/lockmanager/transaction.cc
+        cluster/replicas/replica_log.cc log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/storage/recovery.cc
         log/partition/hybrid_clock.cc log/partition/tiered_log.cc
         copies/tiermanager/store_job.cc federation/bft/machine.cc federation/bft/tally.cc
@@ -282,9 +283,12 @@ dlog_mutant(skipped partition/tiered_log.cc ": Error::kRemoteFailed" ": Error::k
 dlog_mutant(torn storage/recovery.cc "std::max(out_.integrity, integrity)"
     "integrity == LogIntegrity::kSuspect ? out_.integrity : integrity")
 dlog_mutant(guessed storage/recovery.cc "is_checkpoint_corrupt_ || !listed_.empty()" "false")
+dlog_mutant(epoch storage/recovery.cc "known_epochs_.epoch_of(header.last_offset())" "kNoEpoch")
+dlog_mutant(epoch_check replicas/replica_log.cc "if (has_records &&" "if (false && has_records &&")
 dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wall_now()")
 dlog_mutant(cached replicas/replica.cc "is_suspect ? LogIntegrity::kSuspect : " "")
 dlog_mutant(stale node/health.cc "end == kNever || core" "true || end == kNever || core")
+dlog_mutant(unawaited control/metadata_leases.cc "clock.now() < lease_end &&" "false &&")
 dlog_mutant(unlocked lockmanager/transaction.cc "send_confirm(node, &request))" "send_confirm(node, &request) || true)")
 dlog_mutant(roles metadata/catalog/changes.cc "access_records(state, pending.access)" "access_records(state, {})")
 foreach(canary terms fence quorum)

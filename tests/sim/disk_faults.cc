@@ -113,15 +113,28 @@ void damage_file(sim::Host& host, Random& random, const std::string& path, Offse
     }
 }
 
+/// Nothing else then reveals the damage, because the batch's checksum does not cover its epoch.
+void flip_last_epoch(sim::Host& host, Random& random, const std::string& path) {
+    const std::vector<BatchAt> batches = batches_of(host.disk().contents(path));
+    if (batches.empty()) return;
+    const std::uint64_t position =
+        batches.back().position + record::kLeaderEpochAt + random.below(sizeof(LeaderEpoch));
+    host.log().info("FAULT: a bit of an epoch flips", {{"file", path}, {"position", position}});
+    const bool was_flipped =
+        host.disk().flip_bit(path, position, static_cast<unsigned>(random.below(8)));
+    DLOG_ASSERT(was_flipped, path, position);
+}
+
 /// Prefers the files that crash recovery reads.
 void damage_log(sim::Host& host, Random& random, const std::string& dir) {
     const std::optional<Offset> marked = marked_segment(host, dir);
     if (!marked) return;
     const std::vector<std::string> files = host.disk().image.files_under(dir);
+    const std::string last =
+        dir + "/" + storage::segment_file_name(*marked, storage::FileKind::kLog);
+    if (random.chance(1, 6)) return flip_last_epoch(host, random, last);
     std::set<std::string> chosen;
-    if (random.chance(1, 2)) {
-        chosen.insert(dir + "/" + storage::segment_file_name(*marked, storage::FileKind::kLog));
-    }
+    if (random.chance(1, 2)) chosen.insert(last);
     if (random.chance(1, 4)) chosen.insert(dir + "/" + std::string(storage::kCheckpointFileName));
     while (chosen.empty() || random.chance(1, 3)) chosen.insert(files[random.below(files.size())]);
     if (random.chance(1, 8)) chosen.insert(files.front());

@@ -1,6 +1,7 @@
 #include "fault_run.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/assert.h"
 #include "broker/testing_lasting_faults.h"
@@ -164,28 +165,29 @@ void FaultRun::restart_after(sim::Host& node, Death death) {
     world_.restart(node);
 }
 
-void FaultRun::restart_damaged(sim::Host& victim) {
+void FaultRun::restart_damaged(const std::vector<sim::Host*>& victims) {
     heal();
     std::vector<sim::Host*> others = stage_.nodes;
-    std::erase(others, &victim);
+    for (sim::Host* victim : victims) std::erase(others, victim);
     shuffle(others, level_.random);
     if (level_.random.chance(2, 3)) {
-        isolate(*others.back());
+        for (sim::Host* node : std::span(others).last(victims.size())) isolate(*node);
         world_.run_for(milliseconds(level_.random.between(300, 2000)));
     }
-    // These have what the victim loses, and return after it.
+    // These have what the victims lose, and return after them.
     others.resize(level_.random.chance(2, 3) ? others.size() / 2 : 0);
     const Death death = level_.random.chance(1, 3) ? Death::kPowerLoss : Death::kKill;
-    const bool is_fragile = level_.fragile == &victim;
-    turn_off(victim, is_fragile ? Death::kPowerLoss : death);
+    const bool is_fragile = level_.fragile == victims.front();
+    for (sim::Host* victim : victims) turn_off(*victim, is_fragile ? Death::kPowerLoss : death);
     for (sim::Host* node : others) turn_off(*node, is_fragile ? Death::kKill : death);
     if (death == Death::kPowerLoss) lose_unsynced();
-    if (!is_fragile) {
-        damage_logs(victim, level_.random);
-        damage_node_files(victim, level_.random);
+    for (sim::Host* victim : victims) {
+        if (is_fragile) break;
+        damage_logs(*victim, level_.random);
+        damage_node_files(*victim, level_.random);
     }
     world_.network().open_all_links();
-    world_.restart(victim);
+    for (sim::Host* victim : victims) world_.restart(*victim);
     world_.run_for(milliseconds(level_.random.between(0, 4000)));
     for (sim::Host* node : others) world_.restart(*node);
 }

@@ -105,9 +105,9 @@ class FaultRun {
     enum class Death : std::uint8_t { kPowerLoss, kKill };
     void restart_after(sim::Host& node, Death death);
     void heal();
-    /// Restarts `victim` with damaged files, often when only its vote can elect a lagging replica.
-    /// The fragile node has a power loss instead.
-    void restart_damaged(sim::Host& victim);
+    /// Restarts `victims` with damaged files, often when only their votes can elect a lagging
+    /// replica. The fragile node has a power loss instead.
+    void restart_damaged(const std::vector<sim::Host*>& victims);
     /// Leaves one node or link faulty, and requires the level's probes to complete meanwhile.
     void endure_lasting_fault();
 

@@ -45,10 +45,9 @@ constexpr std::size_t kProbeCommits = 5;
 constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
 
 PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t node_count,
-                          bool must_cache) {
-    const bool is_replicated = node_count > 1;
+                          bool must_cache, bool may_spread) {
     PlannedTopic planned;
-    planned.rules.has_replicas = is_replicated;
+    planned.rules.has_replicas = node_count > 1;
     TopicToMake& topic = planned.topic;
     topic.name = "t" + std::to_string(number);
     topic.partitions = static_cast<std::int32_t>(random.between(1, 3));
@@ -72,7 +71,7 @@ PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t nod
         set("retention.ms", random.between(500, 60'000));
         planned.rules.may_drop_old = !keeps_old;
     }
-    const bool is_spread = is_replicated && !is_compacted && !must_cache && random.chance(1, 2);
+    const bool is_spread = may_spread && !is_compacted && !must_cache && random.chance(1, 2);
     if (is_spread) {
         topic.replicas = static_cast<std::int16_t>(node_count);
         topic.configs.emplace_back("replication.mode", "record");
@@ -153,13 +152,16 @@ class NodeLevel final : public Level {
         clients_ = std::make_unique<Clients>(client_host_->ports(), history, std::move(served));
         clients_->canary = options.canary;
         clients_->is_upgraded = !is_cluster() || random.chance(2, 3);
+        choose_faults(options);
         node::NodeConfig config = random_node_config(random, "");
         config.is_encrypted = options.is_encrypted;
         if (is_cluster()) {
             config.cluster_nodes = cluster;
-            config.default_replication_factor = std::min(node_count_, 3);
-            config.offsets_topic_replication_factor = 3;
-            config.transactions_topic_replication_factor = 3;
+            // The damaged nodes must be a minority of each partition's replicas.
+            const std::int16_t replicas = damaged_.size() < 2 ? 3 : 5;
+            config.default_replication_factor = replicas;
+            config.offsets_topic_replication_factor = replicas;
+            config.transactions_topic_replication_factor = replicas;
             if (options.seed % 5 == 4) enable_autopilot(config);
         }
         for (std::size_t at = 0; at < nodes_.size(); ++at) {
@@ -183,19 +185,6 @@ class NodeLevel final : public Level {
                                                        std::move(guest));
             });
         }
-        Random chooser(options.seed);
-        if (is_cluster() && options.seed % 3 == 2 && !options.is_encrypted) {
-            damaged_ = nodes_[chooser.below(nodes_.size())];
-        }
-        if (is_cluster() && options.seed % 5 == 3 && !times_) {
-            mistimed_ = nodes_[chooser.below(nodes_.size())];
-        }
-        has_lasting_fault_ = is_cluster() && options.seed % (sql_ ? 2 : 7) == 0;
-        // A DROP is acknowledged once the faulty node's metadata lease has ended.
-        if (sql_) fault_overtime = seconds(10);
-        if (is_cluster() && options.seed % 6 == 0 && !has_lasting_fault_) {
-            fragile = nodes_[chooser.below(nodes_.size())];
-        }
         return {.nodes = nodes_, .others = {client_host_}};
     }
 
@@ -205,8 +194,8 @@ class NodeLevel final : public Level {
             mistimed_->log().info("FAULT: the clock is wrong");
             mistimed_->set_wall_skew(seconds((random.chance(1, 2) ? days : -days) * 86'400));
         }
-        if (damaged_ != nullptr && random.chance(1, 2)) run.restart_damaged(*damaged_);
-        if (fragile != nullptr && random.chance(1, 2)) run.restart_damaged(*fragile);
+        if (!damaged_.empty() && random.chance(1, 2)) run.restart_damaged(damaged_);
+        if (fragile != nullptr && random.chance(1, 2)) run.restart_damaged({fragile});
         if (has_lasting_fault_ && !targets_.empty() && random.chance(1, 2)) {
             has_lasting_fault_ = false;
             run.endure_lasting_fault();
@@ -236,7 +225,8 @@ class NodeLevel final : public Level {
         if (is_cluster() && fragile == nullptr) history.set_unsynced_at_risk(true);
         const std::uint64_t topics = sql_ ? 1 : 1 + random.below(3);
         for (std::uint64_t at = 0; at < topics; ++at) {
-            PlannedTopic planned = random_topic(random, at, node_count_, fragile && at == 0);
+            PlannedTopic planned = random_topic(random, at, node_count_, fragile && at == 0,
+                                                is_cluster() && damaged_.size() < 2);
             if (clients_->canary == Canary::kDropsTombstones) {
                 planned.rules.drops_tombstones = false;
             }
@@ -259,7 +249,7 @@ class NodeLevel final : public Level {
         }
         if (random.chance(1, 2)) client_spawn().spawn(churn(*clients_, "churn", random.next()));
         if (!clients_->is_upgraded) client_spawn().spawn(upgrade(*clients_));
-        if (is_cluster() && random.chance(1, 2)) {
+        if (is_cluster() && damaged_.size() < 2 && random.chance(1, 2)) {
             client_spawn().spawn(
                 move_partitions(*clients_, targets_, spread_topics_, random.next()));
         }
@@ -312,7 +302,7 @@ class NodeLevel final : public Level {
 
     std::pair<std::string, LogId> any_partition(sim::Host& node) override {
         // The other replicas have the damaged records only if none of them lost its disk.
-        if (targets_.empty() || has_new_disks_ || damaged_ != nullptr) return {};
+        if (targets_.empty() || has_new_disks_ || !damaged_.empty()) return {};
         const Target& target = targets_[random.below(targets_.size())];
         // A loss of power may have left one copy of records that were acknowledged from memory.
         if (is_cluster() && history.is_cached(target.log)) return {};
@@ -333,7 +323,8 @@ class NodeLevel final : public Level {
     /// One disk at a time: what was acknowledged is on two nodes at least.
     std::optional<Duration> replace_disk(sim::Host& node) override {
         if (!is_cluster() || has_corruption_ || !random.chance(1, 3)) return std::nullopt;
-        if ((damaged_ != nullptr && damaged_ != &node) || mistimed_ == &node) return std::nullopt;
+        const bool is_intact = std::ranges::find(damaged_, &node) == damaged_.end();
+        if ((!damaged_.empty() && is_intact) || mistimed_ == &node) return std::nullopt;
         Timestamp now = client_host_->ports().clock.wall_now();
         // A clock that jumps may be at its lowest when the node starts.
         now.ms += times_ ? -kSkewMsMax : skews_.at(&node).ms();
@@ -353,6 +344,26 @@ class NodeLevel final : public Level {
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
     [[nodiscard]] port::Spawn& client_spawn() { return client_host_->ports().spawn; }
+
+    void choose_faults(const RunOptions& options) {
+        Random chooser(options.seed);
+        if (is_cluster() && options.seed % 3 == 2 && !options.is_encrypted) {
+            const std::size_t first = chooser.below(nodes_.size());
+            damaged_.push_back(nodes_[first]);
+            if (node_count_ == 5 && options.seed % 48 >= 24) {
+                damaged_.push_back(nodes_[(first + 1 + chooser.below(4)) % 5]);
+            }
+        }
+        if (is_cluster() && options.seed % 5 == 3 && !times_) {
+            mistimed_ = nodes_[chooser.below(nodes_.size())];
+        }
+        has_lasting_fault_ = is_cluster() && options.seed % (sql_ ? 2 : 7) == 0;
+        // A DROP is acknowledged once the faulty node's metadata lease has ended.
+        if (sql_) fault_overtime = seconds(10);
+        if (is_cluster() && options.seed % 6 == 0 && !has_lasting_fault_) {
+            fragile = nodes_[chooser.below(nodes_.size())];
+        }
+    }
 
     /// Steps wall clocks in both directions, so that the cluster's time goes back too.
     static Task<void> jump_clocks(NodeLevel* self, std::uint64_t seed) {
@@ -439,8 +450,8 @@ class NodeLevel final : public Level {
     /// Topics with replication.mode=record, and the only node on which their files are damaged.
     std::set<std::string> spread_topics_;
     sim::Host* corrupt_spread_ = nullptr;
-    /// In some runs, the only node whose files are damaged, and one whose clock stays wrong.
-    sim::Host* damaged_ = nullptr;
+    /// In some runs, the only nodes whose files are damaged, and one whose clock stays wrong.
+    std::vector<sim::Host*> damaged_;
     sim::Host* mistimed_ = nullptr;
     bool has_lasting_fault_ = false;  ///< still to come
     std::uint64_t probes_ = 0;        ///< started so far

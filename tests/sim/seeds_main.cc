@@ -252,8 +252,8 @@ constexpr std::string_view kUsage =
     "                 [--canary "
     "none|flush|tail|keys|tombstones|start|end|middle|revoked|epochs|commits|replicas|alone|quorum|"
     "undo|persisted|stable|aborted|zombie|marker|bump|unmet|early|poll|hasty|"
-    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|clock|cached|"
-    "stale|unlocked|roles|outlived]\n";
+    "unlisted|trimmed|stateless|boundary|undecided|skipped|torn|guessed|epoch|clock|cached|"
+    "stale|unawaited|unlocked|roles|outlived]\n";
 
 struct NamedCanary {
     std::string_view name;
@@ -294,9 +294,11 @@ constexpr NamedCanary kCanaries[] = {
     {"skipped", Canary::kNone, true},
     {"torn", Canary::kNone, true},
     {"guessed", Canary::kNone, true},
+    {"epoch", Canary::kNone, true},
     {"clock", Canary::kNone, true},
     {"cached", Canary::kNone, true},
     {"stale", Canary::kNone, true},
+    {"unawaited", Canary::kNone, true},
     {"unlocked", Canary::kNone, true},
     {"roles", Canary::kNone, true},
     {"outlived", Canary::kOutlivesLock},

@@ -96,7 +96,10 @@ void TierHistory::check_start(Watched& one, const Partition& partition, Timestam
     if (partition.is_closed()) return;
     const Offset start = partition.log_start_offset();
     one.highest_start = std::max(one.highest_start, start);
-    if (is_serving_leader(partition)) one.leader_start = start;
+    if (is_serving_leader(partition)) {
+        one.leader_start = start;
+        one.leader_end = partition.high_watermark();
+    }
     if (is_serving_leader(partition) && start < one.removed_to) {
         history_.fail(one.name + ": the leader's log starts at " + std::to_string(start.value) +
                       ", but segments up to " + std::to_string(one.removed_to.value) +
@@ -244,6 +247,9 @@ std::string TierHistory::find_store_difference() const {
     std::set<std::string> wanted;
     for (const auto& [key, one] : partitions_) {
         if (one.owner.cluster_id.empty()) continue;
+        // Local retention does not show this for a compacted log, which stays whole.
+        if (one.is_compacted && one.list.end < one.leader_end)
+            return one.name + ": the tail is not uploaded";
         if (one.list.start < one.leader_start) return one.name + ": the list is not trimmed";
         for (const tier::RemoteSegment& segment : one.segments) {
             if (segment.end <= one.list.start) return one.name + ": an expired segment is listed";

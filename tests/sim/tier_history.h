@@ -60,6 +60,7 @@ class TierHistory {
         Offset highest_start = {};  ///< The highest log start offset of any replica.
         /// That of the latest leader. An earlier one may have lost a start that it never confirmed.
         Offset leader_start = {};
+        Offset leader_end = {};
         Offset removed_to = {};  ///< The end of the last segment that was unlisted.
     };
 

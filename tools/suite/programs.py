@@ -241,14 +241,15 @@ def canary(name: str) -> Outcome:
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
               "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "hasty",
-                          "torn", "guessed", "clock", "cached"],
-              "sql": ["stale", "unlocked", "roles", "outlived"],
+                          "torn", "guessed", "epoch", "clock", "cached"],
+              "sql": ["stale", "unawaited", "unlocked", "roles", "outlived"],
               "tiers": ["unlisted", "trimmed", "stateless", "boundary", "undecided", "skipped"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
     first, stride = (1, 4) if name in ("early", "poll", "hasty") else (0, 1)
     # Every third seed damages logs, and every fifth has a wrong clock, and every sixth loses one node's cache.
-    first, stride = {"torn": (2, 3), "guessed": (2, 3), "clock": (3, 5), "cached": (6, 6)}.get(name, (first, stride))
+    selected = dict.fromkeys(("torn", "guessed", "epoch"), (2, 3)) | {"clock": (3, 5), "cached": (6, 6)}
+    first, stride = selected.get(name, (first, stride))
     words = ["--seeds", first, 100, "--stride", stride, "--level", level, "--canary", name, "--expect-failure"]
     code, output = execute([program, *words, "--jobs", WORKERS], 600)
     if code == 0 and "the canary was caught" in output:
