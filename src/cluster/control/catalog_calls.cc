@@ -206,8 +206,8 @@ Task<CatalogReply> call_until_decided(node::Core* core, ByteView request, Instan
         }
         if (!reply || is_retriable(*reply)) continue;
         const Offset end(reply->offset);
-        co_await controller.await_replay(end, std::min(deadline, clock.now() + seconds(1)));
-        if (controller.folded() >= end) co_return *std::move(reply);
+        if (co_await controller.await_replay(end, std::min(deadline, clock.now() + seconds(1))))
+            co_return *std::move(reply);
     } while (clock.now() < deadline &&
              co_await core->stopping.pause_for(clock, kCatalogRetryPause));
     co_return catalog_reply(

@@ -391,11 +391,13 @@ port::Task<void> Controller::publish(Offset end) {
     }
 }
 
-port::Task<void> Controller::await_replay(Offset end, Instant deadline) {
+port::Task<bool> Controller::await_replay(Offset end, Instant deadline) {
     port::Clock& clock = core_.ports.clock;
-    while (folded_ < end && !is_closing_ && clock.now() < deadline) {
+    const auto is_done = [&] { return folded_ >= end && (view_ == nullptr || installed_ >= end); };
+    while (!is_done() && !is_closing_ && clock.now() < deadline) {
         (void)co_await has_folded_.wait_until(clock, deadline);
     }
+    co_return is_done();
 }
 
 std::optional<NodeId> Controller::leader() const {
@@ -515,7 +517,7 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     if (!admitted) co_return reject(admitted.error());
     const auto committed = co_await await_commit(*admitted, deadline);
     if (!committed) co_return reject(committed.error());
-    co_await await_replay(admitted->next_offset, kNever);
+    (void)co_await await_replay(admitted->next_offset, kNever);
     co_return Outcome{};
 }
 

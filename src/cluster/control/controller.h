@@ -68,8 +68,9 @@ class Controller {
     /// The offset up to which all cores use the metadata. It precedes the removal of files, for
     /// which `folded` waits up to a second.
     [[nodiscard]] Offset installed() const { return installed_; }
-    /// Waits until the log has been replayed up to `end`, or until the deadline.
-    [[nodiscard]] port::Task<void> await_replay(Offset end, Instant deadline);
+    /// Waits until the log has been replayed up to `end`, and the cores of a serving node have the
+    /// result. Returns false at the deadline.
+    [[nodiscard]] port::Task<bool> await_replay(Offset end, Instant deadline);
 
     /// The reply type of `metadata::decide` for a request type.
     template <class Request>

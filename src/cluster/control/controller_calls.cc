@@ -55,16 +55,11 @@ Task<std::optional<NodeId>> find_controller(node::Core* core, Instant deadline) 
     });
 }
 
-Task<bool> learn_here(node::Core* core, Offset end) {
-    Controller& controller = *core->shared.controller;
-    co_await controller.await_replay(end, core->ports.clock.now() + kFoldPatience);
-    co_return controller.folded() >= end;
-}
-
 /// Waits until this node's cores have the metadata up to `end`. Returns false on timeout.
 Task<bool> learn(node::Core* core, Offset end) {
-    return node::on(core, controller_core(core),
-                    [end](node::Core& there) { return learn_here(&there, end); });
+    return node::on(core, controller_core(core), [end](node::Core& there) {
+        return there.shared.controller->await_replay(end, there.ports.clock.now() + kFoldPatience);
+    });
 }
 
 /// The outcome of an RPC to the controller: this node is the controller, a response arrived, or

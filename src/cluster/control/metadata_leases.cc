@@ -145,7 +145,7 @@ std::optional<LeaseReply> MetadataLeases::decide(const LeaseCall& call) {
 Task<bool> MetadataLeases::has_replayed(Offset offset) {
     Controller& controller = *core_.shared.controller;
     if (controller.installed() < offset)
-        co_await controller.await_replay(offset, core_.ports.clock.now() + kReplayWait);
+        (void)co_await controller.await_replay(offset, core_.ports.clock.now() + kReplayWait);
     co_return controller.installed() >= offset;
 }
 

@@ -56,12 +56,15 @@ Task<bool> has_offset(node::Core* core, PartitionPtr partition, NodeId node, Off
     co_return (co_await fetch_from_replica(*core, node, partition->key(), range)).has_value();
 }
 
+bool is_compacted_at(const partition::Partition& partition, const storage::Corruption& range) {
+    return partition.commit_times().may_differ_elsewhere(range.first_offset);
+}
+
 /// Copies the range from `node` in pieces, since it can be a whole segment.
 Task<RepairOutcome> repair_from(node::Core* core, PartitionPtr partition, NodeId node,
                                 storage::Corruption corruption) {
     const LeaderEpoch last_epoch = partition->epoch_of(corruption.next_offset - 1);
-    const bool is_compacted =
-        partition->commit_times().may_differ_elsewhere(corruption.first_offset);
+    const bool is_compacted = is_compacted_at(*partition, corruption);
     storage::Corruption piece = corruption;
     while (!core->stopping.is_raised()) {
         const RecordRange rest{.first = piece.first_offset,
@@ -103,9 +106,7 @@ Task<bool> repair(node::Core* core, ReplicaPtr replica, storage::Corruption corr
         const RepairOutcome outcome = co_await repair_from(core, partition, node, corruption);
         if (outcome == RepairOutcome::kIncompatible) {
             incompatible->insert(node);
-            if (partition->commit_times().may_differ_elsewhere(corruption.first_offset) &&
-                other_voters(*replica) > 1)
-                continue;
+            if (is_compacted_at(*partition, corruption) && other_voters(*replica) > 1) continue;
             core->ports.log.error(
                 "cannot repair corrupt records: the other replica's file layout differs; if no "
                 "replica can repair them, move the partition off this node, or start the node with "
@@ -160,8 +161,7 @@ Task<std::optional<Duration>> repair_all(node::Core* core, ReplicaReconciler* re
             if (co_await repair(core, replica, corruption, &earlier[range])) continue;
             const auto tried = incompatible->insert(earlier.extract(range)).position;
             pause = pause.value_or(kRepairRetryPause);
-            if (!replica->partition()->commit_times().may_differ_elsewhere(corruption.first_offset))
-                continue;
+            if (!is_compacted_at(*replica->partition(), corruption)) continue;
             // No other replica can serve the range meanwhile.
             pause = kRepairInterval;
             co_await replace_compacted(core, reconciler, replica, tried->second);

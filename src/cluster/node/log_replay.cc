@@ -102,12 +102,6 @@ Offset end_of_corruption(const partition::Partition& log, Offset from) {
     return from;
 }
 
-bool has_other_replicas(const Core& core, const partition::Partition& log) {
-    const TopicView* const topic =
-        core.view == nullptr ? nullptr : core.view->find(log.key().topic_id);
-    return topic != nullptr && topic->partition(log.key().partition.value).replicas.size() > 1;
-}
-
 }  // namespace
 
 void SkippedRecords::add(Offset at, std::string_view why) {
@@ -127,9 +121,9 @@ port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::P
             .from = *next, .max_bytes = kReplayBytes, .at_least_one = true};
         auto read = log->read_now(request);
         if (!read) read = co_await log->read(request);
-        // Another replica may still have the records, and then it must lead.
-        const bool may_skip = passed_over != nullptr && !has_other_replicas(core, *log);
-        if (!*read && read->error() == partition::Error::kCorrupt && may_skip) {
+        const bool is_corrupt = !*read && read->error() == partition::Error::kCorrupt;
+        // Only a sole replica skips corrupt records, because another may have an intact copy.
+        if (is_corrupt && passed_over != nullptr && !log->has_other_replicas()) {
             if (const Offset end = end_of_corruption(*log, *next); end > *next) {
                 passed_over->add(*next, "the data is corrupt on disk");
                 *next = end;

@@ -77,7 +77,7 @@ port::Task<partition::Result<partition::PartitionPtr>> open_replica_log(ReplicaL
             "a replica's log contradicts its Raft journal; it stays offline, because it has the "
             "only copy of some records",
             {{"topic", key.topic}, {"partition", key.partition}});
-    } else if (co_await distrust(logs, key, worst, worst)) {
+    } else if (co_await distrust(logs, key, worst, LogIntegrity::kDamaged)) {
         co_return log;
     }
     co_await logs.shard.close(group.topic, group.partition);

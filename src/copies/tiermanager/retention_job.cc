@@ -25,7 +25,9 @@ constexpr Duration kCommitWaitMax = seconds(5);
 /// The first search for orphans comes within this time, because leaders may not last a day.
 constexpr Duration kFirstOrphanSearchMax = seconds(3600);
 
-Offset expirable_end(const partition::Partition& log) {
+/// A node without a metadata lease may have missed a legal hold, or a longer retention.
+Offset expirable_end(const node::Core& core, const partition::Partition& log) {
+    if (!node::has_metadata_lease(core)) return log.log_start_offset();
     return std::min(log.high_watermark(), log.tier().protected_from());
 }
 
@@ -171,8 +173,7 @@ TieredPartition::Step TieredPartition::expire() {
         needs_page_ = true;
     }
     if (claim_) retention_at_ = context_.now() + context_.core.config.retention_interval;
-    if (!node::has_metadata_lease(context_.core)) co_return Result<void>();
-    co_return co_await move_start(std::min(scan.finish(log), expirable_end(*log_)));
+    co_return co_await move_start(std::min(scan.finish(log), expirable_end(context_.core, *log_)));
 }
 
 TieredPartition::Step TieredPartition::expire_in_pages() {
@@ -186,10 +187,10 @@ TieredPartition::Step TieredPartition::expire_in_pages() {
             if (scan.expire(extent)) return Visit::kNext;
             return segment == nullptr && scan.may_expire_more() ? Visit::kOpen : Visit::kStop;
         });
-    // The operator may have raised the retention while a slow store was read, or while this node
-    // was cut off.
-    if (config == log_->config() && node::has_metadata_lease(context_.core))
-        DLOG_CO_TRY(co_await move_start(std::min(scan.finish(local()), expirable_end(*log_))));
+    // The operator may have raised the retention while a slow store was read.
+    if (config == log_->config())
+        DLOG_CO_TRY(co_await move_start(
+            std::min(scan.finish(local()), expirable_end(context_.core, *log_))));
     if (!visited) co_return unexpected(visited.error().text);
     co_return Result<void>();
 }

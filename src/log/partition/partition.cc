@@ -534,6 +534,10 @@ void Partition::leave() {
     set_leadership({.epoch = state_.leadership.epoch});
 }
 
+bool Partition::has_other_replicas() const {
+    return state_.consensus != nullptr && state_.consensus->has_other_replicas();
+}
+
 void Partition::set_leadership(const Leadership& leadership) {
     DLOG_ASSERT(leadership.epoch >= state_.leadership.epoch, leadership.epoch,
                 state_.leadership.epoch);

@@ -56,6 +56,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] bool may_serve_reads() const {
         return state_.consensus == nullptr || state_.consensus->may_serve_reads();
     }
+    [[nodiscard]] bool has_other_replicas() const;
     /// Returns the expiry of the read lease: no other replica becomes leader before then, unless
     /// `bounds()` is signalled first. The time is in the past if this replica may not serve reads.
     [[nodiscard]] Instant promise_reads();

@@ -1,4 +1,4 @@
-/// Fetches from other replicas what is corrupt here, or stored only as placeholder batches.
+/// Fetches data from other replicas if the local copy is corrupt or has only placeholder batches.
 #pragma once
 
 #include <cstddef>

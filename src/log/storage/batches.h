@@ -132,7 +132,8 @@ struct Resync {
     std::size_t position = 0;
     std::size_t bytes_needed = 0;
     Offset offset;
-    std::uint64_t debt = 0;  ///< The size of the false candidates, less what the distance has paid.
+    /// The bytes checksummed in vain, beyond those that the distance searched allows.
+    std::uint64_t debt = 0;
 };
 /// Returns the size of the corrupt batch at the start of `bytes`, which begins at `first`, if its
 /// CRC or an intact successor confirms it. A record's value can look like a batch, so a search must
