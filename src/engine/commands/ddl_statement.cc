@@ -208,6 +208,7 @@ class SessionDatabase : public ddl::Database {
     }
     Done skip_drop(const std::string& object) override {
         notice(object + " does not exist, skipping");
+        if (std::exchange(has_awaited_drops_, true)) return {};
         return session_.state().log->await_drops();
     }
 
@@ -316,6 +317,7 @@ class SessionDatabase : public ddl::Database {
     DuckSession& session_;
     duckdb::ClientContext& context_;
     bool has_reported_drop_ = false;
+    bool has_awaited_drops_ = false;
     std::optional<std::pair<std::string, schema::Index>> search_index_;
 };
 

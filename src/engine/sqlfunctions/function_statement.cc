@@ -142,9 +142,9 @@ class FunctionChange {
                   "Specify the argument list to select the function unambiguously.");
         }
         if (found != overloads_.end()) return found;
-        const std::string problem = "function " + name_ + signature + " does not exist";
-        if (!is_optional) raise(sqlstate::kUndefinedFunction, problem);
-        database_.notice(problem + ", skipping");
+        const std::string function = "function " + name_ + signature;
+        if (!is_optional) raise(sqlstate::kUndefinedFunction, function + " does not exist");
+        value_or_raise(database_.skip_drop(function));
         return found;
     }
 

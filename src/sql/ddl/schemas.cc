@@ -112,7 +112,7 @@ Result<TopicPtr> lock_schema(Database& database, const std::string& name, bool i
         database.missing(prefix).sqlstate == sqlstate::kInsufficientPrivilege)
         return fail(sqlstate::kInsufficientPrivilege, "permission denied for schema " + name);
     if (!is_optional) return fail(sqlstate::kInvalidSchemaName, message);
-    database.notice(message + ", skipping");
+    DLOG_TRY(database.skip_drop("schema " + quoted(name)));
     return nullptr;
 }
 
