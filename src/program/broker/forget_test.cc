@@ -278,6 +278,29 @@ TEST_CASE("a node with a lost or corrupt keyring forms no majority with one that
     }
 }
 
+TEST_CASE("a node that has lost its keyring begins no new one with a node that never had it") {
+    Nodes nodes(3);
+    nodes.wait_for_all();
+    nodes.run(1, create_encrypted);
+    nodes.world.crash(nodes.host(3));
+    CHECK(next_leader_of(nodes, 1, "t", 3) > 0);
+    put_at_leader(nodes, 1, {{"ann", std::string(kSecret)}});
+    for (const std::int32_t node : {1, 2}) nodes.world.crash(nodes.host(node));
+    sim::Image& files = nodes.host(1).disk().image;
+    REQUIRE(files.remove(files.files_under("data/keyrings").at(0)).has_value());
+    for (const std::int32_t node : {1, 3}) nodes.world.restart(nodes.host(node));
+    nodes.world.run_for(seconds(20));
+    nodes.run(1, [](Wire& wire) -> Task<void> {
+        protocol::ForgetKeysRequest request{.topic = "t", .keys = {}, .timeout_ms = 20'000};
+        request.keys.push_back({.key = as_bytes("ann")});
+        const auto reply = co_await call(wire, 0, std::move(request));
+        CHECK(reply.message.error_code == ErrorCode::kNotEnoughReplicas);
+    });
+    nodes.world.restart(nodes.host(2));
+    nodes.wait_for_all();
+    CHECK(values_at_leader(nodes, 1) == "ann=" + std::string(kSecret) + " ");
+}
+
 TEST_CASE("nodes tell each other which keys are gone, and not their whole keyrings") {
     Nodes nodes(3);
     nodes.wait_for_all();

@@ -99,7 +99,8 @@ Task<std::expected<KeyringFiles::Saved, std::string>> KeyringFiles::open() {
     Saved saved;
     for (const auto& [topic, numbers] : Numbers(numbers_)) {
         auto keyring = co_await read(path_of(topic, numbers.back()));
-        if (const auto wiped = co_await wipe_before(topic, numbers.back()); !wiped) {
+        // An older file may be the only intact one.
+        if (const auto wiped = co_await wipe_before(topic, keyring ? numbers.back() : 0); !wiped) {
             co_return unexpected(
                 port::disk_failure("cannot remove an old keyring from", dir_, wiped.error()));
         }

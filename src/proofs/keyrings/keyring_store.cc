@@ -164,7 +164,7 @@ struct KeyringStore::Entry {
     /// The node started without an intact file, so it may have lost an erasure that it had
     /// acknowledged. The keyring is neither saved nor used, and counts towards no majority.
     bool is_suspect = false;
-    /// The file is corrupt, so the topic must not begin with new keys.
+    /// The file exists, but cannot be read or decoded.
     bool is_corrupt = false;
     port::Notifier progress;
 };
@@ -218,28 +218,27 @@ Task<void> KeyringStore::fetch_missing() {
 }
 
 Task<bool> KeyringStore::recover(EntryPtr entry, Instant deadline) {
-    KeyringCall call;
-    call.topic_id = entry->topic;
-    call.is_recovery = true;
-    const Buffer request = replicas::encode_body(std::move(call));
     const std::vector<NodeId> others = other_nodes();
-    PeerResponses responses{.asked = others.size(), .silent = {}};
+    std::size_t responses = 0;
     std::size_t trusted = 0;
     for (const NodeId node : others) {
-        const auto body = co_await call_peer(node, request, deadline);
+        KeyringCall call;
+        call.topic_id = entry->topic;
+        call.is_recovery = true;
+        call.trees = told_trees(entry->keyring);
+        const auto body =
+            co_await call_peer(node, replicas::encode_body(std::move(call)), deadline);
         const auto reply = body ? replicas::decode_body<KeyringReply>(body->view()) : std::nullopt;
-        if (!reply || !co_await take_over(entry, reply->keyring, reply->changes)) {
-            responses.silent.push_back(node);
-        } else if (!reply->is_suspect) {
-            ++trusted;
-        }
+        if (!reply || !co_await take_over(entry, reply->keyring, reply->changes)) continue;
+        ++responses;
+        if (!reply->is_suspect) ++trusted;
     }
-    // Half of all nodes, without this one, intersect every majority that this one was part of. If
-    // all nodes have responded, nothing more can be learned.
-    const bool is_complete = 2 * trusted >= others.size() + 1 || responses.silent.empty();
-    // A topic has no keyring before its first use.
-    const bool is_unused = !entry->is_corrupt && responses.is_majority();
-    if (entry->keyring.is_empty() ? is_unused : is_complete) entry->is_suspect = false;
+    // Half of all nodes, without this one, intersect every majority that this one was part of.
+    const bool has_quorum = 2 * trusted >= others.size() + 1;
+    // A missing file is normal on new nodes and before a topic's first use, even on a majority.
+    const bool is_complete = entry->is_corrupt ? has_quorum && !entry->keyring.is_empty()
+                                               : has_quorum || responses == others.size();
+    if (is_complete) entry->is_suspect = false;
     co_return !entry->is_suspect;
 }
 
@@ -645,8 +644,7 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
 // The functions below save keyrings to disk and publish them to the cores.
 
 Task<bool> KeyringStore::save(EntryPtr entry) {
-    if (entry->is_suspect && !co_await recover(entry, core_.ports.clock.now() + kPatience))
-        co_return false;
+    if (entry->is_suspect && !co_await recover(entry, kNever)) co_return false;
     while (entry->saved < entry->changes) {
         if (entry->is_saving) {
             co_await entry->progress.wait();
