@@ -7,25 +7,28 @@ import psycopg
 from shop.checks import check
 from shop.history import History, Source
 from shop.workload import Client, Role, Workload
-from shop.workloads.accounts import OPENING_BALANCE, impossible_states, read_books
+from shop.workloads.accounts import impossible_states, read_books
 
 
-def recent_time(client: Client, sql: psycopg.Connection) -> str:
+def recent_time(client: Client, sql: psycopg.Connection, earliest_ms: int) -> str:
     """Returns a time at which a transfer was in progress, in ISO 8601. Other times would rarely split one."""
-    # The timestamp of an unchanged row precedes the commit that created the accounts.
-    changed = sql.execute(f"SELECT epoch_ms(_timestamp) FROM accounts WHERE balance <> {OPENING_BALANCE}").fetchall()
-    times = [time for (time,) in changed or sql.execute("SELECT epoch_ms(now())")]
+    # The accounts did not exist yet at the timestamp of an unchanged row, or of one written while most clocks lagged.
+    written = sql.execute("SELECT epoch_ms(_timestamp) FROM accounts")
+    times = [time for (time,) in written if time > earliest_ms] or [earliest_ms]
     return datetime.datetime.fromtimestamp(client.random.choice(times) / 1000, datetime.UTC).isoformat(
         timespec="milliseconds").replace("+00:00", "Z")
 
 
 class TimeTravel(Workload):
+    earliest_ms = 0  # when the first client began, after the accounts were created
+
     def roles(self):
         return [Role(self.look_back, home=3, pause_s=0.5, is_background=True)]
 
     def look_back(self, client: Client) -> None:
         sql = client.session()
-        at = f"AT (TIMESTAMP => TIMESTAMPTZ '{recent_time(client, sql)}')"
+        self.earliest_ms = self.earliest_ms or sql.execute("SELECT epoch_ms(now())").fetchone()[0]
+        at = f"AT (TIMESTAMP => TIMESTAMPTZ '{recent_time(client, sql, self.earliest_ms)}')"
         client.read(sql, "books", Source.TIME_TRAVEL, lambda sql: read_books(sql, at))
 
 
