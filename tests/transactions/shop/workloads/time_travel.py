@@ -10,9 +10,10 @@ from shop.workload import Client, Role, Workload
 from shop.workloads.accounts import impossible_states, read_books
 
 
-def recent_time(client: Client, sql: psycopg.Connection, earliest_ms: int) -> str:
+def recent_time(client: Client, sql: psycopg.Connection) -> str:
     """Returns a time at which a transfer was in progress, in ISO 8601. Other times would rarely split one."""
     # The accounts did not exist yet at the timestamp of an unchanged row, or of one written while most clocks lagged.
+    earliest_ms = client.earliest_ms = client.earliest_ms or sql.execute("SELECT epoch_ms(now())").fetchone()[0]
     written = sql.execute("SELECT epoch_ms(_timestamp) FROM accounts")
     times = [time for (time,) in written if time > earliest_ms] or [earliest_ms]
     return datetime.datetime.fromtimestamp(client.random.choice(times) / 1000, datetime.UTC).isoformat(
@@ -20,15 +21,12 @@ def recent_time(client: Client, sql: psycopg.Connection, earliest_ms: int) -> st
 
 
 class TimeTravel(Workload):
-    earliest_ms = 0  # when the first client began, after the accounts were created
-
     def roles(self):
         return [Role(self.look_back, home=3, pause_s=0.5, is_background=True)]
 
     def look_back(self, client: Client) -> None:
         sql = client.session()
-        self.earliest_ms = self.earliest_ms or sql.execute("SELECT epoch_ms(now())").fetchone()[0]
-        at = f"AT (TIMESTAMP => TIMESTAMPTZ '{recent_time(client, sql, self.earliest_ms)}')"
+        at = f"AT (TIMESTAMP => TIMESTAMPTZ '{recent_time(client, sql)}')"
         client.read(sql, "books", Source.TIME_TRAVEL, lambda sql: read_books(sql, at))
 
 
