@@ -364,6 +364,7 @@ def test_all_replicas_have_the_same_tree_and_countersign_it(tmp_path):
 
         eventually(has_two_witnesses, "the cached checkpoint, which all three may have signed, expires")
         nodes[1].stop()
+        time.sleep(0.2)  # The leader reuses a checkpoint for 100 ms, which is longer than a restart takes.
         segment = next(nodes[1].data.glob("topics/ledger/*/*.log"))
         forge(segment, b"pay 0007", b"pay 9007")
         for file in segment.parent.glob("*.tree"):
