@@ -8,6 +8,7 @@ import time
 import psycopg
 import pytest
 from confluent_kafka import Consumer, TopicPartition
+from ended_sessions import session_ends
 from node import BINARY, Node, NodeCluster
 from proofs_test import done, files_with, produce_pairs, run
 from waiting import PATIENCE_S, eventually
@@ -126,7 +127,7 @@ def test_tables_forget_rows_and_keep_none_on_disk(node):
             assert connection.execute(ask).fetchall() == [(2, "elsewhere")]
 
         # The node soon kills the engine, whose memory holds the value. Until then the session must not see it.
-        with pytest.raises(psycopg.OperationalError):
+        with session_ends(connection):
             eventually(read_again, "the engine is killed")
     with psycopg.connect(**place) as connection:
         read_again()

@@ -8,6 +8,7 @@ import subprocess
 
 import psycopg
 import pytest
+from ended_sessions import session_ends
 from node import BINARY, Node, answers, free_port
 from waiting import PATIENCE_S, eventually
 
@@ -136,7 +137,7 @@ def test_what_a_user_may_not_read_was_never_in_his_engine(tmp_path, monkeypatch)
             assert holds(for_root, b"pin-4711")
             assert not holds(for_bob, b"pin-4711") and not holds(for_bob, b"env-0815")
             os.kill(for_bob, signal.SIGKILL)
-            with pytest.raises(psycopg.OperationalError):
+            with session_ends(bob):
                 bob.execute("SELECT 1")
         assert root.execute("SELECT count(*) FROM secret").fetchone() == (1,)
 

@@ -9,6 +9,7 @@ import sys
 import confluent_kafka
 import psycopg
 import pytest
+from ended_sessions import session_ends
 from greedy import GREEDY, written_mib
 from node import Node
 from sql_clients import connect
@@ -88,7 +89,7 @@ def test_an_engine_that_is_killed_takes_nothing_along(node):
             connection.execute("UPDATE k SET n = 1")
             for pid in node.engines:
                 os.kill(pid, signal.SIGKILL)
-            with pytest.raises(psycopg.OperationalError):
+            with session_ends(connection):
                 connection.execute("COMMIT")
     with connect(node) as connection:
         assert connection.execute("SELECT count(*), max(n) FROM k").fetchone() == (20, 0)

@@ -8,6 +8,7 @@ import time
 import psycopg
 import pytest
 from confluent_kafka import Producer
+from ended_sessions import session_ends
 from protected_nodes import PASSWORD, AuthenticatingNode, as_owner
 from psycopg import errors
 from tenant_clients import User, value
@@ -50,7 +51,7 @@ def test_a_suspended_session_keeps_its_state(node):
             sql.execute("EXECUTE everything")
         take_engine(node)
         assert value(root, f"SELECT pg_terminate_backend({sql.info.backend_pid})")
-        with pytest.raises(errors.AdminShutdown):
+        with session_ends(sql, errors.AdminShutdown):
             sql.execute("SELECT 1")
 
 
@@ -119,7 +120,7 @@ def test_deleting_a_user_ends_its_sessions_even_if_the_name_is_reused(node, is_s
         assert web_status() == 200
         as_owner(node, "user", "delete", "ann")
         as_owner(node, "user", "add", "ann", "--password-file", "-", text=PASSWORD + "new")
-        with pytest.raises(errors.AdminShutdown, match="user was deleted"):
+        with session_ends(sql, errors.AdminShutdown, match="user was deleted"):
             eventually(lambda: not sql.execute("SELECT 1"))
     assert web_status() == 401
     producer.produce("ann_log", "after")

@@ -7,6 +7,7 @@ import signal
 import confluent_kafka.admin
 import psycopg
 import pytest
+from ended_sessions import session_ends
 from node import Node, NodeCluster, files_below
 from psycopg import errors
 from resource_usage import bytes_in
@@ -145,7 +146,7 @@ def test_a_load_that_does_not_commit_leaves_no_row(node, sql):
     assert any("sql-spill" in str(file) for file in files_below(node.data))
     (engine,) = node.engines
     os.kill(engine, signal.SIGKILL)
-    with pytest.raises(psycopg.OperationalError):
+    with session_ends(sql):
         sql.execute("COMMIT")
     eventually(lambda: engine not in node.engines, "the engine has ended")
     with connect(node) as again:
