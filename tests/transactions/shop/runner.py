@@ -48,6 +48,7 @@ class Shop:
         self.history = History()
         self.random = random.Random(seed)
         self.lost: set[int] = set()
+        self.opened_ms = 0  # the cluster's time when all workloads were set up
         self.ends = threading.Event()
         self.clients = [
             Client(self, f"{type(workload).__name__}.{role.step.__name__} {number}", role)
@@ -96,6 +97,7 @@ class Shop:
             for workload in self.workloads:
                 workload.set_up(sql)
                 workload.set_up_kafka(self.cluster)
+            (self.opened_ms,) = sql.execute("SELECT epoch_ms(now())").fetchone()
         for client in self.clients:
             client.thread.start()
         self.await_steps(self.foreground, 1, since=0)

@@ -94,7 +94,6 @@ class Client:
         self.completed: list[float] = []  # the start time of each completed step
         self.completion_times: list[float] = []
         self.last_error = ""
-        self.earliest_ms = 0  # the cluster's time when this client first chose a time to travel to
         self.crash: Exception | None = None
         self.thread = threading.Thread(target=self.run, name=name, daemon=True)
 

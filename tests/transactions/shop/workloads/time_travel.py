@@ -13,7 +13,7 @@ from shop.workloads.accounts import impossible_states, read_books
 def recent_time(client: Client, sql: psycopg.Connection) -> str:
     """Returns a time at which a transfer was in progress, in ISO 8601. Other times would rarely split one."""
     # The accounts did not exist yet at the timestamp of an unchanged row, or of one written while most clocks lagged.
-    earliest_ms = client.earliest_ms = client.earliest_ms or sql.execute("SELECT epoch_ms(now())").fetchone()[0]
+    earliest_ms = client.shop.opened_ms
     written = sql.execute("SELECT epoch_ms(_timestamp) FROM accounts")
     times = [time for (time,) in written if time > earliest_ms] or [earliest_ms]
     return datetime.datetime.fromtimestamp(client.random.choice(times) / 1000, datetime.UTC).isoformat(
