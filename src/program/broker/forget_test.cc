@@ -63,19 +63,20 @@ Task<std::string> read_all(Wire& wire) {
     co_return found;
 }
 
-Task<protocol::ForgetKeysResponse> forget_all(Wire& wire, std::vector<std::string> keys) {
+Task<protocol::ForgetKeysResponse> forget_all(Wire& wire, std::vector<std::string> keys,
+                                              ErrorCode expected = ErrorCode::kNone) {
     protocol::ForgetKeysRequest request{.topic = "t", .keys = {}, .timeout_ms = 20'000};
     for (const std::string& key : keys) request.keys.push_back({.key = as_bytes(key)});
     const auto reply = co_await call(wire, 0, std::move(request));
-    CHECK_MESSAGE(reply.message.error_code == ErrorCode::kNone,
-                  reply.message.error_message.value_or(""));
+    CHECK_MESSAGE(reply.message.error_code == expected, reply.message.error_message.value_or(""));
     co_return reply.message;
 }
 
-Task<protocol::ForgetKeysResponse> forget(Wire& wire, std::string key) {
+Task<protocol::ForgetKeysResponse> forget(Wire& wire, std::string key,
+                                          ErrorCode expected = ErrorCode::kNone) {
     std::vector<std::string> keys;
     keys.push_back(std::move(key));
-    return forget_all(wire, std::move(keys));
+    return forget_all(wire, std::move(keys), expected);
 }
 
 bool has_anywhere(sim::Host& host, std::string_view wanted) {
@@ -291,10 +292,7 @@ TEST_CASE("a node that has lost its keyring begins no new one with a node that n
     for (const std::int32_t node : {1, 3}) nodes.world.restart(nodes.host(node));
     nodes.world.run_for(seconds(20));
     nodes.run(1, [](Wire& wire) -> Task<void> {
-        protocol::ForgetKeysRequest request{.topic = "t", .keys = {}, .timeout_ms = 20'000};
-        request.keys.push_back({.key = as_bytes("ann")});
-        const auto reply = co_await call(wire, 0, std::move(request));
-        CHECK(reply.message.error_code == ErrorCode::kNotEnoughReplicas);
+        co_await forget(wire, "ann", ErrorCode::kNotEnoughReplicas);
     });
     nodes.world.restart(nodes.host(2));
     nodes.wait_for_all();

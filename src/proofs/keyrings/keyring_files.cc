@@ -99,12 +99,13 @@ Task<std::expected<KeyringFiles::Saved, std::string>> KeyringFiles::open() {
     Saved saved;
     for (const auto& [topic, numbers] : Numbers(numbers_)) {
         auto keyring = co_await read(path_of(topic, numbers.back()));
+        saved.emplace(topic, std::move(keyring));
         // An older file may be the only intact one.
-        if (const auto wiped = co_await wipe_before(topic, keyring ? numbers.back() : 0); !wiped) {
+        if (!saved.at(topic)) continue;
+        if (const auto wiped = co_await wipe_before(topic, numbers.back()); !wiped) {
             co_return unexpected(
                 port::disk_failure("cannot remove an old keyring from", dir_, wiped.error()));
         }
-        saved.emplace(topic, std::move(keyring));
     }
     co_return saved;
 }

@@ -23,7 +23,7 @@ class KeyringFiles {
   public:
     KeyringFiles(port::Disk& disk, std::string dir) : disk_(disk), dir_(std::move(dir)) {}
 
-    /// An error names the file that is corrupt or unreadable. It stays until it is replaced.
+    /// An error names a corrupt or unreadable file, which stays on disk until `replace`.
     using Saved = std::map<TopicId, std::expected<sealing::Keyring, std::string>>;
     /// Reads all keyrings, and wipes older versions left behind by a crash.
     [[nodiscard]] port::Task<std::expected<Saved, std::string>> open();

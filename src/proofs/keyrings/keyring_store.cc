@@ -116,6 +116,8 @@ std::vector<std::int64_t> told_trees(const Keyring& keyring) {
     return {trees.begin(), trees.end()};
 }
 
+enum class Damage : std::uint8_t { kNone, kMissing, kCorrupt };
+
 /// An immutable copy of a keyring, with the summary that is sent to other nodes.
 struct Snapshot {
     Keyring keyring;
@@ -142,6 +144,10 @@ struct KeyringStore::Entry {
         on_disk.summarize();
     }
 
+    /// A node that started without an intact file may have lost an erasure that it had
+    /// acknowledged. Its keyring is neither saved nor used, and counts towards no majority.
+    [[nodiscard]] bool is_suspect() const { return damage != Damage::kNone; }
+
     const TopicId topic;
     Keyring keyring;
     /// The keyring as it was last saved.
@@ -161,11 +167,8 @@ struct KeyringStore::Entry {
     std::uint64_t rounds_agreed = 0;
     bool is_agreeing = false;
     bool is_gone = false;
-    /// The node started without an intact file, so it may have lost an erasure that it had
-    /// acknowledged. The keyring is neither saved nor used, and counts towards no majority.
-    bool is_suspect = false;
-    /// The file exists, but cannot be read or decoded.
-    bool is_corrupt = false;
+    /// What was wrong with the file at startup. `recover` clears it.
+    Damage damage = Damage::kNone;
     port::Notifier progress;
 };
 
@@ -192,7 +195,7 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
                                   {{"reason", keyring.error()}});
         }
         const auto entry = std::make_shared<Entry>(topic, keyring.value_or(Keyring()));
-        entry->is_corrupt = !keyring;
+        if (!keyring) entry->damage = Damage::kCorrupt;
         entries_.emplace(topic, entry);
         co_await install(entry);
     }
@@ -204,16 +207,24 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
 
 Task<void> KeyringStore::fetch_missing() {
     const node::MetadataPtr view = core_.view;
-    const Instant deadline = core_.ports.clock.now() + kPatience;
+    port::Clock& clock = core_.ports.clock;
+    const Instant deadline = clock.now() + kPatience;
     std::vector<EntryPtr> missing;
     for (const auto& [id, topic] : view->topics()) {
         const EntryPtr entry = entry_of(id);
         if (entry == nullptr || !entry->keyring.is_empty()) continue;
-        entry->is_suspect = true;
+        if (!entry->is_suspect()) entry->damage = Damage::kMissing;
         missing.push_back(entry);
     }
     for (const EntryPtr& entry : missing) {
-        if (co_await recover(entry, deadline)) (void)co_await save(entry);
+        while (!co_await recover(entry, deadline)) {
+            // A peer that is starting too will soon respond. One that is down must not delay us.
+            const bool are_all_live =
+                std::ranges::all_of(other_nodes(), [this](NodeId node) { return is_live(node); });
+            if (!are_all_live || clock.now() >= deadline) break;
+            if (!co_await core_.stopping.pause_for(clock, kTryAgain)) co_return;
+        }
+        if (!entry->is_suspect()) (void)co_await save(entry);
     }
 }
 
@@ -236,10 +247,11 @@ Task<bool> KeyringStore::recover(EntryPtr entry, Instant deadline) {
     // Half of all nodes, without this one, intersect every majority that this one was part of.
     const bool has_quorum = 2 * trusted >= others.size() + 1;
     // A missing file is normal on new nodes and before a topic's first use, even on a majority.
-    const bool is_complete = entry->is_corrupt ? has_quorum && !entry->keyring.is_empty()
-                                               : has_quorum || responses == others.size();
-    if (is_complete) entry->is_suspect = false;
-    co_return !entry->is_suspect;
+    const bool is_complete = entry->damage == Damage::kCorrupt
+                                 ? has_quorum && !entry->keyring.is_empty()
+                                 : has_quorum || responses == others.size();
+    if (is_complete) entry->damage = Damage::kNone;
+    co_return !entry->is_suspect();
 }
 
 Task<std::optional<Buffer>> KeyringStore::call_peer(NodeId node, Buffer call, Instant deadline) {
@@ -410,9 +422,11 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
         co_return std::nullopt;
     }
     KeyringReply answer;
-    answer.is_suspect = entry->is_suspect;
-    if (call->is_recovery && entry->is_suspect) co_return replicas::encode_body(std::move(answer));
-    if (!co_await save(entry)) co_return std::nullopt;
+    if (entry->is_suspect()) {
+        answer.is_suspect = true;
+        if (call->is_recovery) co_return replicas::encode_body(std::move(answer));
+        if (!co_await recover(entry, kNever)) co_return std::nullopt;
+    }
     if (call->wants_tree && entry->keyring.is_empty()) add_tree(*entry);
     if (!co_await save(entry)) co_return std::nullopt;
     const proof::Hash digest = entry->on_disk.digest;
@@ -644,7 +658,7 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
 // The functions below save keyrings to disk and publish them to the cores.
 
 Task<bool> KeyringStore::save(EntryPtr entry) {
-    if (entry->is_suspect && !co_await recover(entry, kNever)) co_return false;
+    if (entry->is_suspect() && !co_await recover(entry, kNever)) co_return false;
     while (entry->saved < entry->changes) {
         if (entry->is_saving) {
             co_await entry->progress.wait();
