@@ -81,6 +81,13 @@ std::optional<std::uint64_t> position_in_batch(const std::vector<std::uint8_t>& 
     return batch.position + 1 + random.below(batch.size_bytes - 1);
 }
 
+void flip_bit(sim::Host& host, Random& random, const std::string& path, std::uint64_t position) {
+    host.log().info("FAULT: a bit flips", {{"file", path}, {"position", position}});
+    const bool was_flipped =
+        host.disk().flip_bit(path, position, static_cast<unsigned>(random.below(8)));
+    DLOG_ASSERT(was_flipped, path, position);
+}
+
 void damage_file(sim::Host& host, Random& random, const std::string& path, Offset marked) {
     sim::Image& image = host.disk().image;
     const std::vector<std::uint8_t> bytes = host.disk().contents(path);
@@ -106,23 +113,17 @@ void damage_file(sim::Host& host, Random& random, const std::string& path, Offse
         const bool was_spoiled = host.disk().corrupt_page(path, *position);
         DLOG_ASSERT(was_spoiled, path, *position);
     } else {
-        host.log().info("FAULT: a bit flips", {{"file", path}, {"position", *position}});
-        const bool was_flipped =
-            host.disk().flip_bit(path, *position, static_cast<unsigned>(random.below(8)));
-        DLOG_ASSERT(was_flipped, path, *position);
+        flip_bit(host, random, path, *position);
     }
 }
 
-/// Nothing else then reveals the damage, because the batch's checksum does not cover its epoch.
+/// Flips a bit in the last batch's leader epoch, which the batch's CRC does not cover.
 void flip_last_epoch(sim::Host& host, Random& random, const std::string& path) {
     const std::vector<BatchAt> batches = batches_of(host.disk().contents(path));
     if (batches.empty()) return;
     const std::uint64_t position =
         batches.back().position + record::kLeaderEpochAt + random.below(sizeof(LeaderEpoch));
-    host.log().info("FAULT: a bit of an epoch flips", {{"file", path}, {"position", position}});
-    const bool was_flipped =
-        host.disk().flip_bit(path, position, static_cast<unsigned>(random.below(8)));
-    DLOG_ASSERT(was_flipped, path, position);
+    flip_bit(host, random, path, position);
 }
 
 /// Prefers the files that crash recovery reads.

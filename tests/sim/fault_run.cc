@@ -181,10 +181,11 @@ void FaultRun::restart_damaged(const std::vector<sim::Host*>& victims) {
     for (sim::Host* victim : victims) turn_off(*victim, is_fragile ? Death::kPowerLoss : death);
     for (sim::Host* node : others) turn_off(*node, is_fragile ? Death::kKill : death);
     if (death == Death::kPowerLoss) lose_unsynced();
-    for (sim::Host* victim : victims) {
-        if (is_fragile) break;
-        damage_logs(*victim, level_.random);
-        damage_node_files(*victim, level_.random);
+    if (!is_fragile) {
+        for (sim::Host* victim : victims) {
+            damage_logs(*victim, level_.random);
+            damage_node_files(*victim, level_.random);
+        }
     }
     world_.network().open_all_links();
     for (sim::Host* victim : victims) world_.restart(*victim);

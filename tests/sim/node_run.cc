@@ -157,8 +157,7 @@ class NodeLevel final : public Level {
         config.is_encrypted = options.is_encrypted;
         if (is_cluster()) {
             config.cluster_nodes = cluster;
-            // The damaged nodes must be a minority of each partition's replicas.
-            const std::int16_t replicas = damaged_.size() < 2 ? 3 : 5;
+            const std::int16_t replicas = needs_five_replicas() ? 5 : 3;
             config.default_replication_factor = replicas;
             config.offsets_topic_replication_factor = replicas;
             config.transactions_topic_replication_factor = replicas;
@@ -226,7 +225,7 @@ class NodeLevel final : public Level {
         const std::uint64_t topics = sql_ ? 1 : 1 + random.below(3);
         for (std::uint64_t at = 0; at < topics; ++at) {
             PlannedTopic planned = random_topic(random, at, node_count_, fragile && at == 0,
-                                                is_cluster() && damaged_.size() < 2);
+                                                is_cluster() && !needs_five_replicas());
             if (clients_->canary == Canary::kDropsTombstones) {
                 planned.rules.drops_tombstones = false;
             }
@@ -249,7 +248,7 @@ class NodeLevel final : public Level {
         }
         if (random.chance(1, 2)) client_spawn().spawn(churn(*clients_, "churn", random.next()));
         if (!clients_->is_upgraded) client_spawn().spawn(upgrade(*clients_));
-        if (is_cluster() && damaged_.size() < 2 && random.chance(1, 2)) {
+        if (is_cluster() && !needs_five_replicas() && random.chance(1, 2)) {
             client_spawn().spawn(
                 move_partitions(*clients_, targets_, spread_topics_, random.next()));
         }
@@ -343,6 +342,8 @@ class NodeLevel final : public Level {
 
   private:
     [[nodiscard]] bool is_cluster() const { return node_count_ > 1; }
+    /// The damaged nodes must be a minority of each partition's replicas.
+    [[nodiscard]] bool needs_five_replicas() const { return damaged_.size() > 1; }
     [[nodiscard]] port::Spawn& client_spawn() { return client_host_->ports().spawn; }
 
     void choose_faults(const RunOptions& options) {

@@ -247,7 +247,7 @@ std::string TierHistory::find_store_difference() const {
     std::set<std::string> wanted;
     for (const auto& [key, one] : partitions_) {
         if (one.owner.cluster_id.empty()) continue;
-        // Local retention does not show this for a compacted log, which stays whole.
+        // Other logs show a finished upload by deleting local segments. A compacted one keeps them.
         if (one.is_compacted && one.list.end < one.leader_end)
             return one.name + ": the tail is not uploaded";
         if (one.list.start < one.leader_start) return one.name + ": the list is not trimmed";

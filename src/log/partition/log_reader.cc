@@ -226,8 +226,7 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
 }
 
 Error LogReader::reject_corrupt() {
-    const Consensus* consensus = state_.consensus;
-    if (consensus == nullptr || !consensus->has_other_replicas()) return Error::kCorrupt;
+    if (!state_.has_other_replicas()) return Error::kCorrupt;
     const Instant now = services_.ports.clock.now();
     if (repaired_until_ == Instant{}) repaired_until_ = now + kRepairPatience;
     return now < repaired_until_ ? Error::kOutOfReach : Error::kCorrupt;

@@ -535,7 +535,7 @@ void Partition::leave() {
 }
 
 bool Partition::has_other_replicas() const {
-    return state_.consensus != nullptr && state_.consensus->has_other_replicas();
+    return state_.has_other_replicas();
 }
 
 void Partition::set_leadership(const Leadership& leadership) {

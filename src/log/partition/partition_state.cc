@@ -30,6 +30,10 @@ const storage::LogConfig& PartitionState::config() const {
     return log->config();
 }
 
+bool PartitionState::has_other_replicas() const {
+    return consensus != nullptr && consensus->has_other_replicas();
+}
+
 Offset PartitionState::last_stable_offset() const {
     return log->last_stable_offset(high_watermark);
 }

@@ -55,6 +55,7 @@ struct PartitionState {
     [[nodiscard]] Work begin_work();
 
     [[nodiscard]] const storage::LogConfig& config() const;
+    [[nodiscard]] bool has_other_replicas() const;
     [[nodiscard]] Offset last_stable_offset() const;
     /// The offset up to which a reader sees the log.
     [[nodiscard]] Offset readable_to(Isolation isolation) const {

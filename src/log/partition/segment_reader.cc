@@ -52,8 +52,7 @@ Task<Result<storage::FileSlice>> SegmentReader::fetch(storage::FileRead plan) {
 Task<Result<Buffer>> SegmentReader::read_bytes(storage::NeedBytes need) {
     const std::uint64_t replacements = log_.replacements();
     auto bytes = co_await state_.dir.read_segment(need.segment, need.position, need.size_bytes);
-    const bool is_mendable = state_.consensus != nullptr && state_.consensus->has_other_replicas();
-    if (!bytes && bytes.error() == port::DiskError::kIo && is_mendable) {
+    if (!bytes && bytes.error() == port::DiskError::kIo && state_.has_other_replicas()) {
         services_.ports.log.error(
             "part of a segment cannot be read; requesting it from other replicas",
             {{"file", state_.dir.file_path(need.segment, storage::FileKind::kLog)},

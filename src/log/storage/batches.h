@@ -132,7 +132,8 @@ struct Resync {
     std::size_t position = 0;
     std::size_t bytes_needed = 0;
     Offset offset;
-    /// The bytes checksummed in vain, beyond those that the distance searched allows.
+    /// Keeps the search linear: a false candidate adds its size, each byte searched pays some
+    /// back, and candidates are skipped while it is high.
     std::uint64_t debt = 0;
 };
 /// Returns the size of the corrupt batch at the start of `bytes`, which begins at `first`, if its
