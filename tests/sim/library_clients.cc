@@ -184,7 +184,7 @@ Task<void> write_across_splits(Clients& clients, std::uint64_t seed,
     --clients.busy_producers;
 }
 
-Task<void> check_splits(Clients& clients, const std::set<std::uint64_t>& acknowledged) {
+Task<void> check_splits(Clients& clients, std::set<std::uint64_t> acknowledged) {
     client::Cluster cluster(clients.ports, library_config(clients));
     std::optional<NumbersByKey> numbers;
     while (!(numbers = co_await read_ranged(cluster)))

@@ -19,6 +19,6 @@ port::Task<void> write_across_splits(Clients& clients, std::uint64_t seed,
                                      std::set<std::uint64_t>& acknowledged);
 /// Each acknowledged record is there once, and each key's are in order. It counts as one of
 /// `readings_missing`.
-port::Task<void> check_splits(Clients& clients, const std::set<std::uint64_t>& acknowledged);
+port::Task<void> check_splits(Clients& clients, std::set<std::uint64_t> acknowledged);
 
 }  // namespace dlog::simtest

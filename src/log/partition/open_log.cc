@@ -33,7 +33,7 @@ Error cannot_open(ShardServices& services, const PartitionDirectory& dir, DiskEr
 }
 
 /// Handles a log that ends before the `segment` that its marker names.
-Task<Result<void>> accept_missing(ShardServices& services, const PartitionDirectory& dir,
+Task<Result<void>> accept_missing(ShardServices& services, PartitionDirectory& dir,
                                   SegmentMarker* marker, Offset segment, DamageHandler on_damage) {
     if (!on_damage) {
         services.ports.log.error(
@@ -115,8 +115,8 @@ Task<port::DiskResult<void>> persist(PartitionDirectory& dir,
 /// Intact batches after an invalid one were either written out of order and never acknowledged, or
 /// they follow corruption. No replica can tell which, so the operator gets them.
 Task<void> save_truncated(ShardServices& services, PartitionDirectory& dir,
-                          const storage::RecoveredLog& recovered) {
-    for (const storage::RecoveryNote& note : recovered.notes) {
+                          const storage::RecoveredLog* recovered) {
+    for (const storage::RecoveryNote& note : recovered->notes) {
         if (!note.has_intact_after) continue;
         const Offset segment = storage::parse_segment_file_name(note.file).value().base_offset;
         const auto saved =
@@ -125,7 +125,7 @@ Task<void> save_truncated(ShardServices& services, PartitionDirectory& dir,
             "truncated intact batches after an invalid one: unless the machine has lost power, "
             "acknowledged records are lost",
             {{"folder", dir.path()},
-             {"from_offset", recovered.image.segments.back().end_offset},
+             {"from_offset", recovered->image.segments.back().end_offset},
              {"saved_in", saved ? *saved : std::string(port::disk_error_name(saved.error()))}});
     }
 }
@@ -213,7 +213,7 @@ Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
     } else if (on_damage && recovered.integrity != LogIntegrity::kIntact) {
         if (!co_await on_damage(recovered.integrity)) co_return unexpected(Error::kStorageFailed);
     }
-    if (input.is_only_copy) co_await save_truncated(services, dir, recovered);
+    if (input.is_only_copy) co_await save_truncated(services, dir, &recovered);
     const auto repaired = co_await repair(&dir, &marker, *marked, &recovered);
     if (!repaired) co_return unexpected(cannot_open(services, dir, repaired.error()));
     auto log = std::make_unique<storage::Log>(config, std::move(recovered.image),

@@ -111,8 +111,9 @@ port::Task<Response> handle_on_controller(Request request) {
         co_return broken_request("this node has not yet applied the change that it forwarded");
     const bool is_revocation = !changes_nothing && revokes(request);
     const node::MetadataPtr before = core.view;
+    const bool is_forwarded = frame.has_value();
     Response response;
-    if (frame) {
+    if (is_forwarded) {
         response = forwarded_response(*std::move(frame));
     } else if (metadata::is_deleted(core.view->state(), *request.caller)) {
         co_return broken_request("the user has been deleted, or its password changed");
@@ -122,7 +123,8 @@ port::Task<Response> handle_on_controller(Request request) {
         response = co_await handle_audited(std::move(request));
     }
     if (!is_revocation) co_return response;
-    const bool is_decided = frame || core.view != before || co_await control::is_controller(core);
+    const bool is_decided =
+        is_forwarded || core.view != before || co_await control::is_controller(core);
     if (is_decided && !co_await control::enforce_metadata(&core))
         co_return broken_request("this node cannot confirm that all nodes have the change");
     co_return response;
