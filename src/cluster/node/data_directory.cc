@@ -187,8 +187,10 @@ port::Task<std::expected<std::optional<NodeMeta>, std::string>> read_node_meta(p
     for (const std::string& copy : port::copies_of(path + "/meta")) {
         const auto contents = co_await port::read_file(ports.disk, copy, kMetaBytesMax);
         auto meta = decode_node_meta(contents ? contents->view() : ByteView());
-        if (meta && !found) found = *std::move(meta);
-        if (meta) continue;
+        if (meta) {
+            if (!found) found = *std::move(meta);
+            continue;
+        }
         damaged = copy;
         if (!failure.empty() || (!contents && contents.error() == port::DiskError::kNotFound))
             continue;

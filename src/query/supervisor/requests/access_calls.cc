@@ -17,6 +17,7 @@
 #include "node/health.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
+#include "port/turn.h"
 #include "sasl/mock_credentials.h"
 #include "sasl/saslprep.h"
 #include "schema/object.h"
