@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/reserved_name.h"
 #include "base/result.h"
 #include "port/clock.h"
 #include "protocol/messages/copy_keyring.h"
@@ -17,14 +18,17 @@ using protocol::ErrorCode;
 namespace {
 
 client::Error error_of(const CopyKeyringResponse& response, const std::string& topic) {
+    // A caller that addresses the topic by its id knows the name, and reports it.
+    const std::string subject =
+        topic.starts_with(kReservedNamePrefix) ? "the topic" : "topic " + topic;
     if (response.error_code == ErrorCode::kClusterAuthorizationFailed) {
         return {.kind = client::ErrorKind::kRefused,
                 .code = response.error_code,
-                .detail = "topic " + topic +
+                .detail = subject +
                           " is encrypted, and only super users may copy its keyring: authenticate "
                           "as one, or connect through the socket in a node's data directory"};
     }
-    std::string detail = "the keyring of topic " + topic;
+    std::string detail = "the keyring of " + subject;
     if (response.error_message) detail += ": " + *response.error_message;
     return client::broker_error(response.error_code, std::move(detail));
 }
