@@ -18,7 +18,8 @@ SMALL = {"cores": "1", "offsets-topic-num-partitions": "1", "transaction-state-l
 @pytest.fixture
 def sites(tmp_path):
     with contextlib.ExitStack() as stack:
-        yield [stack.enter_context(Node(tmp_path / name, SMALL)) for name in ("east", "west", "north")]
+        settings = SMALL | {"super-users": "User:ANONYMOUS"}  # Only a super user can mirror an encrypted topic.
+        yield [stack.enter_context(Node(tmp_path / name, settings)) for name in ("east", "west", "north")]
 
 
 @contextlib.contextmanager
