@@ -541,6 +541,36 @@ TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key
     CHECK(sites.read(sites.target) == "ann=null bob=null ann=in Paris cem=in Bern ");
 }
 
+TEST_CASE("an old backup is not restored while the nodes that are up have lost an erasure") {
+    Sites sites;
+    sites.create({{"encryption", "per-key"}});
+    sites.put(sites.source, {{"ann", "in Rome"}});
+    const ExportedKeyring old = sites.must(export_keyring(sites.source, "t", "", sites.soon()));
+    forget(sites, sites.source, "ann");
+    const ExportedKeyring newer = sites.must(export_keyring(sites.source, "t", "", sites.soon()));
+    TopicDefinition definition = sites.definition();
+    sites.must(create_copy(sites.target, definition, kSource, sites.soon()));
+    sites.world.crash(*sites.hosts[3]);
+    sites.must(import_keyring(sites.target, "t", kSource, newer.bytes, sites.soon()));
+
+    for (const std::size_t node : {1UZ, 2UZ}) sites.world.crash(*sites.hosts[node]);
+    sim::Image& files = sites.hosts[1]->disk().image;
+    REQUIRE(files.remove(files.files_under("data/keyrings").at(0)).has_value());
+    for (const std::size_t node : {1UZ, 3UZ}) sites.world.restart(*sites.hosts[node]);
+    sites.world.run_for(seconds(20));
+    definition.name = "old";
+    definition.replication_factor = 2;
+    sites.must(create_copy(sites.target, definition, kSource, sites.soon()));
+    CHECK_FALSE(
+        sites.outcome(import_keyring(sites.target, "old", kSource, old.bytes, sites.soon())));
+
+    sites.world.restart(*sites.hosts[2]);
+    sites.await_start();
+    sites.must(import_keyring(sites.target, "old", kSource, old.bytes, sites.soon()));
+    sites.copy_records("old");
+    CHECK(sites.read(sites.target, "old") == "ann=null ");
+}
+
 /// Leaves "t" with its first records deleted, and many small gaps after them. Returns a receipt.
 proof::Receipt fill_with_gaps(Sites& sites) {
     sites.create({{"verification", "true"},

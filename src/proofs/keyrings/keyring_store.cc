@@ -201,11 +201,11 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
     }
     is_open_ = true;
     if (!entries_.empty()) start_following();
-    co_await fetch_missing();
+    co_await recover_missing();
     co_return {};
 }
 
-Task<void> KeyringStore::fetch_missing() {
+Task<void> KeyringStore::recover_missing() {
     const node::MetadataPtr view = core_.view;
     port::Clock& clock = core_.ports.clock;
     const Instant deadline = clock.now() + kPatience;
@@ -224,7 +224,14 @@ Task<void> KeyringStore::fetch_missing() {
             if (!are_all_live || clock.now() >= deadline) break;
             if (!co_await core_.stopping.pause_for(clock, kTryAgain)) co_return;
         }
-        if (!entry->is_suspect()) (void)co_await save(entry);
+        if (!entry->is_suspect()) {
+            (void)co_await save(entry);
+            continue;
+        }
+        core_.ports.log.warn(
+            "this node has no intact keyring for a topic, and cannot serve it until more nodes "
+            "with one respond",
+            {{"topic", view->find(entry->topic)->topic->name}});
     }
 }
 
@@ -598,6 +605,14 @@ Task<CopiedKeyring> KeyringStore::export_keyring(TopicId topic, std::string know
 /// A topic restored under another name shares encryption keys with the original topic, which may
 /// have destroyed some since the backup.
 Task<bool> KeyringStore::inherit_erasures(Keyring* keyring, TopicId topic, Instant deadline) {
+    // Relatives are found by their key trees, which this node may have lost or never received.
+    const node::MetadataPtr view = core_.view;
+    for (const auto& [id, known] : view->topics()) {
+        const EntryPtr other = entry_of(id);
+        if (other == nullptr || (!other->is_suspect() && !other->keyring.is_empty())) continue;
+        const PeerResponses responses = co_await compare_each(other, {}, deadline);
+        if (!responses.is_majority() && !other->is_gone) co_return false;
+    }
     const std::vector<std::uint64_t> trees = keyring->tree_ids();
     std::vector<EntryPtr> relatives;
     for (const auto& [id, other] : entries_) {

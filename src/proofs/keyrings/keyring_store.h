@@ -156,7 +156,7 @@ class KeyringStore {
     [[nodiscard]] port::Task<bool> inherit_erasures(sealing::Keyring* keyring, TopicId topic,
                                                     Instant deadline);
     /// Marks the missing keyrings as suspect, and tries to recover them. `follow` retries failures.
-    [[nodiscard]] port::Task<void> fetch_missing();
+    [[nodiscard]] port::Task<void> recover_missing();
     /// Merges the other nodes' keyrings into a suspect one. Returns true, and ends the suspicion,
     /// once it must have every erasure that a majority has acknowledged.
     [[nodiscard]] port::Task<bool> recover(EntryPtr entry, Instant deadline);
