@@ -99,6 +99,25 @@ bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs) {
     return was_wrong;
 }
 
+namespace {
+
+/// A lost sector reads as zeros, which fill a sector, end the batch, or change its base offset.
+/// etcd's WAL tells torn from corrupt entries in this way. `syndrome` is the error in the CRC.
+bool may_have_lost_sector(ByteView batch, std::uint32_t syndrome) {
+    constexpr std::ptrdiff_t kSectorBytes = 512;
+    if (!std::ranges::search_n(batch, kSectorBytes, std::uint8_t{0}).empty()) return true;
+    if (batch.back() != 0) return false;
+    if (batch[batch.size() - 2] == 0) return true;
+    // Most batches end in one zero, a count of headers. The CRC shows whether it had another value.
+    const auto crc_of = [](std::uint8_t byte) { return codec::crc32c(ByteView(&byte, 1)); };
+    for (std::uint8_t value = 1; value != 0; ++value) {
+        if ((crc_of(value) ^ crc_of(0)) == syndrome) return true;
+    }
+    return false;
+}
+
+}  // namespace
+
 std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
     constexpr std::uint32_t kCrc32cPolynomial = 0x82f63b78;  // reflected (RFC 3720 §12.1)
     if (bytes.size() < record::kBatchHeaderSize ||
@@ -112,6 +131,10 @@ std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
     const std::uint32_t syndrome =
         load_big_endian<std::uint32_t>(bytes.data() + record::kCrcAt) ^
         codec::crc32c(bytes.subspan(record::kAttributesAt, size - record::kAttributesAt));
+    const Offset end = claimed_end(bytes, expected);
+    const bool is_followed = end != kNoOffset && bytes.size() >= size + sizeof(Offset) &&
+                             load_big_endian<std::int64_t>(bytes.data() + size) == end.value;
+    if (is_followed && !may_have_lost_sector(bytes.first(size), syndrome)) return size;
     const auto unless_zero = [&](std::size_t at) {
         return bytes[at] == 0 ? std::nullopt : std::optional(size);
     };

@@ -95,8 +95,9 @@ struct Verified {
 /// wrong.
 bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs);
 
-/// Returns the size of the invalid batch at the start of `bytes` if its CRC shows that one bit has
-/// flipped. Returns nullopt if a torn write may have left it, which turns any bytes into zeros.
+/// Returns the size of the invalid batch at the start of `bytes` if it is corrupt: one bit has
+/// flipped, or the next batch confirms its size and no sector is missing. Returns nullopt if a torn
+/// write may have left it.
 [[nodiscard]] std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected);
 
 /// Limits for `cut_batches`: batches must end at or before `limit` and fit in `max_bytes`. The

@@ -9,7 +9,7 @@
 ///    state. Continue with the next segment if it starts where this one ends.
 /// 4. Truncate at the first invalid batch, and rename later segments to .aside. It is usually a
 ///    torn write, but may be a corrupt batch that was acknowledged, so the log is suspect. The only
-///    copy of a log keeps an invalid batch as a gap instead, if its CRC rules out a torn write.
+///    copy of a log keeps an invalid batch as a gap instead, if it cannot be a torn write.
 /// 5. Without a valid checkpoint, acknowledged data cannot be told from a torn write. Scan all
 ///    segments instead, and truncate only after the last intact batch of the last segment. The
 ///    log start is then a guess, so the log is damaged.

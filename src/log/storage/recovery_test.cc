@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/random.h"
+#include "record/builder.h"
 #include "storage/batches.h"
 #include "storage/testing_partition.h"
 
@@ -215,22 +216,63 @@ TEST_CASE("the only copy of a log keeps what follows a flipped bit, and reports 
     }
 }
 
-TEST_CASE("the only copy of a log ends at any bytes that a torn write has left zero") {
-    const std::size_t batch =
-        checkpointed_partition(3, 0).dir.logs.begin()->second.bytes.size() / 3;
+TEST_CASE("the only copy of a log keeps what follows overwritten bytes") {
     Random random(1);
-    for (std::size_t round = 0; round < 4 * batch; ++round) {
+    for (int round = 0; round < 300; ++round) {
         CAPTURE(round);
-        TestPartition partition = checkpointed_partition(3, 12, 10'000);
+        TestPartition partition = checkpointed_partition(3, 3);
         Bytes& file = partition.dir.logs.begin()->second.bytes;
-        const std::size_t begin = batch * 3 + round % batch;
-        const std::size_t end = begin + 1 + random.below(round < 2 * batch ? 3 : 512);
-        for (std::size_t at = begin; at < end; ++at) file[at] = 0;
+        const std::size_t batch = file.size() / 6;
+        for (std::uint64_t count = 2 + random.below(20); count > 0; --count) {
+            const std::size_t at =
+                record::kBatchHeaderSize + random.below(batch - record::kBatchHeaderSize - 2);
+            file[3 * batch + at] ^= static_cast<std::uint8_t>(1 + random.below(255));
+        }
+        partition.recover({.is_only_copy = true});
+        REQUIRE(partition.log().log_end_offset() == Offset{6});
+        CHECK(partition.read_all(Offset{3}, kFar).corruption.has_value());
+        CHECK(partition.read_all(Offset{4}, kFar).next_offset == Offset{6});
+    }
+}
+
+TEST_CASE("the only copy of a log ends where a sector of a write is lost") {
+    constexpr std::size_t kSector = 512;
+    Random random(1);
+    for (int round = 0; round < 2'000; ++round) {
+        CAPTURE(round);
+        TestPartition partition = checkpointed_partition(3, 0, 100'000);
+        Bytes& file = partition.dir.logs.begin()->second.bytes;
+        std::vector<std::size_t> ends = {file.size()};
+        for (int i = 0; i < 3; ++i) {
+            REQUIRE(partition.append({.value_bytes = random.below(1'200)}));
+            partition.flush();
+            ends.push_back(file.size());
+        }
+        // The first write loses some of its sectors, although the next one may share the last.
+        const std::size_t end = ends[1 + random.below(2)];
+        for (std::size_t at = ends[0]; at < end; ++at) {
+            if (Random(static_cast<std::uint64_t>(round) << 32 | at / kSector).chance(1, 3))
+                file[at] = 0;
+        }
         const Offset intact_end = verify_range(file, Offset{0}).next_offset;
         partition.recover({.is_only_copy = true});
         CHECK(partition.log().log_end_offset() == intact_end);
         CHECK(count(partition.recovered, NoteKind::kCorruption) == 0);
     }
+}
+
+TEST_CASE("a torn write may have lost only the last byte of a batch") {
+    record::BatchBuilder builder({});
+    const record::RecordHeader header{.key = as_bytes("k"), .value = as_bytes("v")};
+    builder.append(Timestamp{1}, std::nullopt, as_bytes("value"), std::span(&header, 1));
+    const Buffer first = builder.build().value();
+    const Buffer second = testing::make_batch({.base_offset = Offset{1}});
+    Bytes file(first.view().begin(), first.view().end());
+    file.back() = 0;
+    file.insert(file.end(), second.view().begin(), second.view().end());
+    CHECK_FALSE(size_unless_torn(file, Offset{0}).has_value());
+    file[record::kBatchHeaderSize] ^= 3;
+    CHECK(size_unless_torn(file, Offset{0}) == first.size());
 }
 
 TEST_CASE("a batch inside the value of a torn one does not become part of the log") {
