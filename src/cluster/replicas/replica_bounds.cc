@@ -17,8 +17,7 @@ namespace dlog::replicas {
 namespace raft = consensus::raft;
 
 void Replica::add_bounds(raft::Message& message) const {
-    // The others would delete the records of a segment that only this replica has lost.
-    const Offset start = partition_->is_start_guessed() ? Offset{} : partition_->log_start_offset();
+    const Offset start = partition_->log_start_offset();
     if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
         reply->log_start = start;
         reply->synced = synced_by(services_.self);

@@ -230,9 +230,6 @@ std::size_t Partition::live_replicas() const {
     return state_.consensus == nullptr ? 1 : state_.consensus->live_replicas();
 }
 
-bool Partition::is_start_guessed() const {
-    return log_.is_start_guessed();
-}
 Offset Partition::log_start_offset() const {
     return log_.log_start_offset();
 }

@@ -149,8 +149,6 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     /// The first offset that a client can read.
     [[nodiscard]] Offset log_start_offset() const;
-    /// See `storage::LogImage::is_start_guessed`.
-    [[nodiscard]] bool is_start_guessed() const;
     /// The offsets from the log start to this one are only in tiered storage (KIP-405).
     [[nodiscard]] Offset local_log_start_offset() const;
     [[nodiscard]] Offset high_watermark() const { return state_.high_watermark; }

@@ -14,7 +14,6 @@ namespace {
 constexpr std::uint32_t kMagic = 0x50'43'4c'44;  // "DLCP"
 constexpr std::uint16_t kCheckpointVersion = 3;
 constexpr std::uint16_t kCleanFlag = 1;
-constexpr std::uint16_t kGuessedStartFlag = 2;
 /// If this flag is set, the commit index follows the header. Otherwise all timestamps are 0.
 constexpr std::uint16_t kCommitIndexFlag = 4;
 /// If this flag is set, the local log start offset follows the header and the commit index.
@@ -252,12 +251,11 @@ Result<Counts> take_header(ByteView file, LogImage& image) {
     image.cleaned_to = Offset{in.take<std::int64_t>()};
     const auto swapping = in.take<std::int64_t>();
     if (swapping > 0) image.swapping = Offset{swapping - 1};
-    if ((flags & ~(kCleanFlag | kGuessedStartFlag | kCommitIndexFlag | kTieredFlag)) != 0 ||
+    if ((flags & ~(kCleanFlag | kCommitIndexFlag | kTieredFlag)) != 0 ||
         image.cleaned_to < Offset{0} || swapping < 0 || counts.segments == 0) {
         return unexpected(Error::kBadContent);
     }
     image.is_clean = (flags & kCleanFlag) != 0;
-    image.is_start_guessed = (flags & kGuessedStartFlag) != 0;
     if ((flags & kCommitIndexFlag) != 0) {
         DLOG_TRY_ASSIGN(const std::size_t size,
                         take_commit_index(file.subspan(kCheckpointHeaderSize), image));
@@ -303,9 +301,9 @@ Buffer encode_checkpoint(const LogImage& image) {
     Writer out(file.mutable_data());
     out.put(kMagic);
     out.put(kCheckpointVersion);
-    out.put(static_cast<std::uint16_t>(
-        (image.is_clean ? kCleanFlag : 0) | (image.is_start_guessed ? kGuessedStartFlag : 0) |
-        (is_stamped ? kCommitIndexFlag : 0) | (image.has_remote_range() ? kTieredFlag : 0)));
+    out.put(static_cast<std::uint16_t>((image.is_clean ? kCleanFlag : 0) |
+                                       (is_stamped ? kCommitIndexFlag : 0) |
+                                       (image.has_remote_range() ? kTieredFlag : 0)));
     out.put(std::uint32_t{0});
     out.put(static_cast<std::uint32_t>(image.segments.size()));
     out.put(image.log_start_offset.value);

@@ -32,10 +32,6 @@ struct LogImage {
     /// True after a clean shutdown, when the log ends at the recovery point. Informational only:
     /// recovery always checks the log end.
     bool is_clean = false;
-    /// True from the loss of a checkpoint until the log start offset next advances. That offset is
-    /// then the start of the first file, and earlier files may have been lost too. Set only with
-    /// replication.mode=record, because other such logs are replaced.
-    bool is_start_guessed = false;
     std::vector<EpochStart> epochs;
     ProducerMap producers;
     std::vector<AbortedTransaction> aborted;  ///< sorted by the offset of the end marker

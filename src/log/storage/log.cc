@@ -26,7 +26,6 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
     : config_(config),
       seed_(seed),
       log_start_offset_(image.log_start_offset),
-      is_start_guessed_(image.is_start_guessed),
       remote_end_(image.remote_end),
       segments_(std::move(image.segments)),
       active_first_timestamp_(image.active_first_timestamp),
@@ -470,7 +469,6 @@ LogImage Log::image(bool is_clean) const {
     const Mark& mark = marks_.front();
     LogImage image;
     image.log_start_offset = log_start_offset_;
-    image.is_start_guessed = is_start_guessed_;
     if (has_remote_range()) image.remote_end = std::min(remote_end_, mark.at.offset);
     image.active_first_timestamp = mark.first_timestamp;
     image.is_clean = is_clean && mark.at == tail_.end();

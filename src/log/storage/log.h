@@ -52,7 +52,6 @@ class Log {
     void set_config(const LogConfig& config) { config_ = config; }
 
     [[nodiscard]] Offset log_start_offset() const { return log_start_offset_; }
-    [[nodiscard]] bool is_start_guessed() const { return is_start_guessed_; }
     /// The offsets from the log start to this one are only in tiered storage (remote_range.h).
     [[nodiscard]] Offset local_log_start_offset() const {
         return std::max(log_start_offset_, remote_end_);
@@ -248,7 +247,6 @@ class Log {
     LogConfig config_;
     std::uint64_t seed_;
     Offset log_start_offset_;
-    bool is_start_guessed_;
     Offset remote_end_;                ///< At most the log end.
     Offset full_segment_ = kNoOffset;  ///< Local retention wants this segment to be rolled.
     std::uint64_t size_bytes_ = 0;

@@ -39,7 +39,6 @@ Retired Log::delete_before(Offset offset) {
     DLOG_ASSERT(offset <= persisted_offset(), offset, persisted_offset());
     if (offset > log_start_offset_) {
         log_start_offset_ = offset;
-        is_start_guessed_ = false;
         epochs_.truncate_start(offset);
         transactions_.truncate_start(offset);
         is_dirty_ = true;

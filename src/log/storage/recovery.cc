@@ -81,6 +81,10 @@ Recovery::Recovery(const RecoveryInput& input)
     if (std::ranges::count(input.names, kTieredFileName) > 0) {
         out_.image.remote_end = std::exchange(out_.image.log_start_offset, Offset{0});
         restore_remote_state(input.tiered);
+    } else if (config_.spreads_records && out_.image.log_start_offset > Offset{0}) {
+        // This log may have had the only copy of earlier records, so it is not replaced. Reads of
+        // them must fail, until another replica reports that they were deleted.
+        leave_hole(Offset{0}, std::exchange(out_.image.log_start_offset, Offset{0}));
     }
 }
 
@@ -297,7 +301,6 @@ void Recovery::begin_from_names() {
     }
     const Offset first = listed_.front();
     out_.image.log_start_offset = first;
-    out_.image.is_start_guessed = config_.spreads_records;
     enter_segment(first);
     start_scan(first);
 }

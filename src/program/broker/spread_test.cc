@@ -128,10 +128,16 @@ TEST_CASE("with write.quorum=1, the files that one replica loses delete no other
         nodes.world.restart(nodes.host(victim));
         nodes.wait_for_all();
         nodes.world.run_for(seconds(10));
-        // The guess is remembered across a restart.
         nodes.kill_and_restart(victim);
         nodes.world.run_for(seconds(70));
         CHECK(has_first_segment((leader + 1) % 3 + 1));
+        // No read skips the lost records.
+        nodes.run(leader_of(nodes, 1, "t"), [](Wire& wire) -> Task<void> {
+            const auto reply = co_await call(wire, 12, fetch_request("t", 0, 0));
+            const auto& partition = reply.message.responses.at(0).partitions.at(0);
+            CHECK(partition.error_code != ErrorCode::kOffsetOutOfRange);
+            CHECK(partition.log_start_offset <= 0);
+        });
     }
 }
 
