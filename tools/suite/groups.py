@@ -161,6 +161,8 @@ PROGRAM = ("server", "cli")
 
 GROUPS = {
     "checks": Group("checks of the source, and the tests of the tools", 1, checks, Tier.DEFAULT, build=()),
+    "budget": Group("the build budget: how much machine code the first ./run compiles", 1, programs.build_budget,
+                    Tier.DEFAULT),
     "unit": Group("every module's unit tests, and the public conformance suites", 4,
                   lambda: programs.doctests("release", *MODULES), Tier.DEFAULT, EVERYTHING),
     "e2e": Group("every capability end to end, and the documentation", 7, end_to_end(*END_TO_END), Tier.DEFAULT),

@@ -129,6 +129,12 @@ def check(name: str, *arguments: str) -> Outcome:
     return Outcome(failures=[f"check {name}"])
 
 
+def build_budget() -> Outcome:
+    code, output = execute([sys.executable, ROOT / "tools/budget/budget.py", BUILD / "release"], 600)
+    show(output)
+    return Outcome(failures=["the build budget"]) if code else Outcome(1)
+
+
 def module_directories() -> dict[str, pathlib.Path]:
     readmes = [*(ROOT / "src").glob("*/README.md"), *(ROOT / "src").glob("*/*/README.md")]
     # The modules in src/engine share one library and one test program.
