@@ -121,6 +121,7 @@ nav:
       - glossary.md
   - Internals:
       - architecture.md
+      - duckdb-overrides.md
       - File formats:
           - formats/README.md
           - formats/data-directory.md

@@ -8,6 +8,15 @@ endif()
 # Programs load the library from their own directory.
 file(CREATE_LINK ${DLOG_DUCKDB}/libduckdb.so ${CMAKE_BINARY_DIR}/libduckdb.so SYMBOLIC)
 
+# Fails the build unless each of PROGRAM's overrides of a DuckDB function is documented and takes effect.
+function(dlog_check_overrides program)
+    set(script ${CMAKE_SOURCE_DIR}/tools/overrides/overrides.py)
+    set(page ${CMAKE_SOURCE_DIR}/docs/duckdb-overrides.md)
+    set_property(TARGET ${program} APPEND PROPERTY LINK_DEPENDS ${script} ${page})
+    add_custom_command(TARGET ${program} POST_BUILD
+        COMMAND Python3::Interpreter ${script} ${page} $<TARGET_FILE:${program}> ${DLOG_DUCKDB}/libduckdb.so)
+endfunction()
+
 function(dlog_engine_library)
     dlog_module_directory(engine dir)
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${dir}/*.cc)

@@ -225,6 +225,7 @@ include(${CMAKE_SOURCE_DIR}/cmake/openssl.cmake)
 dlog_module(runner TEST_LIBRARIES dlog_contract_testing)
 add_executable(dlog-engine program/runner/engine_main.cc)
 dlog_link_hot_first(dlog-engine dlog_runner)
+dlog_check_overrides(dlog-engine)
 set_target_properties(dlog-engine PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
     BUILD_WITH_INSTALL_RPATH ON
