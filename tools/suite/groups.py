@@ -61,6 +61,7 @@ FOUND_SEEDS = (
     ("brokers", 6000059),  # A damaged compacted replica must load its keys.
     ("tiers", 54351036083010),  # A leader loses a log start offset that it has not confirmed.
     ("partitions", 11157084390039),  # A power loss follows a kill during retention.
+    ("node", 2810426545168),  # A power loss leaves a prefix of a sector, and the next sector whole.
     ("node", 53668633113131),  # A kill on a full disk leaves a truncation unsynced.
 )
 RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")

@@ -101,25 +101,39 @@ bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs) {
 
 namespace {
 
-/// A lost sector reads as zeros, which fill a sector, end the batch, or change its base offset.
-/// etcd's WAL tells torn from corrupt entries in this way. `syndrome` is the error in the CRC.
-bool may_have_lost_sector(ByteView batch, std::uint32_t syndrome) {
-    constexpr std::ptrdiff_t kSectorBytes = 512;
-    if (!std::ranges::search_n(batch, kSectorBytes, std::uint8_t{0}).empty()) return true;
-    if (batch.back() != 0) return false;
-    if (batch[batch.size() - 2] == 0) return true;
-    // Most batches end in one zero, a count of headers. The CRC shows whether it had another value.
-    const auto crc_of = [](std::uint8_t byte) { return codec::crc32c(ByteView(&byte, 1)); };
-    for (std::uint8_t value = 1; value != 0; ++value) {
-        if ((crc_of(value) ^ crc_of(0)) == syndrome) return true;
+constexpr std::uint32_t kCrc32cPolynomial = 0x82f63b78;  // reflected (RFC 3720 §12.1)
+
+/// Returns the XOR of a batch's stored and actual CRC.
+std::uint32_t syndrome_of(ByteView batch) {
+    return load_big_endian<std::uint32_t>(batch.data() + record::kCrcAt) ^
+           codec::crc32c(batch.subspan(record::kAttributesAt));
+}
+
+/// A torn write leaves zeros that reach a sector boundary or the end of the write, as etcd's WAL
+/// assumes too. Returns true if such zeros can explain the CRC of the batch at a file's `position`.
+bool may_be_torn(ByteView batch, std::uint64_t position) {
+    constexpr std::uint64_t kSectorBytes = 512;
+    // The XOR of the four bytes from `at` on that would correct the CRC.
+    std::uint32_t correction = syndrome_of(batch);
+    std::size_t zeros = 0;
+    for (std::size_t at = batch.size(); at-- > record::kCrcAt;) {
+        for (int bit = 0; bit < 8; ++bit) {
+            correction =
+                correction >> 31 == 0 ? correction << 1 : (correction ^ kCrc32cPolynomial) << 1 | 1;
+        }
+        zeros = batch[at] == 0 ? zeros + 1 : 0;
+        // Encryption at rest moves the boundaries, but loses only whole sectors.
+        const bool reaches_boundary = (position + at + zeros) % kSectorBytes <= zeros ||
+                                      at + zeros == batch.size() || zeros > kSectorBytes / 2;
+        if (zeros == 0 || !reaches_boundary) continue;
+        if (zeros >= 4 || at < record::kAttributesAt || correction >> (8 * zeros) == 0) return true;
     }
     return false;
 }
 
-}  // namespace
-
-std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
-    constexpr std::uint32_t kCrc32cPolynomial = 0x82f63b78;  // reflected (RFC 3720 §12.1)
+/// Returns the size of the invalid batch at the start of `bytes` if its CRC shows that one bit has
+/// flipped, and has left its byte nonzero.
+std::optional<std::size_t> size_if_bit_flipped(ByteView bytes, Offset expected) {
     if (bytes.size() < record::kBatchHeaderSize ||
         load_big_endian<std::int64_t>(bytes.data()) != expected.value) {
         return std::nullopt;
@@ -128,13 +142,7 @@ std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
         record::kLogOverhead +
         std::size_t{load_big_endian<std::uint32_t>(bytes.data() + sizeof(Offset))};
     if (size < record::kBatchHeaderSize || size > bytes.size()) return std::nullopt;
-    const std::uint32_t syndrome =
-        load_big_endian<std::uint32_t>(bytes.data() + record::kCrcAt) ^
-        codec::crc32c(bytes.subspan(record::kAttributesAt, size - record::kAttributesAt));
-    const Offset end = claimed_end(bytes, expected);
-    const bool is_followed = end != kNoOffset && bytes.size() >= size + sizeof(Offset) &&
-                             load_big_endian<std::int64_t>(bytes.data() + size) == end.value;
-    if (is_followed && !may_have_lost_sector(bytes.first(size), syndrome)) return size;
+    const std::uint32_t syndrome = syndrome_of(bytes.first(size));
     const auto unless_zero = [&](std::size_t at) {
         return bytes[at] == 0 ? std::nullopt : std::optional(size);
     };
@@ -151,6 +159,21 @@ std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected) {
         if (change == syndrome) return unless_zero(bit / 8);
     }
     return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected,
+                                            std::uint64_t position) {
+    if (const auto size = size_if_bit_flipped(bytes, expected)) return size;
+    const auto header = record::read_batch_header(bytes);
+    if (!header || header->base_offset != expected) return std::nullopt;
+    const std::size_t size = header->size_bytes();
+    const bool is_followed =
+        bytes.size() >= size + sizeof(Offset) &&
+        load_big_endian<std::int64_t>(bytes.data() + size) == header->next_offset().value;
+    if (!is_followed || may_be_torn(bytes.first(size), position)) return std::nullopt;
+    return size;
 }
 
 Cut cut_batches(ByteView bytes, const CutLimits& limits) {
@@ -190,7 +213,7 @@ std::optional<std::size_t> confirmed_size(ByteView bytes, Offset first) {
         header && header->size_bytes() < bytes.size() &&
         BatchWalker(bytes.subspan(header->size_bytes()), claimed_end(bytes, first), CrcCheck::kYes)
             .next();
-    return has_successor ? header->size_bytes() : size_unless_torn(bytes, first);
+    return has_successor ? header->size_bytes() : size_if_bit_flipped(bytes, first);
 }
 
 Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {

@@ -95,10 +95,11 @@ struct Verified {
 /// wrong.
 bool restore_leader_epochs(MutableBytes bytes, const EpochList& epochs);
 
-/// Returns the size of the invalid batch at the start of `bytes` if it is corrupt: one bit has
-/// flipped, or the next batch confirms its size and no sector is missing. Returns nullopt if a torn
-/// write may have left it.
-[[nodiscard]] std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected);
+/// Returns the size of the invalid batch at the start of `bytes`, which is at `position` in its
+/// file, if it is corrupt: one bit has flipped, or the next batch confirms its size and no part of
+/// a sector is missing. Returns nullopt if a torn write may have left it.
+[[nodiscard]] std::optional<std::size_t> size_unless_torn(ByteView bytes, Offset expected,
+                                                          std::uint64_t position);
 
 /// Limits for `cut_batches`: batches must end at or before `limit` and fit in `max_bytes`. The
 /// first batch may be larger if `at_least_one` is set.

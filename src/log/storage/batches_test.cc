@@ -77,12 +77,12 @@ TEST_CASE("a value made of batch headers has few candidates checked, and hides n
     CHECK(look(bytes.size()).position == position);
 }
 
-TEST_CASE("its successor's offset confirms the size of a batch with many wrong bytes") {
+TEST_CASE("an intact successor confirms the size of a batch with many wrong bytes") {
     Sample sample(2);
     const std::size_t size = sample.starts[1].position;
     for (std::size_t at = size - 5; at < size; ++at) sample.bytes[at] ^= 0x55;
     CHECK(confirmed_size(sample.bytes, Offset{0}) == size);
-    sample.bytes[size + sizeof(Offset) - 1] ^= 1;
+    sample.bytes.back() ^= 1;
     CHECK(confirmed_size(sample.bytes, Offset{0}) == std::nullopt);
 }
 

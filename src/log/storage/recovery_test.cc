@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/random.h"
-#include "record/builder.h"
 #include "storage/batches.h"
 #include "storage/testing_partition.h"
 
@@ -235,44 +234,34 @@ TEST_CASE("the only copy of a log keeps what follows overwritten bytes") {
     }
 }
 
-TEST_CASE("the only copy of a log ends where a sector of a write is lost") {
+TEST_CASE("the only copy of a log ends at any zeros that a torn write can leave") {
     constexpr std::size_t kSector = 512;
     Random random(1);
-    for (int round = 0; round < 2'000; ++round) {
+    for (int round = 0; round < 3'000; ++round) {
         CAPTURE(round);
         TestPartition partition = checkpointed_partition(3, 0, 100'000);
         Bytes& file = partition.dir.logs.begin()->second.bytes;
-        std::vector<std::size_t> ends = {file.size()};
-        for (int i = 0; i < 3; ++i) {
+        const std::size_t synced = file.size();
+        std::vector<std::size_t> boundaries;
+        for (int i = 0; i < 4; ++i) {
             REQUIRE(partition.append({.value_bytes = random.below(1'200)}));
             partition.flush();
-            ends.push_back(file.size());
+            boundaries.push_back(file.size());
         }
-        // The first write loses some of its sectors, although the next one may share the last.
-        const std::size_t end = ends[1 + random.below(2)];
-        for (std::size_t at = ends[0]; at < end; ++at) {
-            if (Random(static_cast<std::uint64_t>(round) << 32 | at / kSector).chance(1, 3))
-                file[at] = 0;
+        for (std::size_t at = kSector; at < file.size(); at += kSector) boundaries.push_back(at);
+        // The kernel may write a sector back while it has only a prefix of a write.
+        const std::size_t boundary = boundaries[random.below(boundaries.size())];
+        const std::size_t size = 1 + random.below(random.chance(1, 2) ? 5 : kSector);
+        const bool is_after = boundary % kSector == 0 && random.chance(1, 2);
+        const std::size_t end = is_after ? boundary + size : boundary;
+        for (std::size_t at = synced; at < std::min(end, file.size()); ++at) {
+            if (at + size >= end) file[at] = 0;
         }
         const Offset intact_end = verify_range(file, Offset{0}).next_offset;
         partition.recover({.is_only_copy = true});
         CHECK(partition.log().log_end_offset() == intact_end);
         CHECK(count(partition.recovered, NoteKind::kCorruption) == 0);
     }
-}
-
-TEST_CASE("a torn write may have lost only the last byte of a batch") {
-    record::BatchBuilder builder({});
-    const record::RecordHeader header{.key = as_bytes("k"), .value = as_bytes("v")};
-    builder.append(Timestamp{1}, std::nullopt, as_bytes("value"), std::span(&header, 1));
-    const Buffer first = builder.build().value();
-    const Buffer second = testing::make_batch({.base_offset = Offset{1}});
-    Bytes file(first.view().begin(), first.view().end());
-    file.back() = 0;
-    file.insert(file.end(), second.view().begin(), second.view().end());
-    CHECK_FALSE(size_unless_torn(file, Offset{0}).has_value());
-    file[record::kBatchHeaderSize] ^= 3;
-    CHECK(size_unless_torn(file, Offset{0}) == first.size());
 }
 
 TEST_CASE("a batch inside the value of a torn one does not become part of the log") {

@@ -106,8 +106,9 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
     corruption_position_ = position_;
     corruption_reason_ = reason;
     claimed_end_ = claimed_end(bytes, expected_);
-    looks_torn_ = !size_unless_torn(bytes, expected_);
-    position_ += confirmed_size(bytes, expected_).value_or(0);
+    const std::optional<std::size_t> size = size_unless_torn(bytes, expected_, position_);
+    looks_torn_ = !size;
+    position_ += size ? *size : confirmed_size(bytes, expected_).value_or(0);
     return std::nullopt;
 }
 
