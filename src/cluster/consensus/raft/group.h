@@ -171,7 +171,6 @@ class Group {
     [[nodiscard]] LogPosition shared_end() const;
     [[nodiscard]] bool follow(Step& step, NodeId from, LeaderEpoch term);
     [[nodiscard]] bool take_entries(Step& step, const Append& append);
-    void reset_log(Step& step, const Install& install);
     void answer(Step& step, std::uint64_t question = 0);
     void reject(Step& step, const Append& append);
 

@@ -76,8 +76,8 @@ void Group::receive(Step& step, NodeId from, const Append& append) {
     if (!is_news && is_asked) answer(step, append.question);
 }
 
-/// Returns false, and resets the log, if the logs diverge before this log's start. That happens
-/// only if replicas acknowledged before fsync and lost power together.
+/// Returns false if the logs diverge before this log's start, where nothing can be truncated. That
+/// happens only if replicas acknowledged before fsync and lost power together.
 bool Group::take_entries(Step& step, const Append& append) {
     DLOG_ASSERT(role_ == Role::kFollower, ballot_.term);
     // Find the greatest position that both logs contain.
@@ -90,15 +90,10 @@ bool Group::take_entries(Step& step, const Append& append) {
         if (!is_last) at = {append.epochs[i].term, append.epochs[i].start};
     }
     DLOG_ASSERT(shared_end() <= keep && history_.contains(keep), shared_end().end, keep.end);
-    const auto diverged = std::ranges::find_if(append.epochs, [&](const Epoch& epoch) {
+    const bool is_apart = std::ranges::any_of(append.epochs, [&](const Epoch& epoch) {
         return epoch.term > keep.term && epoch.start < keep.end;
     });
-    if (diverged != append.epochs.end()) {
-        // The logs have no record in common, so the leader treats this replica like a new one.
-        reset_log(step,
-                  {.term = append.term, .start = {}, .configuration = diverged->configuration});
-        return false;
-    }
+    if (is_apart) return false;
     history_.truncate(keep);
     commit_ = std::min(commit_, keep);
     persisted_ = std::min(persisted_, keep);
@@ -121,10 +116,6 @@ void Group::receive(Step& step, NodeId from, const Install& install) {
     // Ignore a late Install (log reset) for data that has since arrived: the reset would drop
     // acknowledged records.
     if (install.start <= shared_end() || history_.contains(install.start)) return answer(step);
-    reset_log(step, install);
-}
-
-void Group::reset_log(Step& step, const Install& install) {
     history_ = History(Epoch{.term = install.start.term,
                              .start = install.start.end,
                              .configuration = install.configuration});

@@ -510,7 +510,7 @@ TEST_CASE("an empty follower starts after the records in tiered storage, a laggi
     CHECK(std::get<Append>(sent_to_log_ending_at(NodeId(3), lagging)).previous == lagging);
 }
 
-TEST_CASE("a log that parts from the leader's before its own start begins anew") {
+TEST_CASE("a log that parts from the leader's before its own start takes nothing of it") {
     Epoch second = kBottom;
     second.term = LeaderEpoch(2);
     const History history({second}, Offset(100), Offset(120));
@@ -531,13 +531,7 @@ TEST_CASE("a log that parts from the leader's before its own start begins anew")
         group.step(Instant{} + seconds(1), Peers(), Received{.from = NodeId(2), .message = append});
     CHECK_FALSE(effects.write.has_value());
     CHECK(effects.messages.empty());
-    CHECK(effects.install.value().start == LogPosition{});
-    (void)group.step(Instant{} + seconds(1), Peers(), Installed{});
-    const Effects retried =
-        group.step(Instant{} + seconds(2), Peers(), Received{.from = NodeId(2), .message = append});
-    const auto& reply = std::get<AppendReply>(retried.messages.at(0).message);
-    CHECK_FALSE(reply.is_accepted);
-    CHECK(reply.received == LogPosition{});
+    CHECK(group.history().end() == history.end());
 }
 
 TEST_CASE("messages that contradict themselves change nothing") {
