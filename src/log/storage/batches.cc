@@ -116,7 +116,8 @@ bool may_be_torn(ByteView batch, std::uint64_t position) {
     // The XOR of the four bytes from `at` on that would correct the CRC.
     std::uint32_t correction = syndrome_of(batch);
     std::size_t zeros = 0;
-    for (std::size_t at = batch.size(); at-- > record::kCrcAt;) {
+    for (std::size_t at = batch.size(); at-- > sizeof(Offset);) {
+        // Run the CRC's shift register backwards by one byte.
         for (int bit = 0; bit < 8; ++bit) {
             correction =
                 correction >> 31 == 0 ? correction << 1 : (correction ^ kCrc32cPolynomial) << 1 | 1;

@@ -234,6 +234,27 @@ TEST_CASE("the only copy of a log keeps what follows overwritten bytes") {
     }
 }
 
+TEST_CASE("the only copy of a log keeps what follows overwritten bytes, wherever a read ends") {
+    const auto overhead = [](std::size_t bytes) {
+        return testing::make_batch({.value_bytes = bytes}).size() - bytes;
+    };
+    LogConfig config = recovery_config(8 << 20);
+    config.max_message_bytes = config.segment_bytes;
+    for (const std::size_t read_bytes : {64UZ << 10, 1UZ << 20, 3UZ << 20}) {
+        for (std::size_t size = read_bytes - 12; size <= read_bytes + 4; ++size) {
+            CAPTURE(size);
+            TestPartition partition{config};
+            REQUIRE(partition.append({.value_bytes = size - overhead(size - 100)}));
+            REQUIRE(partition.append({}));
+            partition.flush();
+            Bytes& file = partition.dir.logs.begin()->second.bytes;
+            std::ranges::fill_n(file.begin() + 1'000, 3, 'y');
+            partition.recover({.is_only_copy = true});
+            CHECK(partition.log().log_end_offset() == Offset{2});
+        }
+    }
+}
+
 TEST_CASE("the only copy of a log ends at any zeros that a torn write can leave") {
     constexpr std::size_t kSector = 512;
     Random random(1);

@@ -100,6 +100,12 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
             walker.bytes_needed() <= end_.position - position_) {
             return ask(std::max(kReadBytes, std::min(walker.bytes_needed(), 2 * bytes.size())));
         }
+        // The next batch's offset can confirm the size of an invalid one.
+        const auto header = record::read_batch_header(bytes);
+        if (header && !is_at_end_ && header->size_bytes() <= bytes.size() &&
+            bytes.size() < header->size_bytes() + sizeof(Offset)) {
+            return ask(header->size_bytes() + kReadBytes);
+        }
         reason = walker.corruption_reason();
     }
     is_corrupt_ = true;
