@@ -165,6 +165,14 @@ Offset TieredLog::install_start() const {
 Task<std::optional<Buffer>> TieredLog::install_state(Offset start) {
     const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
     const bool is_tiered = log_.has_remote_range() || start > partition->first_offset();
+    // The follower would report the end of a lost range as the log start, and all would adopt that.
+    if (!is_tiered && state_.config().spreads_records && log_.log_start_offset() < start) {
+        state_.services.ports.log.error(
+            "a replica cannot catch up, because its leader has lost the first records; accept the "
+            "loss with dlog topic erase --before",
+            {{"topic", state_.key.topic}, {"partition", state_.key.partition}, {"before", start}});
+        co_return std::nullopt;
+    }
     // Time travel into the remote range needs the outcome of the transactions that span `start`.
     CommitTimes& times = partition->commit_times();
     storage::CommitPage last;

@@ -1,12 +1,24 @@
 // The Log methods that delete old segments (retention and DeleteRecords) and expire producers.
 
 #include <algorithm>
+#include <vector>
 
 #include "base/assert.h"
 #include "storage/local_retention.h"
 #include "storage/log.h"
 
 namespace dlog::storage {
+namespace {
+
+/// The range of a missing file may be in no segment, so dropping segments does not clear it.
+void forget_holes_before(Offset start, VerifiedRanges& verified) {
+    for (const Corruption& range : std::vector(verified.damages())) {
+        if (range.reason == CorruptionReason::kMissingFile && range.next_offset <= start)
+            verified.repaired(range);
+    }
+}
+
+}  // namespace
 
 bool Log::may_drop(const Segment& segment, Offset committed) const {
     if (segment.is_empty() || segment.end_offset > committed) return false;
@@ -85,6 +97,7 @@ Retired Log::drop_segments(std::size_t count, bool keeps_start) {
     DLOG_ASSERT(!is_writing_);
     if (config_.is_copy) producers_.end_deleted_transactions(log_start_offset_);
     Retired retired{.log_start_offset = log_start_offset_};
+    forget_holes_before(log_start_offset_, verified_);
     if (count == 0) return retired;
     if (count == segments_.size()) {
         // Everything is persisted, so the active segment has no pending writes. Its index is not
@@ -117,6 +130,7 @@ Retired Log::drop_segments(std::size_t count, bool keeps_start) {
     Offset& start = keeps_start ? remote_end_ : log_start_offset_;
     start = std::max(start, segments_.front().base_offset);
     retired.log_start_offset = log_start_offset_;
+    forget_holes_before(log_start_offset_, verified_);
     epochs_.truncate_start(log_start_offset_);
     // Remote segments have their own lists of aborted transactions.
     transactions_.truncate_start(local_log_start_offset());

@@ -81,7 +81,8 @@ Recovery::Recovery(const RecoveryInput& input)
     if (std::ranges::count(input.names, kTieredFileName) > 0) {
         out_.image.remote_end = std::exchange(out_.image.log_start_offset, Offset{0});
         restore_remote_state(input.tiered);
-    } else if (config_.spreads_records && out_.image.log_start_offset > Offset{0}) {
+    } else if (config_.spreads_records && !is_only_copy_ &&
+               out_.image.log_start_offset > Offset{0}) {
         // This log may have had the only copy of earlier records, so it is not replaced. Reads of
         // them must fail, until another replica reports that they were deleted.
         leave_hole(Offset{0}, std::exchange(out_.image.log_start_offset, Offset{0}));

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "broker/testing_nodes.h"
+#include "protocol/messages/delete_records.h"
 
 namespace dlog::broker::testing {
 
@@ -69,6 +70,60 @@ void check_read(Nodes& nodes, std::int32_t node, int count) {
     CHECK_MESSAGE(found == count, nodes.world.last_lines(20));
 }
 
+/// Three nodes with a topic of several segments, whose records have one copy each.
+struct SingleCopies : Nodes {
+    static constexpr int kCount = 30;
+
+    SingleCopies() : Nodes(3) {
+        wait_for_all();
+        run(1, [](Wire& wire) {
+            return create_replicated(wire, "t", 1,
+                                     {{"replication.mode", "record"},
+                                      {"write.quorum", "1"},
+                                      {"internal.segment.bytes", "150000"}});
+        });
+        world.run_for(seconds(2));
+        leader = leader_of(*this, 1, "t");
+        append_some(*this, leader, 0, kCount);
+        world.run_for(seconds(1));
+    }
+
+    bool has_first_segment(std::int32_t node) {
+        return std::ranges::any_of(
+            host(node).disk().image.files_under("data/topics/t"),
+            [](const std::string& path) { return path.ends_with("/00000000000000000000.log"); });
+    }
+
+    void lose_first_segment_and_checkpoint(std::int32_t node) {
+        world.kill(host(node));
+        auto& image = host(node).disk().image;
+        for (const std::string& path : image.files_under("data/topics/t")) {
+            if (path.contains("/00000000000000000000.") || path.ends_with("log.checkpoint"))
+                REQUIRE(image.remove(path).has_value());
+        }
+        world.restart(host(node));
+        wait_for_all();
+        world.run_for(seconds(10));
+    }
+
+    std::int32_t leader = 0;
+};
+
+/// A read of lost records must fail, and not skip them.
+Task<void> check_nothing_is_deleted(Wire& wire) {
+    const auto reply = co_await call(wire, 12, fetch_request("t", 0, 0));
+    const auto& partition = reply.message.responses.at(0).partitions.at(0);
+    CHECK(partition.error_code != ErrorCode::kOffsetOutOfRange);
+    CHECK(partition.log_start_offset <= 0);
+}
+
+Task<void> delete_before(Wire& wire, std::int64_t offset) {
+    protocol::DeleteRecordsRequest request;
+    request.topics.push_back({.name = "t", .partitions = {{.offset = offset}}});
+    request.timeout_ms = 1000;
+    (void)co_await call(wire, 2, std::move(request));
+}
+
 }  // namespace
 
 TEST_CASE("a spread topic lies with a write quorum, and every replica serves all of it") {
@@ -100,45 +155,36 @@ TEST_CASE("a spread topic lies with a write quorum, and every replica serves all
 }
 
 TEST_CASE("with write.quorum=1, the files that one replica loses delete no other's records") {
-    Nodes nodes(3);
-    nodes.wait_for_all();
-    nodes.run(1, [](Wire& wire) {
-        return create_replicated(wire, "t", 1,
-                                 {{"replication.mode", "record"},
-                                  {"write.quorum", "1"},
-                                  {"internal.segment.bytes", "150000"}});
-    });
-    nodes.world.run_for(seconds(2));
-    const std::int32_t leader = leader_of(nodes, 1, "t");
-    constexpr int kCount = 30;
-    append_some(nodes, leader, 0, kCount);
-    nodes.world.run_for(seconds(1));
-    const auto has_first_segment = [&](std::int32_t node) {
-        return std::ranges::any_of(
-            nodes.host(node).disk().image.files_under("data/topics/t"),
-            [](const std::string& path) { return path.ends_with("/00000000000000000000.log"); });
-    };
+    SingleCopies nodes;
+    const std::int32_t leader = nodes.leader;
     for (const std::int32_t victim : {leader % 3 + 1, leader}) {
-        nodes.world.kill(nodes.host(victim));
-        auto& image = nodes.host(victim).disk().image;
-        for (const std::string& path : image.files_under("data/topics/t")) {
-            if (path.contains("/00000000000000000000.") || path.ends_with("log.checkpoint"))
-                REQUIRE(image.remove(path).has_value());
-        }
-        nodes.world.restart(nodes.host(victim));
-        nodes.wait_for_all();
-        nodes.world.run_for(seconds(10));
+        nodes.lose_first_segment_and_checkpoint(victim);
         nodes.kill_and_restart(victim);
         nodes.world.run_for(seconds(70));
-        CHECK(has_first_segment((leader + 1) % 3 + 1));
-        // No read skips the lost records.
-        nodes.run(leader_of(nodes, 1, "t"), [](Wire& wire) -> Task<void> {
-            const auto reply = co_await call(wire, 12, fetch_request("t", 0, 0));
-            const auto& partition = reply.message.responses.at(0).partitions.at(0);
-            CHECK(partition.error_code != ErrorCode::kOffsetOutOfRange);
-            CHECK(partition.log_start_offset <= 0);
-        });
+        CHECK(nodes.has_first_segment((leader + 1) % 3 + 1));
+        nodes.run(leader_of(nodes, 1, "t"), check_nothing_is_deleted);
     }
+}
+
+TEST_CASE(
+    "a leader that has lost its first records refills a new disk only once they are deleted") {
+    SingleCopies nodes;
+    const std::int32_t replaced = nodes.leader % 3 + 1;
+    const std::int32_t intact = replaced % 3 + 1;
+    nodes.lose_first_segment_and_checkpoint(nodes.leader);
+    nodes.world.run_for(seconds(20));
+    REQUIRE(leader_of(nodes, intact, "t") == nodes.leader);
+    nodes.world.crash(nodes.host(replaced));
+    nodes.host(replaced).disk().replace();
+    nodes.world.restart(nodes.host(replaced));
+    nodes.world.run_for(seconds(70));
+    nodes.run(leader_of(nodes, intact, "t"), check_nothing_is_deleted);
+
+    nodes.run(leader_of(nodes, intact, "t"),
+              [](Wire& wire) { return delete_before(wire, SingleCopies::kCount); });
+    append_some(nodes, leader_of(nodes, intact, "t"), 0, 3);
+    nodes.world.run_for(seconds(20));
+    CHECK(stored_bytes(nodes, replaced) > 0);
 }
 
 TEST_CASE("a topic whose records are spread is not compacted") {
