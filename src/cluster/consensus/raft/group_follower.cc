@@ -77,7 +77,7 @@ void Group::receive(Step& step, NodeId from, const Append& append) {
 }
 
 /// Returns false if the logs diverge before this log's start, where nothing can be truncated. That
-/// happens only if replicas acknowledged before fsync and lost power together.
+/// happens only if a majority has lost acknowledged records.
 bool Group::take_entries(Step& step, const Append& append) {
     DLOG_ASSERT(role_ == Role::kFollower, ballot_.term);
     // Find the greatest position that both logs contain.

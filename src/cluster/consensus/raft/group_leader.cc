@@ -187,6 +187,10 @@ void Group::receive(Step& step, NodeId from, const AppendReply& reply) {
     if (has_lost && follower.state() == Progress::State::kReplicate) {
         // The follower may have lost records that it acknowledged.
         probe_again(step, from);
+    } else if (reply.is_accepted && follower.state() == Progress::State::kInstall &&
+               reply.received == follower.next() && reply.received < history_.start()) {
+        // Retention has overtaken the Install, so send another.
+        follower.probe(reply.received);
     } else if (reply.is_accepted) {
         // A follower in this term cannot have a position that the leader's log lacks.
         if (!history_.contains(reply.received) || reply.persisted > reply.received) return;

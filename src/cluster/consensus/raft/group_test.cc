@@ -508,6 +508,17 @@ TEST_CASE("an empty follower starts after the records in tiered storage, a laggi
                           .configuration = first.configuration}));
     const LogPosition lagging{first.term, Offset(30)};
     CHECK(std::get<Append>(sent_to_log_ending_at(NodeId(3), lagging)).previous == lagging);
+
+    // Local retention passes the first Install before the follower acknowledges it.
+    group.set_install_start(Offset(110));
+    static_cast<void>(group.step(Instant{} + seconds(1), peers, Trimmed{Offset(110)}));
+    const LogPosition installed{first.term, Offset(100)};
+    const Effects effects = receive(
+        NodeId(2),
+        AppendReply{
+            .term = term, .is_accepted = true, .received = installed, .persisted = installed});
+    REQUIRE(effects.messages.size() == 1);
+    CHECK(std::get<Install>(effects.messages[0].message).start.end == Offset(110));
 }
 
 TEST_CASE("a log that parts from the leader's before its own start takes nothing of it") {
