@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from dlog_command import dlog, dlog_at
+from machines import SkewedCluster
 from node import BINARY, Node, NodeCluster
 from waiting import PATIENCE_S, eventually
 
@@ -110,3 +111,15 @@ def test_a_cluster_with_acls_continues_after_the_node_that_runs_its_backups_is_k
         newest = eventually(continued, "another node makes a backup")[0]
     backup = next(one for one in finished(saved) if one["id"] == newest["backup"])
     assert (backup["records"], backup["secrets"], backup["incomplete"]) == (100, True, [])
+
+
+@pytest.mark.full
+def test_one_fast_clock_expires_no_backup(tmp_path):
+    saved = tmp_path / "saved"
+    settings = {"backup-url": str(saved), "backup-schedule": "1s", "backup-keep": "1", "backup-retention-ms": "3600000"}
+    with SkewedCluster(tmp_path, settings=settings) as cluster:
+        first = await_backups(cluster.nodes[1], 1)[-1]
+        cluster.shift_clock(first["node"], 8 * 86_400)
+        made = await_backups(cluster.nodes[1], 3)
+        assert {one["node"] for one in made} == {first["node"]}
+        assert first["backup"] in {one["id"] for one in finished(saved)}

@@ -1,16 +1,18 @@
-"""A node that has missed a change of privileges does not act on the old ones (docs/cluster.md)."""
+"""A node that has missed a change of privileges, or has a wrong clock, grants nothing outdated (docs/cluster.md)."""
 
 import concurrent.futures
 import contextlib
 import http.client
-import os
-import signal
+import json
 import struct
+import time
 
 import psycopg
 import pytest
-from node import NodeCluster, free_port, suspend
-from protected_nodes import PASSWORD, as_owner
+from dlog_command import dlog_at
+from machines import SkewedCluster
+from node import free_port, suspended
+from protected_nodes import PASSWORD, as_owner, private_file
 from sql_clients import connect
 from tenant_clients import new_tenant, value
 from waiting import eventually
@@ -19,7 +21,7 @@ from wire import Connection, sized, text
 pytestmark = pytest.mark.full
 
 
-class AuthenticatingCluster(NodeCluster):
+class AuthenticatingCluster(SkewedCluster):
     """Its PostgreSQL listeners, and a second Kafka listener of each node, require a password."""
 
     def start(self, number, known):
@@ -30,7 +32,7 @@ class AuthenticatingCluster(NodeCluster):
         self.nodes[number].postgres_port, self.nodes[number].sasl_port = port, sasl_port
 
     def place(self, number):
-        return {"port": self.plain_port}
+        return super().place(number) | {"port": self.plain_port}
 
 
 def login(node, user: str) -> psycopg.Connection:
@@ -51,15 +53,14 @@ def nodes(tmp_path):
         yield list(cluster.nodes.values())
 
 
-@contextlib.contextmanager
+def http_request(node, method: str, path: str, body: dict | None = None, **headers: str) -> http.client.HTTPResponse:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.http_port, timeout=60)) as line:
+        line.request(method, path, body and json.dumps(body), {"X-Requested-With": "test"} | headers)
+        return line.getresponse()
+
+
 def paused(*nodes):
-    for node in nodes:
-        suspend(node.pid)
-    try:
-        yield
-    finally:
-        for node in nodes:
-            os.kill(node.pid, signal.SIGCONT)
+    return suspended(*(node.pid for node in nodes))
 
 
 def test_a_node_without_a_lease_serves_no_open_transaction_and_no_other_session(nodes):
@@ -106,13 +107,11 @@ def test_the_console_of_a_node_without_a_lease_serves_only_its_overview(nodes):
     stale, *others = nodes
 
     def status(method: str, path: str) -> int:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", stale.http_port, timeout=60)) as line:
-            line.request(method, path, headers={"X-Requested-With": "test"})
-            return line.getresponse().status
+        return http_request(stale, method, path).status
 
     with paused(*others):
         eventually(lambda: stale.metric("dlog_node_unhealthy"), "the end of the lease", equals=1)
-        assert status("GET", "/v1/cluster") == 200
+        assert [status("GET", "/v1/cluster"), status("GET", "/readyz")] == [200, 503]
         assert [status("GET", "/v1/access"), status("PATCH", "/v1/access"), status("GET", "/v1/tenants")] == [503] * 3
 
 
@@ -149,3 +148,29 @@ def test_a_repeated_revoke_waits_like_the_first(nodes):
         assert not waiting.done()
         second.execute(revoke)
         waiting.result(timeout=2)
+
+
+def test_credentials_expire_on_the_clusters_time(tmp_path):
+    week_s = 7 * 86_400
+    with AuthenticatingCluster(tmp_path, settings={"super-users": "User:root"}) as cluster:
+        right, slow, fast = cluster.nodes.values()
+        cluster.shift_clock(2, -week_s)
+        cluster.shift_clock(3, week_s)
+        for node in slow, fast:
+            eventually(lambda node=node: node.metric("dlog_clock_skewed_cores"), "the skew is noticed", equals=1)
+        as_owner(right, "user", "add", "root", "--password-file", private_file(tmp_path / "password", PASSWORD))
+
+        for issuer in slow, fast:
+            signed_in = http_request(issuer, "POST", "/v1/sign-in", {"user": "root", "password": PASSWORD})
+            cookie = signed_in.headers["Set-Cookie"].split(";")[0]
+            statuses = [http_request(node, "GET", "/v1/whoami", Cookie=cookie).status for node in (right, slow, fast)]
+            assert statuses == [200] * 3
+
+        def list_topics(node, lifetime: str, delay_s: float, **expected) -> str:
+            token = as_owner(right, "capability", "issue", "--owner", "root", "--topic", "t", "--expires", lifetime)
+            time.sleep(delay_s)
+            login = ("-X", f"sasl.token.file={private_file(tmp_path / 'token', token)}")
+            return dlog_at(f"127.0.0.1:{node.sasl_port}", "topic", "list", *login, **expected)
+
+        list_topics(fast, "1h", 1)
+        assert "expired" in list_topics(slow, "1s", 3, code=1)

@@ -106,6 +106,17 @@ def suspend(pid: int) -> None:
     eventually(states, f"all threads of process {pid} are stopped", equals={"T"})
 
 
+@contextlib.contextmanager
+def suspended(*pids: int):
+    for pid in pids:
+        suspend(pid)
+    try:
+        yield
+    finally:
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
+
+
 def cpu_s(pid: int) -> float:
     """User and system time of a process and of its children, be they alive or not."""
     fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

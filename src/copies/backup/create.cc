@@ -169,7 +169,7 @@ class Creator {
 };
 
 Task<Result<Created>> Creator::run() {
-    manifest_.started_at = at_.ports.clock.wall_now();
+    manifest_.started_at = at_.now();
     manifest_.id = make_id(manifest_.started_at, at_.ports.entropy.next());
     manifest_.scope = scope_of(options_);
     manifest_.is_full = options_.is_full;
@@ -735,7 +735,7 @@ Task<Result<void>> Creator::save_records() {
 
 Task<Result<void>> Creator::write_progress() {
     saving_.has_changed = false;
-    manifest_.written_at = at_.ports.clock.wall_now();
+    manifest_.written_at = at_.now();
     return write_manifest(at_, &manifest_, /*is_finished=*/false);
 }
 
@@ -829,7 +829,7 @@ Task<Result<void>> Creator::finish() {
         if (is_there(sizes_, *file)) continue;
         co_return failed(file->name + " was removed while the backup ran", std::string(kRunAgain));
     }
-    manifest_.written_at = at_.ports.clock.wall_now();
+    manifest_.written_at = at_.now();
     DLOG_CO_TRY(co_await write_manifest(at_, &manifest_, /*is_finished=*/true));
     // The final manifest supersedes the in-progress one, so a failed removal is harmless.
     static_cast<void>(co_await at_.store.remove(Listed{manifest_.id, false}.name()));

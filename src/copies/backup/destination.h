@@ -13,6 +13,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "objects/store.h"
+#include "port/clock.h"
 #include "port/ports.h"
 #include "port/task.h"
 
@@ -45,6 +46,10 @@ struct Destination {
     const port::Ports& ports;
     objects::Store& store;
     Observer& observer;
+    /// The cluster's time minus this machine's. A wrong clock would expire backups early.
+    Duration clock_offset = {};
+
+    [[nodiscard]] Timestamp now() const { return {ports.clock.wall_now().ms + clock_offset.ms()}; }
 };
 
 /// Lists all backups, oldest first. A backup that finishes during the call is listed, as either

@@ -63,7 +63,7 @@ Task<Result<Pruned>> choose(Destination at, const PruneOptions* options) {
             DLOG_CO_TRY_ASSIGN(const Manifest manifest, co_await read_kept(at, listed));
             Series& series = all_series[{manifest.cluster_id, manifest.scope}];
             const std::size_t newer = options->cluster_id ? series.complete_count : series.count;
-            const std::int64_t silent_ms = at.ports.clock.wall_now().ms - manifest.written_at.ms;
+            const std::int64_t silent_ms = at.now().ms - manifest.written_at.ms;
             goes =
                 options->keep && (listed.is_finished ? newer >= *options->keep
                                                      : newer > 0 && silent_ms > kSilenceMax.ms());

@@ -96,7 +96,7 @@ Task<Result<void>> PartitionSaver::run(std::optional<Cut> cut) {
     const std::int64_t kept_ms =
         transfer::number_of(topic_, "delete.retention.ms").value_or(kDeleteRetentionMs);
     if (is_continued && restarts_ == 0 && is_compacted(topic_) && !saving_.has_failed &&
-        may_lack_deletions(saved_, at_.ports.clock.wall_now(), kept_ms)) {
+        may_lack_deletions(saved_, at_.now(), kept_ms)) {
         at_.observer.noted(place_ + " is saved in full: it was compacted, and its last backup is " +
                            "older than delete.retention.ms");
         begin_again(saved_.start);

@@ -22,7 +22,6 @@
 #include "console/record_search.h"
 #include "kafka/authorization.h"
 #include "metadata/topic_name.h"
-#include "port/clock.h"
 #include "tenants/report.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
@@ -108,7 +107,7 @@ Task<RouteResult<Access>> access_at(const Request* request) {
     }
     if (earlier[0].first > Offset{0} && earlier[0].end == earlier[0].first) {
         co_return unexpected(
-            web::too_early(kKnown, changes->oldest.value_or(request->core().ports.clock.wall_now()),
+            web::too_early(kKnown, changes->oldest.value_or(request->core().shard.wall_now()),
                            "The history is limited by retention.ms of the topic __audit."));
     }
     for (const auto& [offset, change] : changes->known) access.take_back(change);

@@ -97,7 +97,7 @@ Task<RouteResult<PageStart>> page_start(const Request* request, client::TopicInf
     if (after != nullptr) co_return start_at_cursor(*after, Direction::kForward, ranges);
     if (before != nullptr) co_return start_at_cursor(*before, Direction::kBackward, ranges);
     const auto point = client::parse_start_point(from == nullptr ? "beginning" : *from,
-                                                 request->core().ports.clock.wall_now());
+                                                 request->core().shard.wall_now());
     if (!point) co_return unexpected(web::json_rejection(400, point.error()));
     using Kind = client::StartPoint::Kind;
     std::map<client::PartitionName, Offset> at_time;

@@ -71,7 +71,7 @@ constexpr Entry kEntries[] = {
 Task<Response> serve_route(Context* context, const Entry* entry, http::Request message,
                            access::Caller caller) {
     node::Core& core = context->core;
-    auto at = web::time_asked(message.head, core.ports.clock.wall_now());
+    auto at = web::time_asked(message.head, core.shard.wall_now());
     if (!at) co_return std::move(at).error();
     // The client connects lazily, only if the handler uses it.
     web::UserClient client(core, caller, *message.gone);

@@ -12,7 +12,6 @@
 #include "client/admin/groups.h"
 #include "client/admin/offset_reset.h"
 #include "console/change_request.h"
-#include "port/clock.h"
 #include "protocol/error_code.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
@@ -114,7 +113,7 @@ Response reset_response(const OffsetResets& resets, bool is_dry) {
 
 Task<RouteResult<Response>> preview_reset(const Request* request, sasl::Json body) {
     DLOG_CO_TRY_ASSIGN(client::ResetTarget target,
-                       target_in(body, request->core().ports.clock.wall_now()));
+                       target_in(body, request->core().shard.wall_now()));
     const auto resets = co_await client::plan_offset_reset(request->cluster, request->rest,
                                                            std::move(target), request->deadline);
     if (!resets) co_return reject_reset(resets.error());

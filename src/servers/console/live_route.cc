@@ -197,7 +197,7 @@ Task<Response> reject_too_early(const Request* request, std::string name,
     const auto oldest = co_await client::list_offsets(request->cluster, name, std::move(partitions),
                                                       Timestamp{0}, request->deadline);
     if (!oldest) co_return web::rejection_of(oldest.error());
-    Timestamp earliest = request->core().ports.clock.wall_now();
+    Timestamp earliest = request->core().shard.wall_now();
     for (const client::ListedOffset& one : *oldest) {
         if (one.offset != kNoOffset) earliest = std::min(earliest, one.timestamp);
     }

@@ -24,7 +24,6 @@
 #include "console/produce_route.h"
 #include "kafka/internal_topics.h"
 #include "metadata/topic_name.h"
-#include "port/clock.h"
 #include "sasl/json.h"
 #include "schema/pipeline.h"
 #include "web/json_response.h"
@@ -148,7 +147,7 @@ Task<RouteResult<Response>> get_times(const Request* request, std::string name) 
     // The chart's time buckets are aligned to multiples of their length, and the last one contains
     // the requested time.
     const std::int64_t step_ms = hours * kHourMs / steps;
-    const Timestamp until = request->at.value_or(request->core().ports.clock.wall_now());
+    const Timestamp until = request->at.value_or(request->core().shard.wall_now());
     const std::int64_t from_ms = (until.ms / step_ms + 1 - steps) * step_ms;
     std::vector<Timestamp> times;
     for (std::int64_t i = 0; i <= steps; ++i)

@@ -34,7 +34,7 @@ std::string backups_json(const node::Core& core, const access::Caller& caller) {
     if (!state.rules().may(core.config.access, caller, Operation::kDescribeConfigs,
                            ResourceType::kCluster, access::kClusterName))
         return "null";
-    return backupplan::status_of(*core.config.backups, state, core.ports.clock.wall_now()).json;
+    return backupplan::status_of(*core.config.backups, state, core.shard.wall_now()).json;
 }
 
 }  // namespace

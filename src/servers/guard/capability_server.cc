@@ -6,8 +6,8 @@
 #include "digest/base64.h"
 #include "metadata/delegation_tokens.h"
 #include "metadata/state.h"
+#include "node/core.h"
 #include "node/metadata_snapshot.h"
-#include "port/clock.h"
 #include "sasl/bearer.h"
 
 namespace dlog::guard {
@@ -28,7 +28,7 @@ std::expected<sasl::Identity, std::string> CapabilityServer::verify(const std::s
     if (!macaroon.is_signed_with(root_key) || token == nullptr)
         return unexpected("its signature is invalid, or its delegation token has been revoked");
     DLOG_TRY_ASSIGN(auto granted, capability::Capability::of(macaroon, root_key));
-    const Timestamp now = core_.ports.clock.wall_now();
+    const Timestamp now = core_.shard.wall_now();
     if (!token->is_good(now) || now >= granted.expires()) return unexpected("it has expired");
     const auto owner = access::parse_principal(token->owner);
     if (!owner || (!acts_as.empty() && acts_as != owner->name))

@@ -36,7 +36,7 @@ bool is_open_to_holders(std::int16_t key) {
 
 bool has_lapsed(const node::Core& core, const Session& session) {
     if (session.capability == nullptr) return false;
-    const Timestamp now = core.ports.clock.wall_now();
+    const Timestamp now = core.shard.wall_now();
     const auto* token = core.view->state().delegation_tokens().find(session.capability->token_id());
     return token == nullptr || !token->is_good(now) || now >= session.capability->expires();
 }

@@ -85,7 +85,7 @@ Task<Response> end_session(node::Core* core, http::Request request, std::string 
     const std::string* const cookies = request.head.header("cookie");
     const auto cookie =
         cookies == nullptr ? std::nullopt : find_cookie(*cookies, cookie_name(view->state()));
-    auto caller = read_cookie(view->state(), cookie.value_or(""), core->ports.clock.wall_now());
+    auto caller = read_cookie(view->state(), cookie.value_or(""), core->shard.wall_now());
     Response response{.status = 204};
     if (caller) {
         caller->host = std::move(host);
@@ -119,7 +119,7 @@ Response start_session(const node::Core& core, const metadata::State& state,
                        const Authenticated& user, bool is_https) {
     const Duration lifetime =
         std::min(user.ends - core.ports.clock.now(), metadata::kCookieLifetimeMax);
-    const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
+    const Timestamp end{core.shard.wall_now().ms + lifetime.ms()};
     const auto cookie = make_cookie(state, user.caller, end);
     if (!cookie) {
         return json_rejection(

@@ -185,7 +185,7 @@ port::Task<std::optional<Response>> ConnectionHandler::identify(const http::Requ
 
 std::optional<Response> ConnectionHandler::take_cookie(std::string_view value) {
     const node::Core& core = gateway_.guard().core;
-    auto caller = read_cookie(core.view->state(), value, core.ports.clock.wall_now());
+    auto caller = read_cookie(core.view->state(), value, core.shard.wall_now());
     if (!caller) {
         Response rejection =
             ask_who(gateway_.guard(), shared_->client, "Your session has expired.");

@@ -262,7 +262,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
         co_return say(404, "There is no such partition, or you may not read it. Use " +
                                std::string(kProofsPath) + "TOPIC/PARTITION/checkpoint.");
     }
-    auto at = time_asked(request.head, home->ports.clock.wall_now());
+    auto at = time_asked(request.head, home->shard.wall_now());
     if (!at) co_return std::move(at).error();
     const PartitionId number(static_cast<std::int32_t>(*partition));
     const auto offset = rest_of(path, "receipt/").and_then(proof::number_in);

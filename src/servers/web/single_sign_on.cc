@@ -142,7 +142,7 @@ class SingleSignOn {
             &core_.part<guard::CoreGuard>(), client,
             {sasl::Mechanism::kOauthBearer, sasl::BearerClient(access_token).begin()});
         const auto keys = core_.config.sign_in.tokens->keys();
-        const Timestamp now = core_.ports.clock.wall_now();
+        const Timestamp now = core_.shard.wall_now();
         if (!user) {
             const auto checked = sasl::check_token(access_token, *keys, rules(), now);
             co_return failure(checked ? "the token was not accepted" : checked.error().reason);

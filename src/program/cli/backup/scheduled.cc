@@ -40,6 +40,7 @@ struct ScheduledBackup {
     std::int64_t retention_ms = 0;
     std::string master_keys;
     std::string previous_id;
+    std::int64_t clock_offset_ms = 0;
 };
 
 /// Writes a line to the node (backuprunner/runner.h).
@@ -125,7 +126,8 @@ port::Task<void> run_scheduled_backup(const port::Ports* ports, const port::Port
     config.connection.client_id = transfer::kCopyClientId;
     client::Cluster cluster(*relayed, std::move(config));
     NodeReporter reporter;
-    co_await create_and_prune({*ports, **store, reporter}, &cluster, job);
+    co_await create_and_prune({*ports, **store, reporter, milliseconds(job->clock_offset_ms)},
+                              &cluster, job);
     cluster.close();
     co_await clouds.stop();
 }
@@ -181,8 +183,8 @@ int backup_status(const Invocation& invocation) {
 
 int scheduled_backup(std::span<const std::string> words) {
     ScheduledBackup job;
-    if (words.size() != 7 || !parse_into(words[3], job.keep) || job.keep == 0 ||
-        !parse_into(words[4], job.retention_ms)) {
+    if (words.size() != 8 || !parse_into(words[3], job.keep) || job.keep == 0 ||
+        !parse_into(words[4], job.retention_ms) || !parse_into(words[7], job.clock_offset_ms)) {
         return tell(kUsage, "only a node runs this command: use `dlog backup create`");
     }
     job.relay = words[0];

@@ -423,8 +423,8 @@ metadata::ConfigMap told_settings(const node::Core& core) {
 
 void describe_backups(const node::Core& core, ConfigsResult& answer) {
     if (core.config.backups == nullptr) return;
-    const backupplan::Status status = backupplan::status_of(
-        *core.config.backups, core.view->state(), core.ports.clock.wall_now());
+    const backupplan::Status status =
+        backupplan::status_of(*core.config.backups, core.view->state(), core.shard.wall_now());
     for (const auto& [name, value] :
          {std::pair("status", status.json), std::pair("problem", status.problem)}) {
         Line& line = answer.configs.emplace_back();
@@ -441,7 +441,7 @@ void describe_compliance(const Request& request, ConfigsResult& answer) {
                                "Only a super user can request the compliance report.");
     }
     const metadata::State& state = core.view->state();
-    const Timestamp now = core.ports.clock.wall_now();
+    const Timestamp now = core.shard.wall_now();
     metadata::ConfigMap findings = compliance::check_cluster(
         state, core.view->broker_effective(),
         answer.resource_name.substr(compliance::kReportResource.size()), now);
