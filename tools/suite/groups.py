@@ -68,7 +68,8 @@ RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their 
 FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
 SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
-                     ("broker_purge", "purged for space", "is NOT correct"))
+                     ("broker_purge", "purged for space", "is NOT correct"),
+                     ("replicas_vote", "loses a vote", "is NOT correct"))
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
