@@ -73,8 +73,9 @@ def run_kafka_clients(bootstrap: str, rate: float) -> None:
 
 
 def usage_of(node: Node) -> dict[str, float]:
-    """Memory excludes mapped files, which the kernel can reclaim."""
-    usage = dict.fromkeys(("node MiB", "engine MiB", "descriptors", "disk MiB", "files"), 0.0)
+    """Memory excludes mapped files, which the kernel can reclaim. The node's includes its bounded cache of batches."""
+    usage = dict.fromkeys(("node MiB", "cached MiB", "engine MiB", "descriptors", "disk MiB", "files"), 0.0)
+    usage["cached MiB"] = node.metric("dlog_log_tail_bytes") / (1 << 20)
     for pid in (node.pid, *children_of(node.pid)):
         with contextlib.suppress(OSError, KeyError):  # The process has ended.
             status = dict(line.split(":", 1) for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines())
