@@ -57,6 +57,7 @@ FOUND_SEEDS = (
     ("sql", 54865663792006),  # A node asks for a lease between the new start of its metadata log and the snapshot.
     ("sql", 25),  # A restarted node gets the metadata log from its new start, and must wait for the snapshot.
     ("brokers", 13724107420038),  # A verified partition's leader has a clock that is days ahead.
+    ("brokers", 44506973733090),  # A founding voter first opens after a reassignment, and the others are suspect.
     ("brokers", 6000206),  # A damaged compacted replica is its partition's preferred leader.
     ("brokers", 6000059),  # A damaged compacted replica must load its keys.
     ("tiers", 54351036083010),  # A leader loses a log start offset that it has not confirmed.

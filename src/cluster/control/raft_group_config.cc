@@ -39,7 +39,8 @@ replicas::GroupStart group_start(const metadata::PartitionState& partition,
             .refills_among = possible_voters(partition, config),
             .spreads_records = config.spreads_records,
             .rescue = partition.rescue,
-            .awaits_replicas = partition.awaits_replicas()};
+            .awaits_replicas = partition.awaits_replicas(),
+            .is_current_replica = std::ranges::count(partition.replicas, self) > 0};
 }
 
 }  // namespace dlog::control

@@ -74,6 +74,10 @@ raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart&
                              NodeId self) {
     raft::GroupState state;
     state.is_newcomer = start.voters.find(self) == nullptr || start.awaits_replicas;
+    // A founding voter that first opens after a reassignment must abstain like one that has lost
+    // its log, or an election among suspect replicas would wait for it forever.
+    if (start.is_current_replica && start.voters.find(self) == nullptr)
+        state.integrity = LogIntegrity::kSuspect;
     state.ballot.term = std::max({state.ballot.term, start.rescue.term, start.standalone_epoch});
     state.rescue = start.rescue.id;
     state.epochs.push_back({.term = kNoEpoch, .start = Offset{0}, .configuration = start.voters});

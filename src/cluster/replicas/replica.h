@@ -54,6 +54,8 @@ struct GroupStart {
     /// True while replicas are still to be restored after an unclean recovery. They may have
     /// records, so a sole voter with a new disk must not start an empty log.
     bool awaits_replicas = false;
+    /// True if this node is one of the current replicas, and not only a reassignment's target.
+    bool is_current_replica = false;
     /// At least the leader epoch in which this node last served the partition standalone. Clients
     /// fence lower epochs, even if no batch in the log has that epoch.
     LeaderEpoch standalone_epoch = kNoEpoch;
