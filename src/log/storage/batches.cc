@@ -116,7 +116,7 @@ bool may_be_torn(ByteView batch, std::uint64_t position) {
     // The XOR of the four bytes from `at` on that would correct the CRC.
     std::uint32_t correction = syndrome_of(batch);
     std::size_t zeros = 0;
-    for (std::size_t at = batch.size(); at-- > sizeof(Offset);) {
+    for (std::size_t at = batch.size(); at-- > record::kCrcAt;) {
         // Run the CRC's shift register backwards by one byte.
         for (int bit = 0; bit < 8; ++bit) {
             correction =
@@ -219,11 +219,10 @@ std::optional<std::size_t> confirmed_size(ByteView bytes, Offset first) {
 
 Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
     constexpr std::uint64_t kDebtMax = 4 << 20;
-    constexpr std::uint64_t kCreditPerByte = 64;
     std::uint64_t debt = limits.debt;
     std::size_t at = 0;
     for (; at + record::kBatchHeaderSize <= bytes.size(); ++at) {
-        debt -= std::min(debt, kCreditPerByte);
+        debt -= std::min(debt, kResyncCreditPerByte);
         if (bytes[at + record::kMagicAt] != record::kMagic || debt > kDebtMax) continue;
         const ByteView rest = bytes.subspan(at);
         const auto header = record::read_batch_header(rest);
@@ -243,8 +242,10 @@ Resync find_intact_batch(ByteView bytes, const ResyncLimits& limits) {
             header->base_offset == limits.claimed ||
             confirms_end(rest.subspan(header->size_bytes()), header->next_offset(), limits);
         if (is_confirmed && record::verify_crc(rest.first(header->size_bytes()))) {
-            return {
-                .outcome = Resync::Outcome::kFound, .position = at, .offset = header->base_offset};
+            return {.outcome = Resync::Outcome::kFound,
+                    .position = at,
+                    .offset = header->base_offset,
+                    .debt = debt};
         }
         debt += header->size_bytes();
     }

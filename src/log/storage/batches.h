@@ -124,6 +124,8 @@ struct ResyncLimits {
     Offset claimed = kNoOffset;  ///< `claimed_end` of the corrupt batch.
     std::uint64_t debt = 0;      ///< From the previous result, if this continues its search.
 };
+/// See `Resync::debt`.
+inline constexpr std::uint64_t kResyncCreditPerByte = 64;
 struct Resync {
     enum class Outcome : std::uint8_t {
         kFound,

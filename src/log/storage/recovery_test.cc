@@ -6,6 +6,7 @@
 
 #include "base/random.h"
 #include "storage/batches.h"
+#include "storage/segment_scanner.h"
 #include "storage/testing_partition.h"
 
 namespace dlog::storage {
@@ -295,6 +296,32 @@ TEST_CASE("a batch inside the value of a torn one does not become part of the lo
     file.resize(file.size() - 10);
     partition.recover({.is_only_copy = true});
     CHECK(partition.log().log_end_offset() == Offset{3});
+}
+
+TEST_CASE("a scan checks few of the overlapping invalid batches that a value can consist of") {
+    constexpr std::size_t kSize = 1 << 20;
+    Bytes file;
+    for (Offset next; file.size() < kSize - 1'000; next = next + 2) {
+        const Buffer invalid = testing::make_batch({.base_offset = next});
+        const std::size_t at = file.size();
+        file.insert(file.end(), invalid.view().begin(), invalid.view().end());
+        store_big_endian(file.data() + at + sizeof(Offset),
+                         static_cast<std::int32_t>(kSize - at - 100));
+        const Buffer intact = testing::make_batch({.base_offset = next + 1});
+        file.insert(file.end(), intact.view().begin(), intact.view().end());
+    }
+    file.resize(kSize);
+    SegmentScanner scanner(Offset{0}, {}, {Offset{INT64_MAX}, file.size()});
+    std::size_t checked_bytes = 0;
+    while (const auto need = scanner.need()) {
+        scanner.feed(ByteView(file).subspan(need->position, need->size_bytes));
+        while (const auto event = scanner.next()) {
+            if (const auto* range = std::get_if<Corruption>(&*event))
+                checked_bytes += kSize - range->position;
+        }
+    }
+    CHECK(checked_bytes > kSize);
+    CHECK(checked_bytes < 2 * kResyncCreditPerByte * kSize);
 }
 
 TEST_CASE("a flipped leader epoch after the recovery point does not enter the log's epochs") {

@@ -88,6 +88,7 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
         position_ += item->bytes.size();
         expected_ = batch.place.next_offset;
         intact_to_ = {expected_, position_};
+        resync_debt_ -= std::min(resync_debt_, kResyncCreditPerByte * item->bytes.size());
         return batch;
     }
     if (!item) {
@@ -108,14 +109,32 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
         }
         reason = walker.corruption_reason();
     }
+    begin_corruption(reason);
+    return std::nullopt;
+}
+
+/// Skips the invalid batch at the current position, if its size can be confirmed.
+void SegmentScanner::begin_corruption(CorruptionReason reason) {
+    const ByteView bytes = rest();
     is_corrupt_ = true;
+    looks_torn_ = true;
     corruption_position_ = position_;
     corruption_reason_ = reason;
     claimed_end_ = claimed_end(bytes, expected_);
+    if (bytes.size() < record::kBatchHeaderSize) return;
+    const std::uint64_t claimed_bytes =
+        record::kLogOverhead +
+        std::uint64_t{load_big_endian<std::uint32_t>(bytes.data() + sizeof(Offset))};
+    if (claimed_bytes > bytes.size()) return;
+    // A record's value can consist of overlapping invalid batches, so examine each byte only once.
+    if (position_ < examined_to_) {
+        resync_debt_ += claimed_bytes;
+        return;
+    }
+    examined_to_ = position_ + claimed_bytes;
     const std::optional<std::size_t> size = size_unless_torn(bytes, expected_, position_);
     looks_torn_ = !size;
     position_ += size ? *size : confirmed_size(bytes, expected_).value_or(0);
-    return std::nullopt;
 }
 
 Corruption SegmentScanner::corruption_to(std::uint64_t position, Offset next_offset) const {

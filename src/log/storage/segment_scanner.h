@@ -60,6 +60,7 @@ class SegmentScanner {
 
   private:
     [[nodiscard]] std::optional<Event> next_batch();
+    void begin_corruption(CorruptionReason reason);
     [[nodiscard]] std::optional<Event> next_after_corruption();
     [[nodiscard]] ByteView rest() const;
     [[nodiscard]] std::optional<Event> ask(std::size_t size_bytes);
@@ -84,6 +85,8 @@ class SegmentScanner {
     CorruptionReason corruption_reason_ = CorruptionReason::kBadHeader;
     Offset claimed_end_ = kNoOffset;
     std::uint64_t resync_debt_ = 0;
+    /// The end of the last invalid batch whose bits were examined, according to its length field.
+    std::uint64_t examined_to_ = 0;
 };
 
 /// Rebuilds the index of a segment by scanning its batches.
