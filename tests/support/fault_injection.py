@@ -181,6 +181,14 @@ def drop_large_packets(cluster: SeparateCluster, victim: int, rng: random.Random
 
 
 @fault
+def firewall(cluster: SeparateCluster, victim: int, rng: random.Random):
+    """The node's own connections work, so it sends heartbeats but receives none."""
+    cluster.filter(victim, f"tcp dport {cluster.addresses[victim].rpartition(':')[2]}")
+    yield others(cluster, victim)
+    cluster.filter(victim, None)
+
+
+@fault
 def unplug(cluster: SeparateCluster, victim: int, rng: random.Random):
     """The machine vanishes for clients too, and nothing resets its connections."""
     for plane in ("clients", "peers"):

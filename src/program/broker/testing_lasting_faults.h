@@ -17,11 +17,12 @@ enum class LastingFault : std::uint8_t {
     kMtu,     ///< The victim's links drop large packets.
     kIsolation,
     kStalledLogs,  ///< Writes to segments hang, but not those to other files.
+    kFirewall,     ///< The victim reaches the other nodes, but they cannot connect to it.
 };
 inline constexpr LastingFault kLastingFaults[] = {
     LastingFault::kStalledDisk, LastingFault::kFailedDisk, LastingFault::kLink,
     LastingFault::kOneWay,      LastingFault::kMtu,        LastingFault::kIsolation,
-    LastingFault::kStalledLogs};
+    LastingFault::kStalledLogs, LastingFault::kFirewall};
 
 /// The longest pause of the healthy nodes.
 inline constexpr Duration kPauseMax = seconds(5);
@@ -49,6 +50,7 @@ inline void inflict(sim::World& world, LastingFault fault, FaultSite site, Durat
             fault == LastingFault::kIsolation || (fault == LastingFault::kLink && is_peer);
         network.set_blocked(own, other, is_cut || (fault == LastingFault::kOneWay && is_peer));
         network.set_blocked(other, own, is_cut);
+        if (fault == LastingFault::kFirewall) network.set_firewall(other, own);
         if (fault != LastingFault::kMtu) continue;
         network.set_mtu(own, other, 300);
         network.set_mtu(other, own, 300);

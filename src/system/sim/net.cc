@@ -274,7 +274,8 @@ Task<NetResult<ConnectionPtr>> SimNet::connect(Endpoint endpoint) {
     if (!network_.resolve(endpoint.host, place_.host, host)) {
         co_return unexpected(NetError::kUnknownHost);
     }
-    while (!network_.can_pass(place_.host, host) || !network_.can_pass(host, place_.host)) {
+    while (!network_.can_pass(place_.host, host) || !network_.can_pass(host, place_.host) ||
+           network_.firewalled_.contains({place_.host, host})) {
         if (loop.now() >= give_up) co_return unexpected(NetError::kTimedOut);
         // Simulate retransmission of the SYN.
         co_await Pause(loop, place_, loop.now() + seconds(1));

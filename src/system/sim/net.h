@@ -8,7 +8,8 @@
 ///   side notices after its own delay, or when it next uses the stream.
 /// - A link between two hosts may be blocked in one or both directions. Segments are delayed, not
 ///   lost. A sender that waits too long gets kTimedOut, and its peer is not notified. A link may
-///   also block only large segments, as a path MTU black hole does (RFC 2923).
+///   also block only large segments, as a path MTU black hole does (RFC 2923), or only the
+///   connections that one of its ends opens, as a firewall does.
 /// - A host that loses power sends nothing. Its peers stay half-open until their data times out or
 ///   reaches the restarted host, which responds with a reset. A process crash resets its
 ///   connections.
@@ -51,6 +52,8 @@ class Network {
     void set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked);
     /// Blocks the segments above `bytes` in one direction, and with them the rest of their stream.
     void set_mtu(std::uint32_t from, std::uint32_t to, std::size_t bytes);
+    /// Blocks both directions of the connections that `client` has opened or opens to `server`.
+    void set_firewall(std::uint32_t client, std::uint32_t server);
     void open_all_links();
     /// Resets a random live connection. Returns false if there is none.
     bool reset_one();
@@ -91,6 +94,7 @@ class Network {
     Random random_;
     std::map<std::string, std::uint32_t> hosts_;
     std::set<std::pair<std::uint32_t, std::uint32_t>> blocked_;
+    std::set<std::pair<std::uint32_t, std::uint32_t>> firewalled_;
     std::map<std::pair<std::uint32_t, std::uint32_t>, std::size_t> mtus_;
     std::set<std::uint32_t> down_;
     std::map<HostPort, std::vector<Listening*>> listening_;

@@ -45,12 +45,17 @@ bool Network::can_deliver(const Stream& stream, unsigned from) const {
     const std::pair link(end.place->host, stream.ends[1 - from].place->host);
     const auto mtu = mtus_.find(link);
     return can_pass(link.first, link.second) &&
+           !firewalled_.contains({stream.ends[0].place->host, stream.ends[1].place->host}) &&
            (mtu == mtus_.end() || end.wire.empty() || end.wire.front().bytes.size() <= mtu->second);
 }
 
 void Network::set_mtu(std::uint32_t from, std::uint32_t to, std::size_t bytes) {
     mtus_[{from, to}] = bytes;
     wake_parked();
+}
+
+void Network::set_firewall(std::uint32_t client, std::uint32_t server) {
+    firewalled_.insert({client, server});
 }
 
 void Network::set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked) {
@@ -65,6 +70,7 @@ void Network::set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked)
 
 void Network::open_all_links() {
     blocked_.clear();
+    firewalled_.clear();
     mtus_.clear();
     wake_parked();
 }

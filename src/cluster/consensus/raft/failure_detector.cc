@@ -101,14 +101,15 @@ std::int32_t FailureDetector::compare_reach(Instant now, Contact& contact, std::
 
 Heartbeat FailureDetector::heartbeat_for(const Contact& contact, const PeerState& state,
                                          Instant now) const {
-    return {.incarnation = incarnation_,
-            .to_incarnation = state.incarnation,
-            .support = state.is_supported && contact.is_close ? state.support : 0,
-            .support_for = patience_with(contact),
-            .sent_at = now,
-            .echo = contact.echo,
-            .phase = phase_,
-            .reach = reach_};
+    return {
+        .incarnation = incarnation_,
+        .to_incarnation = state.incarnation,
+        .support = state.is_supported && contact.is_close && !contact.is_deaf ? state.support : 0,
+        .support_for = patience_with(contact),
+        .sent_at = now,
+        .echo = contact.echo,
+        .phase = phase_,
+        .reach = reach_};
 }
 
 FailureDetector::Effects FailureDetector::tick(Instant now) {
@@ -129,6 +130,18 @@ FailureDetector::Effects FailureDetector::tick(Instant now) {
     return effects;
 }
 
+/// A peer has the long timeout to echo, counted again after each silence and restart.
+void FailureDetector::check_echo(Instant now, Contact& contact, const Heartbeat& heartbeat) const {
+    const Duration timeout = options_.support * options_.distance;
+    const bool is_news =
+        heartbeat.to_incarnation == incarnation_ && contact.echoed < heartbeat.echo;
+    const bool was_silent =
+        contact.received_at == Instant{} || now - contact.received_at >= timeout;
+    if (is_news || was_silent) contact.echo_advanced_at = now;
+    contact.received_at = now;
+    contact.is_deaf = now - contact.echo_advanced_at >= timeout;
+}
+
 FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
                                                    const Heartbeat& heartbeat) {
     Effects effects;
@@ -141,8 +154,12 @@ FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
     PeerState state = before;
     if (heartbeat.incarnation != state.incarnation)
         restart_empty(contact, state, heartbeat.incarnation);
-    contact.heard_at = state.heard_at = now;
-    state.is_supported = true;
+    check_echo(now, contact, heartbeat);
+    // A deaf peer gets no new promise, and the last one times out as usual.
+    if (!contact.is_deaf) {
+        contact.heard_at = state.heard_at = now;
+        state.is_supported = true;
+    }
     state.phase = std::max(state.phase, heartbeat.phase);
     // A reordered heartbeat proves only that its sender is alive.
     const bool is_latest = contact.echo <= heartbeat.sent_at;
@@ -198,6 +215,7 @@ void FailureDetector::restart_empty(Contact& contact, PeerState& state, std::uin
     contact.patience = {};
     contact.echoed.reset();
     contact.reaches_more_since = kNever;
+    contact.received_at = {};
 }
 
 Instant FailureDetector::next_deadline() const {

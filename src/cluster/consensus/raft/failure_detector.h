@@ -8,6 +8,9 @@
 /// Each uninterrupted period of support has a number. The period ends on a heartbeat timeout or
 /// when either process restarts, and promises made in one period do not carry over to the next.
 ///
+/// A peer that sends heartbeats but echoes none is *deaf*, and counts as failed. Otherwise its
+/// followers would never learn that it has resigned.
+///
 /// Heartbeats also carry a node's *reach*: the number of serving nodes, itself included, with which
 /// it has two-way contact. A failed node lowers every reach alike, but a broken link only those of
 /// its two ends, which then transfer their leaderships (compare Omni-Paxos, EuroSys 2023, §5).
@@ -143,9 +146,14 @@ class FailureDetector {
         std::optional<Instant> echoed = {};
         /// Since when the peer's reach has been greater than this node's.
         Instant reaches_more_since = kNever;
+        /// The arrival of the last heartbeat, and of the first with its echo.
+        Instant received_at;
+        Instant echo_advanced_at;
+        bool is_deaf = false;
     };
 
     static void restart_empty(Contact& contact, PeerState& state, std::uint64_t incarnation);
+    void check_echo(Instant now, Contact& contact, const Heartbeat& heartbeat) const;
     [[nodiscard]] std::int32_t count_reach(Instant now) const;
     [[nodiscard]] std::int32_t compare_reach(Instant now, Contact& contact, std::int32_t reach);
     [[nodiscard]] Duration patience_with(const Contact& contact) const;

@@ -68,6 +68,23 @@ TEST_CASE("what was promised has run out by the promised one's clock before it i
     CHECK(pair.a.peers().of(kB).granted_until < pair.now);
 }
 
+TEST_CASE("a peer that sends heartbeats but echoes none counts as failed until it does") {
+    Pair pair;
+    pair.run(seconds(1));
+    pair.is_a_heard = false;
+    pair.run(seconds(1));
+    CHECK(pair.a.peers().of(kB).is_supported);
+    pair.run(seconds(1));
+    CHECK(!pair.a.peers().of(kB).is_supported);
+    pair.changes = 0;
+    pair.run(seconds(10));
+    CHECK(pair.changes == 0);
+    pair.is_a_heard = true;
+    pair.run(milliseconds(200));
+    CHECK(pair.a.peers().of(kB).granted == pair.b.peers().of(kA).support);
+    CHECK(pair.b.peers().of(kA).granted == pair.a.peers().of(kB).support);
+}
+
 TEST_CASE("nodes without a common group hear less of each other and are missed later") {
     Pair pair;
     pair.run(seconds(1));
