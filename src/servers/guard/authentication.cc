@@ -46,19 +46,24 @@ constexpr std::size_t kExamplesMax = 16;
 
 }  // namespace
 
-/// The users in the metadata snapshot taken when authentication began. Any thread may read them.
+/// The users in the metadata snapshot taken when authentication began. Any thread may use them,
+/// one at a time.
 class Authenticator::KnownUsers final : public sasl::Users {
   public:
     explicit KnownUsers(const node::Core& core)
-        : view_(core.view),
-          now_(core.shard.wall_now()),
-          disguise_key_(view_->state().secret()),
-          is_current_(node::has_metadata_lease(core)) {}
+        : view_(core.view), now_(core.shard.wall_now()), disguise_key_(view_->state().secret()) {}
 
-    [[nodiscard]] bool is_current() const { return is_current_; }
-    /// See `access::Caller::password_id`.
-    [[nodiscard]] std::int64_t password_id(std::string_view name) const {
-        return is_current_ ? 0 : metadata::password_id_of(view_->state(), name);
+    /// True if the password or delegation token that was checked is no longer valid. A client can
+    /// delay its last message until after a change.
+    [[nodiscard]] bool is_superseded(const node::Core& core, std::string_view name) const {
+        const metadata::State& latest = core.view->state();
+        if (!token_id_.empty()) {
+            const auto* const token = latest.delegation_tokens().find(token_id_);
+            return token == nullptr || !token->is_good(core.shard.wall_now());
+        }
+        if (core.view == view_) return false;
+        return metadata::password_id_of(latest, name) !=
+               metadata::password_id_of(view_->state(), name);
     }
     [[nodiscard]] bool knows(std::string_view name) const {
         return view_->state().scram_users().find(name) != nullptr;
@@ -68,7 +73,8 @@ class Authenticator::KnownUsers final : public sasl::Users {
     }
     /// See sasl::FindToken. A token expires, unlike a password.
     [[nodiscard]] std::optional<sasl::TokenHolder> find_token(sasl::ScramMechanism mechanism,
-                                                              std::string_view id) const {
+                                                              std::string_view id) {
+        token_id_ = id;
         const metadata::State& state = view_->state();
         const metadata::DelegationToken* const token = state.delegation_tokens().find(id);
         if (token == nullptr || !token->is_good(now_)) return std::nullopt;
@@ -103,7 +109,7 @@ class Authenticator::KnownUsers final : public sasl::Users {
     node::MetadataPtr view_;
     Timestamp now_;
     std::string disguise_key_;
-    bool is_current_;
+    std::string token_id_;
 };
 
 Authenticator::Authenticator(CoreGuard& guard, std::string host, bool is_private,
@@ -290,13 +296,17 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
                        .reason = "the user or its tenant was deleted",
                        .claimed_name = identity.name});
     }
+    if (*mechanism_ != Mechanism::kOauthBearer && users_->is_superseded(core, identity.name)) {
+        return reject(sasl::reject_password(identity.name, "the credentials changed meanwhile"));
+    }
     exchange_.reset();
+    const bool is_current = node::has_metadata_lease(core);
     Duration lifetime = core.config.sign_in.session_max;
     // A password itself expires only if it belongs to a delegation token.
     const bool has_token = capability_ != nullptr || (identity.expires_at != kNoTimestamp &&
                                                       *mechanism_ != Mechanism::kOauthBearer);
     // The token may have been revoked.
-    if (has_token && !users_->is_current()) return {.outcome = Outcome::kUnverifiable};
+    if (has_token && !is_current) return {.outcome = Outcome::kUnverifiable};
     ++core.metrics.sign_ins;
     if (identity.expires_at != kNoTimestamp) {
         const std::int64_t left_ms = identity.expires_at.ms - core.shard.wall_now().ms;
@@ -307,7 +317,8 @@ Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
     // with a password can log in without groups anyway.
     if (has_token && !users_->knows(identity.name)) identity.groups.emplace_back(access::kAnyGroup);
     if (has_token) identity.groups.emplace_back(access::kUnknownGroups);
-    const std::int64_t password_id = users_->password_id(identity.name);
+    const std::int64_t password_id =
+        is_current ? 0 : metadata::password_id_of(core.view->state(), identity.name);
     answer.caller = {.principal = {.name = std::move(identity.name)},
                      .groups = std::move(identity.groups),
                      .host = host_,

@@ -11,6 +11,7 @@
 #include "metadata/alter_configs.h"
 #include "metadata/settings/sign_outs.h"
 #include "node/core.h"
+#include "node/health.h"
 #include "port/clock.h"
 #include "sasl/bearer.h"
 #include "sasl/json.h"
@@ -86,15 +87,17 @@ Task<Response> end_session(node::Core* core, http::Request request, std::string 
     const auto cookie =
         cookies == nullptr ? std::nullopt : find_cookie(*cookies, cookie_name(view->state()));
     auto caller = read_cookie(view->state(), cookie.value_or(""), core->shard.wall_now());
-    Response response{.status = 204};
+    // A stale node cannot verify a cookie that is bound to a newer password.
+    bool is_revoked = !cookie || node::has_metadata_lease(*core);
     if (caller) {
         caller->host = std::move(host);
-        if (!co_await revoke_cookies(core, *std::move(caller))) {
-            response =
-                json_rejection(503, "This browser is signed out, but its cookie is not revoked.",
-                               "The controller is unavailable. Sign in and out again later.");
-        }
+        is_revoked = (co_await revoke_cookies(core, *std::move(caller))).has_value();
     }
+    Response response =
+        is_revoked
+            ? Response{.status = 204}
+            : json_rejection(503, "This browser is signed out, but its cookie is not revoked.",
+                             "The controller is unavailable. Sign in and out again later.");
     remove_cookie(*core, response);
     co_return response;
 }
