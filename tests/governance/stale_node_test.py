@@ -19,6 +19,7 @@ from waiting import eventually
 from wire import Connection, sized, text
 
 pytestmark = pytest.mark.full
+SASL_AUTHENTICATION_FAILED = 58
 
 
 class AuthenticatingCluster(SkewedCluster):
@@ -74,6 +75,35 @@ def test_a_node_without_a_lease_serves_no_open_transaction_and_no_other_session(
         for session, statement in (bob, watched), (eve, "SELECT * FROM t"):
             with pytest.raises(psycopg.errors.CannotConnectNow):
                 session.execute(statement)
+
+
+def test_a_node_without_a_lease_runs_no_view_or_function_even_if_it_reads_no_table(nodes):
+    stale, *others = nodes
+    admin = login(stale, "admin")
+    admin.execute("CREATE VIEW v AS SELECT 1; CREATE FUNCTION f() RETURNS int AS 'SELECT 1' LANGUAGE sql")
+    with paused(*others):
+        eventually(lambda: stale.metric("dlog_node_unhealthy"), "the end of the lease", equals=1)
+        for statement in "SELECT * FROM v", "SELECT f()":
+            with pytest.raises(psycopg.errors.CannotConnectNow):
+                admin.execute(statement)
+
+
+def test_a_login_that_began_before_a_password_change_does_not_accept_the_old_password(nodes):
+    thief = Connection(nodes[0].sasl_port, 60)
+    thief.call(17, 1, text("PLAIN"))
+    login(nodes[1], "admin").execute("ALTER USER eve PASSWORD 'new'")
+    assert thief.call(36, 0, sized(f"\0acme..eve\0{PASSWORD}".encode())).number("h") == SASL_AUTHENTICATION_FAILED
+
+
+def test_a_sign_out_fails_on_a_node_that_has_missed_the_cookies_password(nodes):
+    stale, *others = nodes
+    with paused(stale):
+        login(others[0], "admin").execute("ALTER USER eve PASSWORD 'new'")
+        signed_in = http_request(others[0], "POST", "/v1/sign-in", {"user": "acme..eve", "password": "new"})
+        for node in others:
+            node.kill()
+    cookie = signed_in.headers["Set-Cookie"].split(";")[0]
+    assert http_request(stale, "DELETE", "/v1/sign-in", Cookie=cookie).status == 503
 
 
 def test_drop_if_exists_succeeds_only_once_no_node_can_serve_the_table(nodes):

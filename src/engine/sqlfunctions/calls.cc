@@ -574,6 +574,7 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
               name + " is the name of both an SQL function and a WebAssembly function",
               "Drop or rename one of them. Their topics are " + topic->name + " and " +
                   deployed->name + '.');
+    value_or_raise(SessionState::of(context)->log->check_current(*topic));
     if (!topic->is_readable)
         raise(sqlstate::kInsufficientPrivilege, "permission denied for function " + name,
               "Calling it requires GRANT EXECUTE, which is Read on the topic " + topic->name + '.');

@@ -460,6 +460,8 @@ LogTable& LogTransaction::keep(std::shared_ptr<LogTable> table) {
 duckdb::CatalogEntry* LogTransaction::view(
     const contract::Topic& topic,
     const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make) {
+    // The view may read no table, and may have been dropped.
+    value_or_raise(state_->shared_log.check_current(topic));
     const std::lock_guard lock(state_->mutex);
     const auto [known, is_new] = state_->views.try_emplace({topic.id, topic.view});
     if (is_new) known->second = make();
