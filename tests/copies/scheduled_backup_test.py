@@ -114,7 +114,7 @@ def test_a_cluster_with_acls_continues_after_the_node_that_runs_its_backups_is_k
 
 
 @pytest.mark.full
-def test_one_fast_clock_expires_no_backup(tmp_path):
+def test_one_fast_clock_neither_expires_nor_displaces_a_backup(tmp_path):
     saved = tmp_path / "saved"
     settings = {"backup-url": str(saved), "backup-schedule": "1s", "backup-keep": "1", "backup-retention-ms": "3600000"}
     with SkewedCluster(tmp_path, settings=settings) as cluster:
@@ -123,3 +123,10 @@ def test_one_fast_clock_expires_no_backup(tmp_path):
         made = await_backups(cluster.nodes[1], 3)
         assert {one["node"] for one in made} == {first["node"]}
         assert first["backup"] in {one["id"] for one in finished(saved)}
+
+        manual = tmp_path / "manual"
+        create = [BINARY, "backup", "create", manual, "--bootstrap", cluster.bootstrap]
+        subprocess.run([*cluster.on_clock_of(first["node"]), *create], check=True, capture_output=True)
+        (ahead,) = finished(manual)
+        subprocess.run(create, check=True, capture_output=True)
+        assert max(one["id"] for one in finished(manual)) != ahead["id"]

@@ -14,7 +14,7 @@ CLOCK_SOURCE = pathlib.Path(__file__).with_name("shifted_clock.c")
 
 
 class SkewedCluster(NodeCluster):
-    """Each node has its own wall clock. Its SQL engines keep the real one, because they inherit no environment."""
+    """Each node has its own wall clock."""
 
     def __init__(self, folder: pathlib.Path, count: int = 3, settings: dict[str, str] | None = None):
         folder.mkdir(parents=True, exist_ok=True)
@@ -27,8 +27,11 @@ class SkewedCluster(NodeCluster):
 
     def place(self, number: int) -> dict:
         place = super().place(number)
-        clock = ["env", f"LD_PRELOAD={self.folder / 'clock.so'}", f"CLOCK_OFFSET_FILE={self.clock_file(number)}"]
-        return place | {"within": place.get("within", []) + clock}
+        return place | {"within": place.get("within", []) + self.on_clock_of(number)}
+
+    def on_clock_of(self, number: int) -> list[str]:
+        """Returns the prefix for a command that is to run on that node's clock."""
+        return ["env", f"LD_PRELOAD={self.folder / 'clock.so'}", f"CLOCK_OFFSET_FILE={self.clock_file(number)}"]
 
     def clock_file(self, number: int) -> pathlib.Path:
         return self.folder / f"clock-{number}"

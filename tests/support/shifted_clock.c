@@ -3,8 +3,10 @@
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <spawn.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
@@ -31,4 +33,20 @@ int clock_gettime(clockid_t clock, struct timespec* time) {
         time->tv_sec += *offset_s;
     }
     return result;
+}
+
+// A node starts its SQL engines without its environment, but on the same clock.
+int posix_spawn(pid_t* pid, const char* path, const posix_spawn_file_actions_t* actions,
+                const posix_spawnattr_t* attributes, char* const arguments[], char* const given[]) {
+    enum { kVariablesMax = 1024 };
+    char* variables[kVariablesMax + 3] = {0};
+    int count = 0;
+    for (char** one = environ; *one; ++one) {
+        if (strstr(*one, "LD_PRELOAD=") == *one || strstr(*one, "CLOCK_OFFSET_FILE=") == *one) {
+            variables[count++] = *one;
+        }
+    }
+    while (*given && count < kVariablesMax) variables[count++] = *given++;
+    __typeof__(posix_spawn)* real_posix_spawn = dlsym(RTLD_NEXT, "posix_spawn");
+    return real_posix_spawn(pid, path, actions, attributes, arguments, variables);
 }

@@ -1,6 +1,7 @@
 #include "backup/create.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <set>
 #include <tuple>
@@ -13,8 +14,10 @@
 #include "backup/incremental.h"
 #include "backup/source.h"
 #include "backup/written_ranges.h"
+#include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "client/partition_text.h"
+#include "client/snapshot.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/stop_signal.h"
@@ -193,7 +196,8 @@ Task<Result<Created>> Creator::run() {
     DLOG_CO_TRY(co_await finish());
     co_return Created{.manifest = std::move(manifest_),
                       .written_bytes = saving_.written_bytes,
-                      .shortfalls = std::move(shortfalls_)};
+                      .shortfalls = std::move(shortfalls_),
+                      .clock_offset = at_.clock_offset};
 }
 
 /// Returns the selected topics, plus either the helper topics that belong to them
@@ -836,12 +840,24 @@ Task<Result<void>> Creator::finish() {
     co_return {};
 }
 
+/// Returns zero if this machine's clock is about right, and for Apache Kafka.
+Task<Result<Duration>> find_clock_offset(client::Cluster* cluster) {
+    constexpr Duration kClockErrorMax = seconds(60);
+    const auto cuts = co_await client::list_cuts(*cluster, {}, {}, cluster->default_deadline());
+    if (!cuts && cuts.error().kind == client::ErrorKind::kUnsupported) co_return Duration{};
+    if (!cuts) co_return unexpected(cuts.error());
+    const std::int64_t offset_ms =
+        timestamp_of(cuts->snapshot.time).ms - cluster->ports().clock.wall_now().ms;
+    co_return std::abs(offset_ms) > kClockErrorMax.ms() ? milliseconds(offset_ms) : Duration{};
+}
+
 }  // namespace
 
 Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOptions options) {
     // With any other client id, the broker would return the values of encrypted topics as
     // plaintext.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
+    DLOG_CO_TRY_ASSIGN(at.clock_offset, co_await find_clock_offset(&cluster));
     // If the user loses access to a topic of the snapshot, nothing has been written yet.
     constexpr int kSnapshotsMax = 10;
     for (int attempt = 1;; ++attempt) {

@@ -32,6 +32,8 @@ struct Created {
     std::uint64_t written_bytes = 0;
     /// One message for each partition that could not be saved completely.
     std::vector<std::string> shortfalls = {};
+    /// For `Destination::clock_offset`.
+    Duration clock_offset = {};
 };
 
 /// The cluster's client id must be `transfer::kCopyClientId`. The backup contains every write that

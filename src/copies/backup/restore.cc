@@ -756,7 +756,7 @@ void Restorer::note_surprises(const Plan& plan) {
         if (saved.segments.empty()) continue;
         const Timestamp newest = saved.segments.front().contents.time_max;
         has_expired = has_expired || (expires && newest != kNoTimestamp &&
-                                      at_.now().ms - newest.ms > retention_ms);
+                                      at_.ports.clock.wall_now().ms - newest.ms > retention_ms);
     }
     if (has_expired && metadata::protected_age_ms(topic.settings) == 0) {
         at_.observer.noted(topic.name + " has records that are older than its retention.ms, so " +

@@ -61,11 +61,9 @@ port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
                       std::to_string(node.backups->retention.ms()), std::move(master_keys)},
         .inherited = {""},
         .stream_count = 1};
-    backuprunner::start(*home, [command, home](const std::string& previous_id) {
+    backuprunner::start(*home, [command](const std::string& previous_id) {
         reactor::Command next = command;
         next.arguments.push_back(previous_id);
-        next.arguments.push_back(
-            std::to_string(home->shard.wall_now().ms - home->ports.clock.wall_now().ms));
         return reactor::start_process(*reactor::Loop::current(), next);
     });
     co_return {};

@@ -40,7 +40,6 @@ struct ScheduledBackup {
     std::int64_t retention_ms = 0;
     std::string master_keys;
     std::string previous_id;
-    std::int64_t clock_offset_ms = 0;
 };
 
 /// Writes a line to the node (backuprunner/runner.h).
@@ -106,6 +105,7 @@ port::Task<void> create_and_prune(backup::Destination at, client::Cluster* clust
                                     ", is missing: in a cluster, a directory must be shared by "
                                     "all nodes");
     }
+    at.clock_offset = created->clock_offset;
     backup::PruneOptions options{
         .keep = job->keep,
         .keep_since = Timestamp{created->manifest.started_at.ms - job->retention_ms},
@@ -126,8 +126,7 @@ port::Task<void> run_scheduled_backup(const port::Ports* ports, const port::Port
     config.connection.client_id = transfer::kCopyClientId;
     client::Cluster cluster(*relayed, std::move(config));
     NodeReporter reporter;
-    co_await create_and_prune({*ports, **store, reporter, milliseconds(job->clock_offset_ms)},
-                              &cluster, job);
+    co_await create_and_prune({*ports, **store, reporter}, &cluster, job);
     cluster.close();
     co_await clouds.stop();
 }
@@ -183,8 +182,8 @@ int backup_status(const Invocation& invocation) {
 
 int scheduled_backup(std::span<const std::string> words) {
     ScheduledBackup job;
-    if (words.size() != 8 || !parse_into(words[3], job.keep) || job.keep == 0 ||
-        !parse_into(words[4], job.retention_ms) || !parse_into(words[7], job.clock_offset_ms)) {
+    if (words.size() != 7 || !parse_into(words[3], job.keep) || job.keep == 0 ||
+        !parse_into(words[4], job.retention_ms)) {
         return tell(kUsage, "only a node runs this command: use `dlog backup create`");
     }
     job.relay = words[0];
