@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "access/caller_text.h"
 #include "base/log.h"
@@ -11,8 +12,12 @@
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "metadata/config_definition.h"
+#include "node/cross_core.h"
 #include "node/singleton_leader.h"
 #include "port/clock.h"
+#include "replicas/cluster.h"
+#include "replicas/member.h"
+#include "replicas/partition_owner.h"
 #include "schema/live.h"
 #include "supervisor/topic_settings.h"
 
@@ -43,6 +48,37 @@ bool may_pass(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     return group == "08" || group == "40" || group == "53" || group == "57" || group == "XX" ||
            error.sqlstate == sqlstate::kObjectInUse;
+}
+
+bool is_engine_unusable(const wire::Error& error) {
+    return error.sqlstate == sqlstate::kCannotConnectNow &&
+           error.message.starts_with("the SQL engine ");
+}
+
+/// Transfers the leadership of the view's first partition to the next voter that is up. Unlike a
+/// fixed choice, that reaches every voter in turn.
+port::Task<void> transfer_view(node::Core* core, TopicId view) {
+    const CoreId owner = replicas::owner_of(view, PartitionId(0), core->ports.spawn.core_count());
+    return node::on(core, &core->other(owner), [view](node::Core& there) {
+        const auto replica =
+            there.shared.cluster->at(there.id()).replicas().find({view, PartitionId(0)});
+        if (replica == nullptr) return;
+        std::vector<NodeId> voters = replica->group().history().configuration().nodes();
+        std::erase_if(voters, [&](NodeId node) {
+            return node == there.config.node_id || !replica->is_live(node);
+        });
+        const auto next = std::ranges::upper_bound(voters, there.config.node_id);
+        if (!voters.empty()) replica->hand_over(next == voters.end() ? voters.front() : *next);
+    });
+}
+
+/// Returns how long a node whose engine cannot start keeps a view. The preferred leader gets it
+/// back again and again, so only the others keep it until they have reported the error.
+Duration transfer_delay(const node::Core& core, TopicId view) {
+    const node::TopicView* const topic = core.view == nullptr ? nullptr : core.view->find(view);
+    const bool is_preferred =
+        topic != nullptr && topic->partition(0).preferred_leader() == core.config.node_id;
+    return is_preferred ? seconds(1) : kTransientErrorGrace;
 }
 
 }  // namespace
@@ -148,10 +184,15 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
         if (kept->has_refreshed) stands_since = clock.now();
         pause = kept->has_refreshed ? kRetryMin : std::min(pause + pause, kRetryMax);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
-        if (!may_pass(error) || clock.now() - stands_since >= kTransientErrorGrace) {
+        const Duration stalled_for = clock.now() - stands_since;
+        if (!may_pass(error) || stalled_for >= kTransientErrorGrace) {
             co_await show_error(kept, reason_for_readers(error));
         } else {
             pause = std::min(pause, seconds(1));
+        }
+        if (core_.shared.cluster != nullptr && !is_stopping_ && is_engine_unusable(error) &&
+            stalled_for >= transfer_delay(core_, kept->id)) {
+            co_await transfer_view(&core_, kept->id);
         }
         if (!is_stopping_) co_await port::sleep_for(clock, kRetryMin);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + pause);
