@@ -7,6 +7,7 @@
 
 #include "base/sqlstate.h"
 #include "builtins/time_template.h"
+#include "contract/cluster_time.h"
 #include "duck/memory_limit.h"
 #include "functions/builtin.h"
 #include "pgtypes/zones.h"
@@ -116,18 +117,14 @@ Value periods_overlap(Call& call) {
     return result ? Value::BOOLEAN(*result) : Value();
 }
 
-std::int64_t now_micros() {
-    return duckdb::Timestamp::GetCurrentTimestamp().value;
-}
-
 /// The start time of the running statement. It is created on first use in a session.
 struct StatementTime : duckdb::ClientContextState {
     void QueryBegin(duckdb::ClientContext& /*context*/) override {
         const std::lock_guard lock(mutex);
-        micros = now_micros();
+        micros = contract::cluster_time_us();
     }
     std::mutex mutex;
-    std::int64_t micros = now_micros();
+    std::int64_t micros = contract::cluster_time_us();
 };
 
 Value statement_timestamp(Call& call) {
@@ -155,8 +152,9 @@ Value sleep_for(Call& call) {
 }
 
 Value sleep_until(Call& call) {
-    return sleep(call,
-                 (static_cast<double>(call.integer(0)) - static_cast<double>(now_micros())) / 1e6);
+    return sleep(call, (static_cast<double>(call.integer(0)) -
+                        static_cast<double>(contract::cluster_time_us())) /
+                           1e6);
 }
 
 constexpr Builtin kTimeBuiltins[] = {
@@ -197,8 +195,8 @@ constexpr Builtin kTimeBuiltins[] = {
     {"+", "date int -> date", add_days<0, 1>, kOverload},
     {"+", "int date -> date", add_days<1, 1>, kOverload},
     {"-", "date int -> date", add_days<0, -1>, kOverload},
-    {"clock_timestamp", "-> timestamptz", [](Call& call) { return call.time(now_micros()); },
-     kVolatile},
+    {"clock_timestamp", "-> timestamptz",
+     [](Call& call) { return call.time(contract::cluster_time_us()); }, kVolatile},
     {"statement_timestamp", "-> timestamptz", statement_timestamp, kStable},
     {"pg_sleep", "float -> text", [](Call& call) { return sleep(call, call.real(0)); }, kVolatile},
     {"pg_sleep_for", "interval -> text", sleep_for, kVolatile},

@@ -9,6 +9,7 @@
 #include <duckdb/parser/tableref/subqueryref.hpp>
 
 #include "base/sqlstate.h"
+#include "contract/cluster_time.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "session/conflict_retries.h"
@@ -46,7 +47,8 @@ sparql::Request read(const std::string& text) {
 
 /// The term that NOW() returns.
 std::string now_term() {
-    std::string text = duckdb::Timestamp::ToString(duckdb::Timestamp::GetCurrentTimestamp());
+    std::string text =
+        duckdb::Timestamp::ToString(duckdb::timestamp_t(contract::cluster_time_us()));
     text[text.find(' ')] = 'T';
     return sparql::xsd_term(text + "Z", "dateTime");
 }

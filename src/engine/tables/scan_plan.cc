@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "contract/cluster_time.h"
 #include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "tables/transaction.h"
@@ -285,7 +286,7 @@ bool ScanData::Equals(const duckdb::FunctionData& other) const {
 }
 
 std::int64_t now_ms() {
-    return duckdb::Timestamp::GetEpochMs(duckdb::Timestamp::GetCurrentTimestamp());
+    return contract::cluster_time_us() / 1000;
 }
 
 std::int64_t milliseconds_before(std::int64_t microseconds) {

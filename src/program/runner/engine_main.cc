@@ -22,6 +22,7 @@
 #include "base/bytes.h"
 #include "base/heap.h"
 #include "contract/block_store.h"
+#include "contract/cluster_time.h"
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
 #include "datafile/file.h"
@@ -255,6 +256,7 @@ int main(int count, char** arguments) {
     const MutableBytes notes =
         map_memory(notes_file, core_count * shm::kCoreNotesBytes, PROT_READ | PROT_WRITE);
     const ColumnBudget budget{options->columns_cpu_percent, runner::process_times()};
+    contract::follow_cluster_time(shm::page_in(memory, 0).clock_offset_ns());
     const std::unique_ptr<contract::Engine> engine = open_engine_in_sandbox(*options);
 
     std::deque<remote::FrameStream> clients;

@@ -1,7 +1,6 @@
 // Routes statements to the engine or handles them locally. Local statements concern the connection,
 // its settings, prepared statements and cursors.
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
 #include "backend/backend.h"
@@ -14,6 +13,7 @@
 #include "base/sql_normal_form.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
+#include "contract/cluster_time.h"
 
 namespace dlog::backend {
 
@@ -149,8 +149,7 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
     prepared->text = text;
     text = prepared->text;
     prepared->declared_types.assign(types.begin(), types.end());
-    prepared->made_us =
-        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+    prepared->made_us = contract::cluster_time_us();
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
     const SqlToken first = SqlLexer(text).next();
     if (first.kind == SqlToken::Kind::kEnd) return prepared;

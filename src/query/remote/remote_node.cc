@@ -1,11 +1,11 @@
 #include "remote/remote_node.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/cluster_time.h"
 #include "grants/statement.h"
 #include "ipc/node_messages.h"
 
@@ -18,11 +18,6 @@ namespace {
 
 /// The maximum length of a role name.
 constexpr std::size_t kRoleBytesMax = 1024;
-
-std::int64_t now_us() {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return std::chrono::duration_cast<std::chrono::microseconds>(now).count();
-}
 
 }  // namespace
 
@@ -73,7 +68,7 @@ Result<std::vector<contract::SessionLock>> RemoteNode::locks() {
 }
 
 void RemoteNode::note_statement(std::string_view text) {
-    const std::int64_t now = now_us();
+    const std::int64_t now = contract::cluster_time_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = SessionPhase::kActive;
     activity_.statement = text.substr(0, contract::Activity::kTextBytesMax);
@@ -83,7 +78,7 @@ void RemoteNode::note_statement(std::string_view text) {
 }
 
 void RemoteNode::note_idle(SessionPhase phase, std::string_view application) {
-    const std::int64_t now = now_us();
+    const std::int64_t now = contract::cluster_time_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = phase;
     activity_.application = application.substr(0, contract::Activity::kTextBytesMax);

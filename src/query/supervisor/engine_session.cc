@@ -75,7 +75,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
             .user = caller().principal.name,
             .user_oid = contract::role_oid(caller().principal.name),
             .addresses = {.client_host = caller().host},
-            .start_ms = lane_->core().ports.clock.wall_now().ms},
+            .start_ms = lane_->core().shard.wall_now().ms},
       node_(*lane_, log_.log(), log_.access_calls(), info_,
             is_postgres_ ? [this] { notifications_changed(); } : std::function<void()>()),
       locks_(lane_->questions(), log_.log(), info_.process) {

@@ -20,6 +20,13 @@ void SharedMemoryWriter::show_version() {
     if (!is_listening()) core_.part<registry::Lookup>().changed().add(*this);
 }
 
+void SharedMemoryWriter::fired() {
+    port::Clock& clock = core_.ports.clock;
+    // The engine closes windows and expires history, so it must not follow an implausible jump.
+    page_.set_clock_offset(milliseconds(core_.shard.expiry_now().ms) - Duration{clock.now().ns});
+    if (!core_.stopping.is_raised()) clock.arm(*this, clock.now() + seconds(1));
+}
+
 void SharedMemoryWriter::show_range(TopicId topic, std::int16_t number) {
     const partition::PartitionPtr partition = core_.shard.find(topic, PartitionId(number));
     if (partition == nullptr) return;

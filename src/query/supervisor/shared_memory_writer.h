@@ -12,18 +12,20 @@
 #include "ipc/shm/page.h"
 #include "node/core.h"
 #include "partition/partition.h"
+#include "port/clock.h"
 #include "port/sync.h"
 #include "supervisor/commits/observed_times.h"
 
 namespace dlog::supervisor {
 
 /// Belongs to its core. `page` and `observed` must outlive this object.
-class SharedMemoryWriter final : private port::Notifier::Listener {
+class SharedMemoryWriter final : private port::Notifier::Listener, private port::Timer {
   public:
     SharedMemoryWriter(node::Core& core, shm::Page& page, ObservedTimes& observed,
                        std::string_view tenant)
         : core_(core), page_(page), observed_(observed), tenant_(tenant) {
         show_version();
+        if (core.id() == CoreId(0)) fired();
     }
     SharedMemoryWriter(const SharedMemoryWriter&) = delete;
     SharedMemoryWriter& operator=(const SharedMemoryWriter&) = delete;
@@ -38,6 +40,8 @@ class SharedMemoryWriter final : private port::Notifier::Listener {
   private:
     /// The schema registry has changed.
     void notified() override { show_version(); }
+    /// Publishes the cluster's time.
+    void fired() override;
 
     /// Writes a partition's range whenever it changes.
     class Follower final : public port::Notifier::Listener {

@@ -55,10 +55,10 @@ http::Response response_of(std::string_view path, api::Response made) {
     return json_response(std::move(made.body), made.status);
 }
 
-port::Task<http::Response> handle_api(supervisor::Service* service, const port::Ports* home,
+port::Task<http::Response> handle_api(supervisor::Service* service, node::Core* home,
                                       http::Request request, access::Caller caller) {
     const std::string& path = request.head.path;
-    api::Request asked{.path = path, .now = home->clock.wall_now()};
+    api::Request asked{.path = path, .now = home->shard.wall_now()};
     const std::string* const type = request.head.header("content-type");
     if (type != nullptr && type->starts_with("application/x-www-form-urlencoded")) {
         auto form = http::parse_parameters(request.body);
@@ -68,8 +68,8 @@ port::Task<http::Response> handle_api(supervisor::Service* service, const port::
         asked.parameters = *std::move(form);
     }
     std::ranges::move(request.head.query, std::back_inserter(asked.parameters));
-    auto stream = co_await run_request(service, &home->spawn, std::move(caller), std::move(asked),
-                                       std::move(request.gone));
+    auto stream = co_await run_request(service, &home->ports.spawn, std::move(caller),
+                                       std::move(asked), std::move(request.gone));
     if (!stream) co_return response_of(path, std::move(stream).error());
     http::Response response = response_of(path, {.status = (*stream)->http_status()});
     if ((*stream)->has_more_pieces()) {
@@ -82,7 +82,7 @@ port::Task<http::Response> handle_api(supervisor::Service* service, const port::
 
 }  // namespace
 
-Route api_route(supervisor::Service& service, const port::Ports& home, std::string method,
+Route api_route(supervisor::Service& service, node::Core& home, std::string method,
                 std::string path) {
     const std::size_t body_bytes_max = method == "POST" ? kFormBytesMax : 0;
     return {.method = std::move(method),

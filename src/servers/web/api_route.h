@@ -7,6 +7,7 @@
 
 #include "access/principal.h"
 #include "api/request.h"
+#include "node/core.h"
 #include "port/ports.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
@@ -18,8 +19,8 @@ namespace dlog::web {
 
 /// Handles all paths under `path`, unless a route with a longer path matches. `service` and `home`
 /// must outlive the route.
-[[nodiscard]] Route api_route(supervisor::Service& service, const port::Ports& home,
-                              std::string method, std::string path);
+[[nodiscard]] Route api_route(supervisor::Service& service, node::Core& home, std::string method,
+                              std::string path);
 
 /// Returns the complete response, including error responses. `home` belongs to the calling core.
 /// `gone` cancels the request and may be null. The timeout is two minutes, or the parameter

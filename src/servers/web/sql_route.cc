@@ -7,7 +7,6 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/response.h"
-#include "port/clock.h"
 #include "web/json_response.h"
 #include "web/large_text.h"
 #include "web/response_stream.h"
@@ -39,7 +38,7 @@ std::string requested_database(const http::Request& request) {
     return name == nullptr ? std::string() : *name;
 }
 
-port::Task<http::Response> handle_sql(supervisor::Service* service, const port::Ports* home,
+port::Task<http::Response> handle_sql(supervisor::Service* service, node::Core* home,
                                       http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
     const RowEncoding* const shape =
@@ -50,11 +49,11 @@ port::Task<http::Response> handle_sql(supervisor::Service* service, const port::
             "Accept must allow application/json, application/x-ndjson, application/vnd.dlog.rows, "
             "text/csv, application/vnd.apache.parquet or application/vnd.apache.arrow.stream");
     }
-    auto at = time_asked(request.head, home->clock.wall_now());
+    auto at = time_asked(request.head, home->shard.wall_now());
     if (!at) co_return std::move(at).error();
     auto record_time = parse_record_time(request.head.parameter("record_time"));
     if (!record_time) co_return std::move(record_time).error();
-    auto rows = co_await run_statement(service, &home->spawn, std::move(caller),
+    auto rows = co_await run_statement(service, &home->ports.spawn, std::move(caller),
                                        wire::HttpStatement{.text = std::move(request.body),
                                                            .format = shape->format,
                                                            .at = at->value_or(kNoTimestamp),
@@ -78,7 +77,7 @@ port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Cor
                        in_quotes(request.body, '\'') + ", " +
                        in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
     });
-    co_return co_await handle_sql(service, &home->ports, std::move(request), std::move(caller));
+    co_return co_await handle_sql(service, home, std::move(request), std::move(caller));
 }
 
 port::Task<http::Response> subscribe(supervisor::Service* service, const port::Ports* home,
@@ -128,7 +127,7 @@ Route cypher_route(supervisor::Service& service, node::Core& home) {
             }};
 }
 
-Route sql_route(supervisor::Service& service, const port::Ports& home) {
+Route sql_route(supervisor::Service& service, node::Core& home) {
     return {.method = "POST",
             .path = "/v1/sql",
             .body_bytes_max = kStatementBytesMax,

@@ -11,7 +11,7 @@ namespace dlog::web {
 /// `POST /v1/sql` runs the statement in the body. `Accept` selects the format: JSON,
 /// newline-delimited JSON, rows with an end marker, CSV, Parquet or Arrow. `at=TIME` makes it a
 /// time travel query. `service` and `home` must outlive the route.
-[[nodiscard]] Route sql_route(supervisor::Service& service, const port::Ports& home);
+[[nodiscard]] Route sql_route(supervisor::Service& service, node::Core& home);
 /// `POST /v1/cypher?graph=NAME` runs an openCypher query on a graph, with results as in
 /// `sql_route`.
 [[nodiscard]] Route cypher_route(supervisor::Service& service, node::Core& home);

@@ -1,7 +1,6 @@
 #include "contract/staged_log.h"
 
 #include <algorithm>
-#include <chrono>
 #include <iterator>
 #include <limits>
 #include <tuple>
@@ -10,6 +9,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/cluster_time.h"
 
 namespace dlog::contract {
 namespace {
@@ -17,11 +17,6 @@ namespace {
 /// Leaves room for a suffix in a topic name, which has at most 249 characters.
 constexpr std::size_t kNameStemMax = 200;
 constexpr std::int64_t kNoOffset = std::numeric_limits<std::int64_t>::max();
-
-std::int64_t now_ms() {
-    using std::chrono::milliseconds;
-    return duration_cast<milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
 
 Error too_many_rows(const std::string& action, std::string hint) {
     return {.sqlstate = sqlstate::kProgramLimitExceeded,
@@ -608,7 +603,7 @@ Result<void> StagedLog::hold(std::vector<NewRecord> records, bool may_be_read) {
     DLOG_TRY(check_right(topic));
     OwnRecords& own = own_.try_emplace(topic->id, topic).first->second;
     own.held.add({.records = std::move(records),
-                  .time_ms = now_ms(),
+                  .time_ms = cluster_time_us() / 1000,
                   .step = present_step(),
                   .number = batch_count_++});
     const bool is_needed =

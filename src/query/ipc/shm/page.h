@@ -40,6 +40,12 @@ class Page {
     void set_topics_version(std::int64_t version) { topics_version_ = version; }
     [[nodiscard]] std::int64_t topics_version() const { return topics_version_; }
 
+    /// See `contract::follow_cluster_time`. Only the first core publishes it.
+    void set_clock_offset(Duration offset) { clock_offset_ns_ = offset.ns; }
+    [[nodiscard]] const std::atomic<std::int64_t>& clock_offset_ns() const {
+        return clock_offset_ns_;
+    }
+
     void write(const Range& range);
     /// Returns nullopt if the range is absent, is being written, or has expired.
     [[nodiscard]] std::optional<Range> read(TopicId topic, std::int32_t partition,
@@ -56,8 +62,9 @@ class Page {
 
     std::array<Place, kPlaces> places_ = {};
     std::atomic<std::int64_t> topics_version_ = 0;
+    std::atomic<std::int64_t> clock_offset_ns_ = 0;
     /// Aligns the next core's memory to a cache line.
-    [[maybe_unused]] std::array<std::uint64_t, 7> padding_ = {};
+    [[maybe_unused]] std::array<std::uint64_t, 6> padding_ = {};
 };
 static_assert(sizeof(Page) % 64 == 0);
 
