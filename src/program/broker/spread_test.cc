@@ -117,7 +117,7 @@ Task<void> check_nothing_is_deleted(Wire& wire) {
     CHECK(partition.log_start_offset <= 0);
 }
 
-Task<void> delete_before(Wire& wire, std::int64_t offset) {
+Task<void> delete_records_before(Wire& wire, std::int64_t offset) {
     protocol::DeleteRecordsRequest request;
     request.topics.push_back({.name = "t", .partitions = {{.offset = offset}}});
     request.timeout_ms = 1000;
@@ -181,7 +181,7 @@ TEST_CASE(
     nodes.run(leader_of(nodes, intact, "t"), check_nothing_is_deleted);
 
     nodes.run(leader_of(nodes, intact, "t"),
-              [](Wire& wire) { return delete_before(wire, SingleCopies::kCount); });
+              [](Wire& wire) { return delete_records_before(wire, SingleCopies::kCount); });
     append_some(nodes, leader_of(nodes, intact, "t"), 0, 3);
     nodes.world.run_for(seconds(20));
     CHECK(stored_bytes(nodes, replaced) > 0);
