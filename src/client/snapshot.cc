@@ -69,6 +69,7 @@ port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequ
     }
     cuts.snapshot = {.time = HybridTime(response->snapshot_time),
                      .unpolled_nodes = std::move(response->unpolled_nodes)};
+    cuts.wall_time = Timestamp{response->wall_time_ms};
     co_return cuts;
 }
 

@@ -27,6 +27,8 @@ struct Cuts {
     /// The visible records are those in [`first`, `end`), except those of aborted transactions and
     /// of the transactions in `excluded`.
     TopicRanges ranges;
+    /// The median of the nodes' clocks.
+    Timestamp wall_time = {};
 };
 
 /// The broker errors for a timestamp that a crash has lost in some partition, and for a snapshot

@@ -1,6 +1,8 @@
 """Backups that the nodes make on a schedule."""
 
+import datetime
 import json
+import shutil
 import subprocess
 
 import pytest
@@ -130,3 +132,22 @@ def test_one_fast_clock_neither_expires_nor_displaces_a_backup(tmp_path):
         (ahead,) = finished(manual)
         subprocess.run(create, check=True, capture_output=True)
         assert max(one["id"] for one in finished(manual)) != ahead["id"]
+
+
+@pytest.mark.full
+def test_a_backup_has_the_right_date_once_wrong_clocks_are_corrected(tmp_path):
+    """Commit timestamps stay ahead, and would make all earlier backups expire."""
+    with SkewedCluster(tmp_path, count=1) as cluster:
+        node, saved = cluster.nodes[1], tmp_path / "saved"
+
+        def days_ahead() -> int:
+            dlog(node, "backup", "create", saved)
+            (made,) = finished(saved)
+            shutil.rmtree(saved)
+            ahead = datetime.datetime.fromisoformat(made["started_at"]) - datetime.datetime.now(datetime.UTC)
+            return round(ahead / datetime.timedelta(days=1))
+
+        dlog(node, "topic", "create", "orders")
+        for days in 20, 0:
+            cluster.shift_clock(1, days * 86_400)
+            eventually(days_ahead, "backups follow the cluster's time", equals=days)

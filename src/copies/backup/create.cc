@@ -14,7 +14,6 @@
 #include "backup/incremental.h"
 #include "backup/source.h"
 #include "backup/written_ranges.h"
-#include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "client/partition_text.h"
 #include "client/snapshot.h"
@@ -846,8 +845,7 @@ Task<Result<Duration>> find_clock_offset(client::Cluster* cluster) {
     const auto cuts = co_await client::list_cuts(*cluster, {}, {}, cluster->default_deadline());
     if (!cuts && cuts.error().kind == client::ErrorKind::kUnsupported) co_return Duration{};
     if (!cuts) co_return unexpected(cuts.error());
-    const std::int64_t offset_ms =
-        timestamp_of(cuts->snapshot.time).ms - cluster->ports().clock.wall_now().ms;
+    const std::int64_t offset_ms = cuts->wall_time.ms - cluster->ports().clock.wall_now().ms;
     co_return std::abs(offset_ms) > kClockErrorMax.ms() ? milliseconds(offset_ms) : Duration{};
 }
 
