@@ -81,9 +81,13 @@ def test_a_node_without_a_lease_runs_no_view_or_function_even_if_it_reads_no_tab
     stale, *others = nodes
     admin = login(stale, "admin")
     admin.execute("CREATE VIEW v AS SELECT 1; CREATE FUNCTION f() RETURNS int AS 'SELECT 1' LANGUAGE sql")
+    admin.execute("PREPARE of_view AS SELECT * FROM v; PREPARE of_function AS SELECT f()")
+    statements = "SELECT * FROM v", "SELECT f()", "EXECUTE of_view", "EXECUTE of_function"
+    for statement in statements:
+        admin.execute(statement, prepare=True)
     with paused(*others):
         eventually(lambda: stale.metric("dlog_node_unhealthy"), "the end of the lease", equals=1)
-        for statement in "SELECT * FROM v", "SELECT f()":
+        for statement in statements:
             with pytest.raises(psycopg.errors.CannotConnectNow):
                 admin.execute(statement)
 

@@ -13,7 +13,7 @@ import wasm
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
 from dlog_command import dlog
-from node import BINARY, Node, children_of
+from node import BINARY, Node, NodeCluster, children_of, suspended
 from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
@@ -49,6 +49,20 @@ def test_sql_calls_the_version_that_is_deployed(tmp_path):
         dlog(node, "function", "delete", "f")
         assert "does not exist" in call(code=1)
         assert node.stop() == 0
+
+
+@pytest.mark.full
+def test_a_node_without_a_lease_calls_no_function(tmp_path):
+    """It may have missed the function's deletion, or a change of its ACLs."""
+    with NodeCluster(tmp_path) as cluster:
+        stale, *others = cluster.nodes.values()
+        deploy(stale, tmp_path, "f", scalar("local.get 0"), "--sql", SIGNATURE)
+        sql = connect(stale)
+        assert sql.execute("SELECT f(1)").fetchone() == (1,)
+        with suspended(*(node.pid for node in others)):
+            eventually(lambda: stale.metric("dlog_node_unhealthy"), "the end of the lease", equals=1)
+            with pytest.raises(psycopg.errors.CannotConnectNow):
+                sql.execute("SELECT f(1)")
 
 
 def test_an_sql_function_cannot_capture_the_calls_of_a_deployed_one(tmp_path):

@@ -343,6 +343,7 @@ duckdb::CatalogEntry* find_user_function(duckdb::ClientContext& context,
     if (is_builtin_entry(context, duckdb::CatalogType::MACRO_ENTRY, name)) return nullptr;
     const contract::TopicPtr topic = value_or_raise(log.find(schema::function_topic_of(name)));
     if (!topic) return nullptr;
+    value_or_raise(log.check_current(*topic));
     if (!topic->is_readable)
         raise(sqlstate::kInsufficientPrivilege, "permission denied for function " + name,
               "Calling it requires Read on the topic " + topic->name + '.');
