@@ -55,18 +55,16 @@ bool is_engine_unusable(const wire::Error& error) {
            error.message.starts_with("the SQL engine ");
 }
 
-/// Transfers the leadership of the view's first partition to the next voter that is up. Unlike a
-/// fixed choice, that reaches every voter in turn.
+/// Transfers the leadership of the view's first partition to the next voter that is in sync. Unlike
+/// a fixed choice, that reaches every voter in turn.
 port::Task<void> transfer_view(node::Core* core, TopicId view) {
     const CoreId owner = replicas::owner_of(view, PartitionId(0), core->ports.spawn.core_count());
     return node::on(core, &core->other(owner), [view](node::Core& there) {
         const auto replica =
             there.shared.cluster->at(there.id()).replicas().find({view, PartitionId(0)});
         if (replica == nullptr) return;
-        std::vector<NodeId> voters = replica->group().history().configuration().nodes();
-        std::erase_if(voters, [&](NodeId node) {
-            return node == there.config.node_id || !replica->is_live(node);
-        });
+        std::vector<NodeId> voters = replica->holders_of(replica->group().commit().end);
+        std::erase(voters, there.config.node_id);
         const auto next = std::ranges::upper_bound(voters, there.config.node_id);
         if (!voters.empty()) replica->hand_over(next == voters.end() ? voters.front() : *next);
     });
