@@ -172,8 +172,9 @@ void Heartbeats::log_change(NodeId node) {
     } else if (state.phase == raft::NodePhase::kStopping) {
         home_.ports.log.info("a node has stopped", {{"node", node}});
     } else {
-        home_.ports.log.warn("a node missed its heartbeats and is considered down",
-                             {{"node", node}});
+        home_.ports.log.warn(
+            "a node missed its heartbeats, or receives none, and is considered down",
+            {{"node", node}});
     }
 }
 
