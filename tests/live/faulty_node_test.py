@@ -40,6 +40,21 @@ def test_windows_close_on_the_clusters_time(tmp_path, offset_s):
             eventually(count, "the window closes", equals=total)
 
 
+@pytest.mark.parametrize(("node_count", "offset_s"), [(3, 8 * DAY_S), (2, 8 * DAY_S), (2, -8 * DAY_S)])
+def test_now_is_the_clusters_time_in_a_view(tmp_path, node_count, offset_s):
+    with SkewedCluster(tmp_path, node_count) as cluster:
+        session = connect(cluster.nodes[1])
+        session.execute("""CREATE TABLE events (ts timestamptz); CREATE MATERIALIZED VIEW recent AS
+            SELECT count(*) AS n FROM events WHERE ts BETWEEN now() - INTERVAL '1 hour' AND now() + INTERVAL '1 hour'
+            EMIT CHANGES""")
+        skewed = cluster.nodes[number := refresher_of(cluster, "recent")]
+        cluster.shift_clock(number, offset_s)
+        eventually(lambda: skewed.metric("dlog_clock_skewed_cores"), "the node notices its clock")
+        for total in range(1, 4):
+            session.execute("INSERT INTO events VALUES (%s)", [datetime.datetime.now(datetime.UTC)])
+            eventually(lambda: session.execute("SELECT n FROM recent").fetchone(), "it is counted", equals=(total,))
+
+
 @pytest.mark.parametrize("broken_count", [1, 2])
 def test_a_view_leaves_nodes_whose_engine_cannot_start(tmp_path, broken_count):
     with NodeCluster(tmp_path) as cluster:

@@ -12,6 +12,7 @@ import time
 import pytest
 from alert_tools import Webhook, alerts_of, ask, query, rules_of, set_gauge, write_rules
 from certificates import Authority
+from machines import SkewedCluster
 from node import BINARY, ROOT, Node, NodeCluster
 from waiting import PATIENCE_S, eventually
 
@@ -251,3 +252,17 @@ def test_one_node_of_a_cluster_evaluates_and_another_takes_over(tmp_path):
             set_gauge(others[0], "heat", 20, room="attic")
             hook.wait_for("resolved", alertname="Hot")
             assert [node.stop() for node in nodes] == [0, 0, 0]
+
+
+@pytest.mark.full
+def test_a_wrong_clock_of_the_evaluating_node_resolves_no_alert(tmp_path):
+    with Webhook() as hook:
+        settings = {"alerts-rules": write_rules(tmp_path / "rules.yml", ALWAYS, HOT), "alerts-webhook": hook.url}
+        with SkewedCluster(tmp_path, settings=settings) as cluster:
+            set_gauge(cluster.nodes[1], "heat", 70, room="attic")
+            hook.wait_for("firing", alertname="Hot")
+            [number] = [number for number, node in cluster.nodes.items() if node.metric("dlog_alerts_evaluating")]
+            for days in 8, -8:
+                cluster.shift_clock(number, days * 86_400)
+                wait_for_evaluations(cluster.nodes[number], 15)
+                assert not hook.heard("resolved")

@@ -15,7 +15,6 @@
 #include "commands/ddl_statement.h"
 #include "commands/index_statement.h"
 #include "commands/metric_samples.h"
-#include "contract/cluster_time.h"
 #include "contract/engine.h"
 #include "direct/direct_statement.h"
 #include "documents/document_plans.h"
@@ -93,14 +92,6 @@
 namespace dlog::duck {
 namespace {
 
-/// Makes `now()` the cluster's time.
-struct TransactionClock : duckdb::ClientContextState {
-    void TransactionBegin(duckdb::MetaTransaction& transaction,
-                          duckdb::ClientContext& /*context*/) override {
-        transaction.start_timestamp = duckdb::timestamp_t(contract::cluster_time_us());
-    }
-};
-
 /// To add a kind of statement, write a handler and register it here.
 const StatementHandlers& statement_handlers() {
     static const StatementHandlers handlers{
@@ -151,7 +142,6 @@ class DuckEngine : public contract::Engine {
                           static_cast<std::uint64_t>(options_.spill_bytes));
         auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
                                                      std::move(log), user);
-        session->context().registered_state->GetOrCreate<TransactionClock>("dlog_clock");
         if (column_maintainer_) session->state().columns = columns_;
         if (segments_) session->context().registered_state->Insert(SegmentStore::kName, segments_);
         // DuckDB does not count the strings in this buffer, which can take many times its size.

@@ -2,10 +2,12 @@
 
 #include <duckdb/main/settings.hpp>
 #include <duckdb/main/valid_checker.hpp>
+#include <duckdb/transaction/meta_transaction.hpp>
 
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "contract/cluster_time.h"
 #include "contract/node.h"
 #include "contract/staged_log.h"
 #include "ddl/syntax.h"
@@ -58,6 +60,14 @@ struct NullOrderDefault : duckdb::ClientContextState {
     void QueryEnd(duckdb::ClientContext& context) override { apply(context); }
 };
 
+/// Makes `now()` the cluster's time.
+struct TransactionClock : duckdb::ClientContextState {
+    void TransactionBegin(duckdb::MetaTransaction& transaction,
+                          duckdb::ClientContext& /*context*/) override {
+        transaction.start_timestamp = duckdb::timestamp_t(contract::cluster_time_us());
+    }
+};
+
 /// Selects PostgreSQL's integer division and NULL ordering. These are not database defaults,
 /// because built-in functions are defined in DuckDB's dialect.
 void use_postgres_semantics(duckdb::ClientContext& context) {
@@ -83,6 +93,7 @@ DuckSession::DuckSession(const StatementHandlers& handlers,
     state_->views = std::move(views);
     state_->user = user;
     context().registered_state->Insert(SessionState::kName, state_);
+    context().registered_state->GetOrCreate<TransactionClock>("dlog_clock");
     define_types(context(), TEMP_CATALOG);
     use_postgres_semantics(context());
 }

@@ -59,10 +59,10 @@ struct Evaluator::Output {
     std::vector<alerting::Message> for_webhooks;
 };
 
-Evaluator::Evaluator(const port::Ports& ports, supervisor::Service& sql, otlp::Store& store,
+Evaluator::Evaluator(const node::Core& home, supervisor::Service& sql, otlp::Store& store,
                      const Settings& settings)
-    : ports_(ports), sql_(sql), store_(store), settings_(settings) {
-    for (const Receiver& receiver : settings.receivers) senders_.emplace_back(ports, receiver);
+    : home_(home), ports_(home.ports), sql_(sql), store_(store), settings_(settings) {
+    for (const Receiver& receiver : settings.receivers) senders_.emplace_back(ports_, receiver);
 }
 
 void Evaluator::run() {
@@ -87,7 +87,7 @@ Task<void> Evaluator::stop() {
 
 Task<void> Evaluator::replace(std::vector<alerting::GroupPtr> groups) {
     DLOG_ASSERT(!is_running() && work_.held() == 0, work_.held());
-    const Timestamp now = ports_.clock.wall_now();
+    const Timestamp now = home_.shard.wall_now();
     alerting::Reloaded next;
     std::vector<Output> outputs;
     co_await ports_.spawn.offload([&] {
@@ -135,7 +135,7 @@ Task<void> Evaluator::begin(Signal halted) {
 }
 
 Task<Result<void>> Evaluator::restore(Signal halted) {
-    const Timestamp now = ports_.clock.wall_now();
+    const Timestamp now = home_.shard.wall_now();
     DLOG_CO_TRY_ASSIGN(const Vector last_seen,
                        co_await query(std::string(alerting::kLastSeenQuery), now, halted));
     const std::optional<Timestamp> time = alerting::restore_time(last_seen, now);
@@ -145,7 +145,7 @@ Task<Result<void>> Evaluator::restore(Signal halted) {
     DLOG_CO_TRY_ASSIGN(const Vector seen_at,
                        co_await query(std::string(alerting::kSeenAtQuery), *time, halted));
     alerting::RuleSet rules = rules_;
-    const Timestamp later = ports_.clock.wall_now();
+    const Timestamp later = home_.shard.wall_now();
     co_await ports_.spawn.offload([&] {
         rules =
             alerting::restored(std::move(rules), active_at, seen_at, later, settings_.externals);
@@ -155,7 +155,7 @@ Task<Result<void>> Evaluator::restore(Signal halted) {
 }
 
 Task<Result<void>> Evaluator::restore_fired(Signal halted) {
-    const Timestamp now = ports_.clock.wall_now();
+    const Timestamp now = home_.shard.wall_now();
     DLOG_CO_TRY_ASSIGN(const Vector fired,
                        co_await query(std::string(alerting::kFiredQuery), now, halted));
     alerting::RuleSet rules = rules_;
@@ -172,12 +172,12 @@ Task<void> Evaluator::run_group(std::size_t group, Signal halted) {
     const std::int64_t stagger_ms = kStagger.ms() * static_cast<std::int64_t>(group);
     // Each evaluation uses its scheduled time, so a `for` of three intervals takes exactly three
     // evaluations even if the timer fires late.
-    Timestamp due{clock.wall_now().ms + stagger_ms % interval_ms};
-    while (co_await halted->pause_for(clock, milliseconds(due.ms - clock.wall_now().ms))) {
+    Timestamp due{home_.shard.wall_now().ms + stagger_ms % interval_ms};
+    while (co_await halted->pause_for(clock, milliseconds(due.ms - home_.shard.wall_now().ms))) {
         for (alerting::GroupState::Entry& entry : rules_[group].rules) {
             if (!halted->is_raised()) co_await evaluate(&entry, due, halted);
         }
-        const Timestamp now = clock.wall_now();
+        const Timestamp now = home_.shard.wall_now();
         // The clock was set back.
         if (now.ms < due.ms - interval_ms) due = now;
         const std::int64_t passed = std::max<std::int64_t>((now.ms - due.ms) / interval_ms, 1);
@@ -211,7 +211,7 @@ Task<void> Evaluator::evaluate(alerting::GroupState::Entry* entry, Timestamp now
 }
 
 Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal halted) {
-    api::Request request{.path = "/api/v1/query", .now = ports_.clock.wall_now()};
+    api::Request request{.path = "/api/v1/query", .now = home_.shard.wall_now()};
     request.parameters = {
         {"query", std::move(text)}, {"time", utc_text(time)}, {"histograms", "stored"}};
     const api::Response response = co_await web::ask_api(

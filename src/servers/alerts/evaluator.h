@@ -13,6 +13,7 @@
 #include "alerts/sender.h"
 #include "alerts/settings.h"
 #include "base/time.h"
+#include "node/core.h"
 #include "node/metric_sums.h"
 #include "otlp/store.h"
 #include "port/ports.h"
@@ -26,7 +27,7 @@ namespace dlog::alerts {
 /// Runs on core 0. The constructor's arguments must outlive it.
 class Evaluator {
   public:
-    Evaluator(const port::Ports& ports, supervisor::Service& sql, otlp::Store& store,
+    Evaluator(const node::Core& home, supervisor::Service& sql, otlp::Store& store,
               const Settings& settings);
 
     /// Restores alert state from the stored series if necessary, then evaluates rules until `halt`.
@@ -68,6 +69,7 @@ class Evaluator {
                                    const alerting::Effects& effects) const;
     [[nodiscard]] port::Task<void> emit(Output output);
 
+    const node::Core& home_;
     const port::Ports& ports_;
     supervisor::Service& sql_;
     otlp::Store& store_;

@@ -96,7 +96,7 @@ Service::Service(node::Core& home, supervisor::Service& sql, otlp::Store& store,
     : home_(home),
       store_(store),
       settings_(std::move(settings)),
-      evaluator_(home.ports, sql, store, settings_) {
+      evaluator_(home, sql, store, settings_) {
     for (node::Core* const core : home.shared.cores) core->parts.add<Part>(*core, *this);
 }
 

@@ -88,7 +88,7 @@ port::Task<void> SnapshotPoller::ask([[maybe_unused]] port::Gate::Hold hold, nod
 
 port::Task<void> SnapshotPoller::take_snapshot() {
     const Instant began = core_.ports.clock.now();
-    const Timestamp wall = core_.ports.clock.wall_now();
+    const Timestamp wall = core_.shard.wall_now();
     if (!layout_ || layout_->view != core_.view) layout_.emplace(core_.view);
     const NodeId self = core_.config.node_id;
     Reports reports;
