@@ -9,11 +9,12 @@ import sys
 import confluent_kafka
 
 
-def rewind(consumer: confluent_kafka.Consumer) -> None:
-    for place in consumer.committed(consumer.assignment(), 20):
-        if place.offset < 0:
-            place.offset = confluent_kafka.OFFSET_BEGINNING
-        consumer.seek(place)
+def committed(consumer: confluent_kafka.Consumer, places: list) -> list:
+    """Never returns a logical offset. librdkafka's timer for its lookup can fire after a later seek, and undo that."""
+    found = consumer.committed(places, 20)
+    for place in found:
+        place.offset = max(place.offset, 0)
+    return found
 
 
 def main(bootstrap: str, source: str, target: str, group: str, name: str) -> None:
@@ -24,7 +25,7 @@ def main(bootstrap: str, source: str, target: str, group: str, name: str) -> Non
     })
     producer = confluent_kafka.Producer({**shared, "transactional.id": name, "linger.ms": 0})
     producer.init_transactions(60)
-    consumer.subscribe([source])
+    consumer.subscribe([source], on_assign=lambda _, places: consumer.assign(committed(consumer, places)))
     number = 0
     while True:
         messages = [one for one in consumer.consume(40, 0.2) if one.error() is None]
@@ -36,7 +37,8 @@ def main(bootstrap: str, source: str, target: str, group: str, name: str) -> Non
             producer.produce(target, message.value(), message.key())
         if number % 5 == 0:
             producer.abort_transaction(60)
-            rewind(consumer)
+            for place in committed(consumer, consumer.assignment()):
+                consumer.seek(place)
             continue
         places = consumer.position(consumer.assignment())
         producer.send_offsets_to_transaction(
