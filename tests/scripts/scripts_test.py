@@ -109,7 +109,7 @@ def test_dev_goes_on_with_new_seeds_of_the_simulator():
     ran = call("dev", "sim", "--hours", "0.0001", env={**os.environ, "DLOG_SEED": "5000"})
     assert ran.returncode == 0, ran.stdout
     levels = re.findall(r"^level (\w+): (\d+) seeds, 0 failed", ran.stdout, re.MULTILINE)
-    assert [name for name, _ in levels] == ["node", "partitions", "brokers", "cluster", "tiers", "encrypted"]
+    assert [name for name, _ in levels] == ["node", "partitions", "brokers", "sql", "cluster", "tiers", "encrypted"]
     assert f"{sum(int(count) for _, count in levels)} new seeds in 1 rounds; 0 times" in ran.stdout
 
 
