@@ -35,8 +35,9 @@ def test_no_fault_violates_a_check(tmp_path, nodes, cores):
 @pytest.mark.full
 def test_a_power_loss_is_found_to_lose_writes_that_were_not_synced(tmp_path):
     """This is the canary for the disks: a power loss that lost nothing would test nothing."""
+    # A round can end just after a sync, so they repeat until one loses a record.
     ran = nemesis(tmp_path, "--set", "write-caching=true", "--faults", "power_loss_of_all", "--fault-seconds", 0,
-                  "--workloads", "Counters", "Records")
+                  "--workloads", "Counters", "Records", "--minutes", 2)
     assert ran.returncode == 1 and re.search(r"produce Record.* is lost", ran.stdout)
 
 
