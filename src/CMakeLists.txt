@@ -9,7 +9,8 @@ foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_fo
         cluster/coordinators/batch_times.cc cluster/coordinators/marker_sender.cc cluster/snapshots/clock_poll.cc
         cluster/metadata/catalog/changes.cc cluster/metadata/catalog/sweep.cc cluster/node/health.cc cluster/replicas/replica.cc
         cluster/control/metadata_leases.cc cluster/snapshots/push.cc query/lockmanager/transaction.cc
-        cluster/replicas/group_journal_open.cc cluster/replicas/replica_log.cc log/storage/batches.cc
+        cluster/replicas/group_journal_open.cc cluster/replicas/replica_bounds.cc cluster/replicas/replica_log.cc
+        log/storage/batches.cc
         log/storage/latest_records.cc log/storage/log.cc log/storage/producers.cc log/storage/recovery.cc
         log/partition/hybrid_clock.cc log/partition/tiered_log.cc
         copies/tiermanager/store_job.cc federation/bft/machine.cc federation/bft/tally.cc
@@ -312,6 +313,7 @@ dlog_unit_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power(
 dlog_unit_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
 dlog_unit_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")
 dlog_unit_canary(broker purge metadata/catalog/sweep.cc "2 * count > std::ssize(one.replicas)" "count > 0")
+dlog_unit_canary(broker learner replicas/replica_bounds.cc "append.learner_period == 0" "true")
 dlog_unit_canary(replicas vote replicas/group_journal_open.cc "raft::choose_copy(copies)"
     "copies[0] ? 0 : raft::choose_copy(copies)")
 dlog_unit_canary(snapshots push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")

@@ -15,7 +15,8 @@ void ClusterSide::leadership_changed(const std::shared_ptr<replicas::Replica>& r
         const TopicId topic = replica->partition()->key().topic_id;
         for (const auto& part : core_.parts.all()) part->leadership_changed(topic);
     }
-    if (replica->partition()->leadership().is_here) keeper_.leadership_changed(replica);
+    if (replica->partition()->leadership().is_here || replica->is_outdated())
+        keeper_.leadership_changed(replica);
 }
 
 void ClusterSide::met_other_cluster(std::string_view cluster_id) {

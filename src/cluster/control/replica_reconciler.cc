@@ -206,8 +206,13 @@ Task<void> ReplicaReconciler::replace(ReplicaPtr replica) {
     const node::TopicView* const described = view == nullptr ? nullptr : view->find(group.topic);
     const bool is_held = described != nullptr && described->is_held(group.partition.value);
     if (replicas().find(group) != replica || !is_held || is_stopping_) co_return;
-    core_.ports.log.error("a replica's log is damaged, and will be copied from the leader",
-                          {{"topic", described->topic->name}, {"partition", group.partition}});
+    if (replica->is_outdated()) {
+        core_.ports.log.info("a new replica's old records may lack tombstones, and are replaced",
+                             {{"topic", described->topic->name}, {"partition", group.partition}});
+    } else {
+        core_.ports.log.error("a replica's log is damaged, and will be copied from the leader",
+                              {{"topic", described->topic->name}, {"partition", group.partition}});
+    }
     co_await replicas().distrust(group);
     renewed_.insert(group);
     if (!is_stopping_) co_await open_now(group, described);
@@ -324,6 +329,10 @@ bool ReplicaReconciler::have_caught_up(const replicas::Replica& replica,
 /// Takes one step towards the desired voters. Returns true when no further step is needed.
 Task<bool> ReplicaReconciler::settle(GroupId group) {
     const ReplicaPtr replica = replicas().find(group);
+    if (replica != nullptr && replica->is_outdated()) {
+        co_await replace(replica);
+        co_return replicas().find(group) != replica;
+    }
     if (replica == nullptr || !replica->partition()->leadership().is_here) co_return true;
     // The term's first entry has the configuration, which must be committed before the next step.
     if (replica->group().commit().term != replica->group().term()) co_return false;

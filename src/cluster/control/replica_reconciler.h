@@ -49,7 +49,7 @@ class ReplicaReconciler {
     /// Resets a replica that has diverged from the majority, for the reason `why`: it stops
     /// serving, its files are moved aside, and it is rebuilt from the other replicas.
     [[nodiscard]] port::Task<void> renew(TopicId topic, std::int32_t partition, std::string why);
-    /// Replaces the log of a replica whose corruption cannot be repaired with the leader's.
+    /// Replaces a log that is outdated, or whose corruption cannot be repaired, with the leader's.
     [[nodiscard]] port::Task<void> replace(replicas::ReplicaPtr replica);
     /// Returns the state of the local replica, whether or not it is open, or nullopt if there is
     /// none.

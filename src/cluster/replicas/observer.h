@@ -19,8 +19,8 @@ class Replica;
 class Observer {
   public:
     virtual ~Observer() = default;
-    /// The partition's leader, or this leader's epoch or state, has changed. Never called within a
-    /// Raft step. Several changes may be coalesced.
+    /// The partition's leader, or this leader's epoch or state, has changed, or the replica is
+    /// outdated. Never called within a Raft step. Several changes may be coalesced.
     virtual void leadership_changed(const std::shared_ptr<Replica>& replica) = 0;
     /// The node became reachable or unreachable, or changed its phase.
     virtual void peer_changed(NodeId node) = 0;

@@ -243,6 +243,8 @@ void Replica::received(NodeId from, raft::Message message, Buffer records) {
     // Drop a message whose unclean recovery id differs from this replica's. The state machine would
     // ignore it, but receive_bounds() would accept its offsets.
     if (raft::rescue_of(message) != group_.rescue()) return;
+    if (const raft::Append* append = as_append(message)) check_learner_period(*append);
+    if (is_outdated_) return;
     if (const auto* install = std::get_if<raft::Install>(&message);
         install && !storage::decode_install_image(as_bytes(install->state), install->start.end)) {
         services_.ports.log.warn("received a corrupt log state from another node",
@@ -311,6 +313,8 @@ void Replica::check_for_stall() {
     if (is_stalled_ && is_behind && group_.role() == raft::Role::kLeader) hand_over();
 }
 void Replica::set_learners(std::vector<NodeId> nodes) {
+    const auto is_tracked = [this](NodeId node) { return group_.followers().contains(node); };
+    if (!std::ranges::all_of(nodes, is_tracked)) ++learner_period_;
     feed(raft::SetLearners{.nodes = std::move(nodes)});
 }
 void Replica::change_voters(std::vector<NodeId> nodes, std::size_t write_quorum) {
@@ -473,7 +477,7 @@ void Replica::perform(raft::Effects effects, Event event) {
                 send_install(shared_from_this(), outgoing.to, std::move(*install)));
             continue;
         }
-        add_bounds(outgoing.message);
+        add_bounds(outgoing.to, outgoing.message);
         add_times(outgoing.to, outgoing.message);
         auto* const append = std::get_if<raft::Append>(&outgoing.message);
         std::vector<Buffer> beside;

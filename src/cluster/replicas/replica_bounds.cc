@@ -16,7 +16,7 @@ namespace dlog::replicas {
 
 namespace raft = consensus::raft;
 
-void Replica::add_bounds(raft::Message& message) const {
+void Replica::add_bounds(NodeId to, raft::Message& message) const {
     const Offset start = partition_->log_start_offset();
     if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
         reply->log_start = start;
@@ -25,7 +25,19 @@ void Replica::add_bounds(raft::Message& message) const {
         append->log_start = start;
         append->held_by_all = held_by_all();
         append->synced_by_quorum = synced_by_quorum_;
+        if (group_.history().configuration().find(to) != nullptr) return;
+        if (partition_->config().compacts || partition_->commit_times().compacted_end() > Offset{0})
+            append->learner_period = learner_period_;
     }
+}
+
+void Replica::check_learner_period(const raft::Append& append) {
+    const std::pair period(append.term, append.learner_period);
+    if (append.learner_period == 0 || append.term < group_.term() || period <= copied_in_) return;
+    copied_in_ = period;
+    if (group_.history().end().end == group_.history().start().end) return;
+    is_outdated_ = true;
+    services_.listener.leadership_changed(partition_);
 }
 
 /// An offset is meaningless for a diverged log. A follower therefore accepts offsets only from its

@@ -124,7 +124,7 @@ Task<Result<void>> Replicas::discard_damaged(PartitionKey key) {
     if (!synced && synced.error() != port::DiskError::kNotFound)
         co_return unexpected(Error::kStorageFailed);
     replaceable_.erase(group);
-    services_.ports.log.warn("deleted a replica's damaged log; copying it from the leader",
+    services_.ports.log.warn("deleted a replica's log; copying it from the leader",
                              {{"topic", key.topic}, {"partition", key.partition}});
     const auto noted = co_await services_.journal.note(
         raft::GroupNote{.group = group, .state = without_log(*services_.journal.find(group))});

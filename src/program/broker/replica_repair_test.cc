@@ -136,8 +136,19 @@ Task<void> write_random_keys(Wire& wire, Random& random, KeyValues& expected) {
     }
 }
 
-/// Reads the log from the start on the replica in `rack`. Leaves `found` empty after an error.
-Task<void> read_all_keys(Wire& wire, std::string rack, std::optional<KeyValues>& found) {
+Task<void> write_other_key(Wire& wire, int count) {
+    for (int i = 0; i < count; ++i) {
+        record::BatchBuilder batch({});
+        batch.append(wire.ports.clock.wall_now(), as_bytes("other"),
+                     as_bytes(std::string(500, '.')));
+        CHECK((co_await produce(wire, "t", 0, batch.build().value())).error_code ==
+              ErrorCode::kNone);
+    }
+}
+
+/// Reads the log up to `end` on the replica in `rack`. Leaves `found` empty after an error.
+Task<void> read_all_keys(Wire& wire, std::string rack, std::int64_t end,
+                         std::optional<KeyValues>& found) {
     KeyValues keys;
     record::ReaderScratch scratch;
     for (auto request = fetch_request("t", 0, 0);;) {
@@ -156,9 +167,33 @@ Task<void> read_all_keys(Wire& wire, std::string rack, std::optional<KeyValues>&
             }
             next = (*batch)->header.next_offset().value;
         }
-        if (next == 40) break;
+        if (next == end) break;
     }
     found = std::move(keys);
+}
+
+void create_compacted(Nodes& nodes) {
+    nodes.wait_for_all();
+    nodes.run(1, [](Wire& wire) {
+        return create_replicated(wire, "t", 1,
+                                 {{"cleanup.policy", "compact"},
+                                  {"internal.segment.bytes", "4096"},
+                                  {"min.cleanable.dirty.ratio", "0"},
+                                  {"min.compaction.lag.ms", "3000"},
+                                  {"delete.retention.ms", "500"}});
+    });
+}
+
+KeyValues keys_on(Nodes& nodes, std::int32_t node, std::int64_t end) {
+    std::optional<KeyValues> found;
+    for (int second = 0; second < 40 && !found; ++second) {
+        nodes.run(node, [&](Wire& wire) {
+            return read_all_keys(wire, "r" + std::to_string(node), end, found);
+        });
+        nodes.world.run_for(seconds(1));
+    }
+    REQUIRE_MESSAGE(found.has_value(), nodes.world.last_lines(20));
+    return *found;
 }
 
 TEST_CASE("a corrupt compacted log is never mixed with another, and is repaired or replaced") {
@@ -166,15 +201,7 @@ TEST_CASE("a corrupt compacted log is never mixed with another, and is repaired 
         CAPTURE(seed);
         Random random(seed);
         Nodes nodes(3, seed, {{"log.cleaner.backoff.ms", "500"}});
-        nodes.wait_for_all();
-        nodes.run(1, [](Wire& wire) {
-            return create_replicated(wire, "t", 1,
-                                     {{"cleanup.policy", "compact"},
-                                      {"internal.segment.bytes", "4096"},
-                                      {"min.cleanable.dirty.ratio", "0"},
-                                      {"min.compaction.lag.ms", "3000"},
-                                      {"delete.retention.ms", "500"}});
-        });
+        create_compacted(nodes);
         KeyValues expected;
         const std::int32_t leader = leader_of(nodes, 1, "t");
         nodes.run(leader, [&](Wire& wire) { return write_random_keys(wire, random, expected); });
@@ -194,17 +221,40 @@ TEST_CASE("a corrupt compacted log is never mixed with another, and is repaired 
         nodes.world.run_for(seconds(8));
         nodes.world.restart(nodes.host(victim));
         nodes.wait_for_all();
-        std::optional<KeyValues> found;
-        for (int second = 0; second < 40 && !found; ++second) {
-            nodes.run(victim, [&](Wire& wire) {
-                return read_all_keys(wire, "r" + std::to_string(victim), found);
-            });
-            nodes.world.run_for(seconds(1));
-        }
-        REQUIRE_MESSAGE(found.has_value(), nodes.world.last_lines(20));
-        CHECK((*found == expected));
+        CHECK((keys_on(nodes, victim, 40) == expected));
         for (const node::Core* core : nodes.program(victim).node->cores())
             CHECK(core->shard.damaged_ranges() == 0);
+    }
+}
+
+TEST_CASE("a replica that is removed and added again brings back no deleted key") {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+        CAPTURE(seed);
+        Random random(seed);
+        Nodes nodes(3, seed, {{"log.cleaner.backoff.ms", "500"}});
+        create_compacted(nodes);
+        KeyValues expected;
+        const auto write = [&](Wire& wire) { return write_random_keys(wire, random, expected); };
+        nodes.run(leader_of(nodes, 1, "t"), write);
+        nodes.world.run_for(seconds(1));
+        // A node that is down never sees the metadata without its replica.
+        const bool is_down = seed % 2 == 0;
+        if (is_down) nodes.world.crash(nodes.host(3));
+        nodes.world.run_for(seconds(5));
+        nodes.run(1, [](Wire& wire) { return reassign(wire, "t", {1, 2}); });
+        REQUIRE(await_replicas(nodes, 1, {1, 2}));
+        nodes.world.run_for(seconds(1));
+        nodes.run(leader_of(nodes, 1, "t"), write);
+        nodes.world.run_for(seconds(4));
+        // Compaction removes expired tombstones only in a later round.
+        nodes.run(leader_of(nodes, 1, "t"), [](Wire& wire) { return write_other_key(wire, 20); });
+        nodes.world.run_for(seconds(8));
+        nodes.run(1, [](Wire& wire) { return reassign(wire, "t", {1, 2, 3}); });
+        if (is_down) nodes.world.restart(nodes.host(3));
+        REQUIRE(await_replicas(nodes, 1, {1, 2, 3}));
+        KeyValues found = keys_on(nodes, 3, 100);
+        found.erase("other");
+        CHECK((found == expected));
     }
 }
 

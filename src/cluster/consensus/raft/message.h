@@ -71,6 +71,8 @@ struct Append {
     HybridTime clock = {};
     /// If not 0, the lease ceiling that the leader requests.
     HybridTime lease_ceiling = {};
+    /// Only for a learner of a compacted log: see `Replica::is_outdated`.
+    std::int64_t learner_period = 0;
     bool operator==(const Append&) const = default;
 };
 

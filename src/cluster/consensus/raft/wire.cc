@@ -59,6 +59,7 @@ WireMessage to_wire(const Append& append) {
     wire.refill = as_bytes(append.refill);
     wire.clock = append.clock.value;
     wire.lease_ceiling = append.lease_ceiling.value;
+    wire.learner_period = append.learner_period;
     put_epochs(append.epochs, wire.epochs);
     return wire;
 }
@@ -134,7 +135,8 @@ std::optional<Message> from_wire(const AppendRecord& wire) {
                   .times = std::string(as_text(wire.times)),
                   .refill = std::string(as_text(wire.refill)),
                   .clock = HybridTime(wire.clock),
-                  .lease_ceiling = HybridTime(wire.lease_ceiling)};
+                  .lease_ceiling = HybridTime(wire.lease_ceiling),
+                  .learner_period = wire.learner_period};
     const bool is_in_bounds =
         is_term(wire.term) && is_position(wire.previous_term, wire.previous_offset) &&
         is_position(wire.end_term, wire.end_offset) &&
