@@ -1,4 +1,4 @@
-"""A statement's timeout ends no other session, even if the statement is slow to react to it."""
+"""A statement's timeout ends no other session, and an engine that hangs blocks no other node."""
 
 import concurrent.futures
 import time
@@ -7,10 +7,16 @@ import psycopg
 import pytest
 from node import Node, NodeCluster, children_of, suspended
 from sql_clients import connect
+from waiting import PATIENCE_S, eventually
 
 pytestmark = pytest.mark.full
 # The node kills an engine that computes for two seconds after a timeout.
 STALL_S = 4
+
+
+def wait_until_active(session, prefix):
+    query = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND starts_with(query, %s)"
+    eventually(lambda: session.execute(query, [prefix]).fetchone(), "the statement runs", equals=(1,))
 
 
 def test_a_timeout_interrupts_the_wait_for_a_sequence_without_a_quorum(tmp_path):
@@ -24,7 +30,7 @@ def test_a_timeout_interrupts_the_wait_for_a_sequence_without_a_quorum(tmp_path)
         second.execute("SET statement_timeout = 500")
         with suspended(*(other.pid for other in others)):
             pool.submit(first.execute, "SELECT nextval('ids') FROM generate_series(1, 10000)")
-            time.sleep(1)
+            wait_until_active(idle, "SELECT nextval")
             timed = pool.submit(second.execute, "SELECT nextval('ids') FROM generate_series(1, 10000)")
             assert isinstance(timed.exception(STALL_S), psycopg.errors.QueryCanceled)
         assert idle.execute("SELECT * FROM kept").fetchall() == [(1,)]
@@ -36,8 +42,41 @@ def test_an_engine_without_cpu_time_is_not_killed_for_a_timeout(tmp_path):
         idle.execute("CREATE TEMP TABLE kept AS SELECT 1")
         busy.execute("SET statement_timeout = 1000")
         timed = pool.submit(busy.execute, "SELECT pg_sleep(60)")
-        time.sleep(0.3)
+        wait_until_active(idle, "SELECT pg_sleep")
         with suspended(*children_of(node.pid)):
             time.sleep(STALL_S)
         assert isinstance(timed.exception(), psycopg.errors.QueryCanceled)
         assert idle.execute("SELECT * FROM kept").fetchall() == [(1,)]
+
+
+@pytest.mark.parametrize("take", ["UPDATE t SET n = n + 1", "SELECT pg_advisory_xact_lock(1)", "LOCK TABLE t"])
+def test_an_engine_that_hangs_loses_its_locks_and_only_their_sessions(tmp_path, take):
+    with NodeCluster(tmp_path) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        node, other, _ = cluster.nodes.values()
+        holder, idle, waiter = connect(node), connect(node), connect(other)
+        holder.execute("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
+        for statement in "BEGIN", take, "INSERT INTO t VALUES (2, 0)":
+            holder.execute(statement)
+        waiter.execute("BEGIN")
+        waiting = pool.submit(waiter.execute, take)
+        # A client that is merely idle keeps its locks.
+        assert concurrent.futures.wait([waiting], STALL_S).not_done
+        with suspended(*children_of(node.pid)):
+            waiting.result(PATIENCE_S)
+            waiter.execute("COMMIT")
+        with pytest.raises(psycopg.OperationalError):
+            holder.execute("COMMIT")
+        assert idle.execute("SELECT * FROM t").fetchall() == [(1, int(take.startswith("UPDATE")))]
+
+
+def test_an_engine_that_hangs_during_a_write_keeps_its_other_sessions(tmp_path):
+    with NodeCluster(tmp_path) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        node, other, _ = cluster.nodes.values()
+        holder, idle, waiter = connect(node), connect(node), connect(other)
+        holder.execute("CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
+        holder.execute("BEGIN; UPDATE t SET n = n + 10")
+        with suspended(*children_of(node.pid)):
+            commit = pool.submit(holder.execute, "COMMIT")
+            waiter.execute("UPDATE t SET n = n + 1")
+        assert isinstance(commit.exception(PATIENCE_S), psycopg.errors.SerializationFailure)
+        assert idle.execute("SELECT n FROM t").fetchall() == [(1,)]

@@ -30,6 +30,10 @@ namespace {
 constexpr Duration kCopyAnswerMax = seconds(10);
 /// How often to check whether encrypted values that the engine has read were erased.
 constexpr Duration kSecretInterval = milliseconds(500);
+/// An engine hangs if it sends nothing and gets less than `kHangCpuMax` in this many intervals.
+constexpr int kHangChecks = 6;
+constexpr Duration kHangInterval = milliseconds(500);
+constexpr Duration kHangCpuMax = milliseconds(10);
 /// The memory limit for in-flight requests and unread responses. One scan uses 2 MiB.
 constexpr std::size_t kQuestionBytesMax = std::size_t{512} << 20;
 
@@ -67,6 +71,7 @@ port::Task<void> EngineLane::run() {
     questions_.close();
     keeper_.close();
     if (secret_watch_.is_armed()) core_.ports.clock.disarm(secret_watch_);
+    if (hang_watch_.is_armed()) core_.ports.clock.disarm(hang_watch_);
     // Iterate over a copy, because a notified session may end and remove itself.
     const auto sessions = sessions_;
     for (const auto& [number, session] : sessions) session->lose_engine();
@@ -117,6 +122,7 @@ bool EngineLane::receive_start(const ipc::Started& started) {
 }
 
 bool EngineLane::receive(FromEngine frame) {
+    hang_watch_.heard();
     const std::int64_t number = frame.address.session;
     if (const auto* const started = std::get_if<ipc::Started>(&frame.message)) {
         return number == 0 && receive_start(*started);
@@ -146,6 +152,7 @@ bool EngineLane::receive(FromEngine frame) {
 }
 
 bool EngineLane::receive_question(FromEngine frame) {
+    hang_watch_.heard();
     const std::int64_t number = frame.address.session;
     const bool is_keeper = number == ipc::kMaintenanceSession;
     if (!is_keeper && (number <= 0 || number > last_number_)) return false;
@@ -188,6 +195,34 @@ void EngineLane::SecretWatch::fired() {
     }
     port::Clock& clock = lane_.core_.ports.clock;
     clock.arm(*this, clock.now() + kSecretInterval);
+}
+
+void EngineLane::HangWatch::heard() {
+    silent_checks_ = 0;
+    if (is_armed() || lane_.core_.shared.cluster == nullptr || lane_.has_ended()) return;
+    port::Clock& clock = lane_.core_.ports.clock;
+    clock.arm(*this, clock.now() + kHangInterval);
+}
+
+void EngineLane::HangWatch::fired() {
+    std::vector<std::shared_ptr<EngineSession>> holders;
+    for (const auto& [number, session] : lane_.sessions_) {
+        if (session->holds_locks()) holders.push_back(session);
+    }
+    if (holders.empty()) return;
+    const Duration cpu_time = lane_.cpu_time();
+    const bool computes = cpu_time - std::exchange(cpu_time_, cpu_time) >= kHangCpuMax;
+    const bool is_held_back = lane_.is_throttled() || lane_.home_.process.is_background();
+    silent_checks_ = computes || is_held_back ? 0 : silent_checks_ + 1;
+    // An idle engine sends nothing unless it is asked.
+    if (silent_checks_ == kHangChecks / 3)
+        (void)lane_.link_.send({.session = lane_.next_number()}, ipc::ActivityRequest());
+    const port::Ports& ports = lane_.core_.ports;
+    if (silent_checks_ < kHangChecks)
+        return ports.clock.arm(*this, ports.clock.now() + kHangInterval);
+    ports.log.warn("the SQL engine does not respond: ending its sessions that hold locks",
+                   {{"rights", shown_privileges(lane_.privileges_)}, {"sessions", holders.size()}});
+    for (const auto& session : holders) session->revoke_locks();
 }
 
 void EngineLane::view_changed(Revocations& revocations) {

@@ -154,6 +154,22 @@ class EngineLane {
         EngineLane& lane_;
     };
 
+    /// Runs on a node of a cluster while a session has locks, for which other nodes' clients may
+    /// wait. Revokes them if the engine neither responds nor computes.
+    class HangWatch final : public port::Timer {
+      public:
+        explicit HangWatch(EngineLane& lane) : lane_(lane) {}
+        /// Call it for each frame from the engine.
+        void heard();
+        void fired() override;
+
+      private:
+        EngineLane& lane_;
+        /// It counts checks and not time, so that a pause of the whole machine counts once.
+        int silent_checks_ = 0;
+        Duration cpu_time_;
+    };
+
     void note_secret(const std::string& topic);
     [[nodiscard]] bool receive(FromEngine frame);
     [[nodiscard]] bool receive_question(FromEngine frame);
@@ -180,6 +196,7 @@ class EngineLane {
     /// The erasure count of each encrypted topic that the engine has read.
     std::map<TopicId, std::optional<std::uint64_t>> secrets_;
     SecretWatch secret_watch_{*this};
+    HangWatch hang_watch_{*this};
     MaintenanceCalls keeper_{*this};
     ipc::TableUsage table_usage_;
     ipc::ColumnUsage column_usage_;

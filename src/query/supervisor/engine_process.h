@@ -52,7 +52,7 @@ class EngineProcess {
         return total - std::exchange(cpu_time_, total);
     }
     void set_background(bool is_background) {
-        if (std::exchange(is_background_, is_background) != is_background)
+        if (is_background_.exchange(is_background) != is_background)
             process_->set_background(is_background);
     }
     void set_paused(bool is_paused) {
@@ -60,6 +60,8 @@ class EngineProcess {
     }
     /// Thread-safe.
     [[nodiscard]] bool is_paused() const { return is_paused_; }
+    /// Thread-safe.
+    [[nodiscard]] bool is_background() const { return is_background_; }
     /// See `port::Process::ended`.
     [[nodiscard]] port::Task<std::string> ended(Duration patience) {
         return process_->ended(patience);
@@ -79,7 +81,7 @@ class EngineProcess {
     std::atomic<bool> is_killed_ = false;
     std::atomic<bool> is_paused_ = false;
     Duration cpu_time_;
-    bool is_background_ = false;
+    std::atomic<bool> is_background_ = false;
 };
 
 }  // namespace dlog::supervisor

@@ -312,9 +312,15 @@ void EngineSession::end(wire::Error reason) {
     if (watcher_ != nullptr) watcher_->notify_all();
 }
 
+void EngineSession::revoke_locks() {
+    end({.sqlstate = sqlstate::kSerializationFailure,
+         .message = "terminating session: the SQL engine stopped responding while it held locks",
+         .hint = "Reconnect and retry any uncommitted work."});
+    release_if_locking();
+}
+
 void EngineSession::release_if_locking() {
-    if (node_.holds_locks() || locks_.holds_locks())
-        lane_->core().ports.spawn.spawn(release(shared_from_this()));
+    if (holds_locks()) lane_->core().ports.spawn.spawn(release(shared_from_this()));
 }
 
 port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {

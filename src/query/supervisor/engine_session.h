@@ -69,6 +69,9 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] const LockCalls& locks() const { return locks_; }
     /// Terminates the session and its running statement, and sends `reason` to the client.
     void end(wire::Error reason);
+    [[nodiscard]] bool holds_locks() const { return node_.holds_locks() || locks_.holds_locks(); }
+    /// Ends the session and releases its locks, without waiting for its hung engine.
+    void revoke_locks();
     /// Called when the engine has exited.
     void lose_engine();
     /// Returns since when the session has waited for its client, or nullopt if it is active or is

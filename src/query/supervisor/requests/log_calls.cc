@@ -135,7 +135,15 @@ LogCalls::LogCalls(node::Core& core, const InternalAccess& access, Privileges pr
       log_(core, access, std::move(privileges)) {}
 
 bool LogCalls::ask(FromEngine question) {
-    if (calls_.is_closed() || calls_.held() >= kCallsMax) return calls_.is_closed();
+    if (calls_.is_closed()) {
+        // The statement may still be running, if its locks were revoked.
+        if (question.address.call != 0) {
+            fail(question.address.call,
+                 {.sqlstate = sqlstate::kAdminShutdown, .message = "the session has ended"});
+        }
+        return true;
+    }
+    if (calls_.held() >= kCallsMax) return false;
     core_.ports.spawn.spawn(serve_request(this, std::move(question)));
     return true;
 }

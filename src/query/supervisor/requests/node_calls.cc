@@ -135,6 +135,7 @@ NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
                         .is_for_transaction = question.is_for_transaction,
                         .wait = milliseconds(std::max(question.wait_ms, 0)),
                         .is_interrupted = log_.interruption()};
+    holds_locks_ = true;  // It may be granted at any moment.
     co_await go_to_locks();
     const auto is_taken = co_await lane_.services().locks().take(std::move(request));
     co_await return_from_locks();
