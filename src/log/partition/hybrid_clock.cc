@@ -193,6 +193,12 @@ Timestamp HybridClock::expiry_now() {
     return physical() == HybridTime{} ? ports_.clock.wall_now() : wall_at(offset_);
 }
 
+Timestamp HybridClock::plausible_now() {
+    const Timestamp median = wall_now();
+    const Timestamp filtered = expiry_now();
+    return median.ms - filtered.ms > storage::ClockJumpFilter::kJumpMax.ms() ? filtered : median;
+}
+
 void HybridClock::check_wall_clock() {
     const HybridTime now = physical();
     if (now == HybridTime{}) return;

@@ -61,6 +61,9 @@ class HybridClock {
     [[nodiscard]] Timestamp wall_now();
     /// Like `wall_now`, but without implausible jumps. Use it to decide that data has expired.
     [[nodiscard]] Timestamp expiry_now();
+    /// Returns `wall_now`, or `expiry_now` after an implausible jump. Use it for dates that users
+    /// see: `expiry_now` alone follows the slower of two clocks, however wrong it is.
+    [[nodiscard]] Timestamp plausible_now();
     /// True if the local wall clock was far from this clock at the last `housekeep`.
     [[nodiscard]] bool is_wall_clock_wrong() const { return is_wall_clock_wrong_; }
 

@@ -399,6 +399,9 @@ Timestamp Shard::wall_now() const {
 Timestamp Shard::expiry_now() const {
     return services_->hybrid_clock.expiry_now();
 }
+Timestamp Shard::plausible_now() const {
+    return services_->hybrid_clock.plausible_now();
+}
 
 std::string segment_marker_path(const std::string& data_dir, const PartitionKey& key) {
     return data_dir + "/last-segments/" + hex(key.topic_id.high, 16) + hex(key.topic_id.low, 16) +

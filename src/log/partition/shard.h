@@ -137,6 +137,7 @@ class Shard {
     /// clocks is wrong. Use them for all times that are stored or compared with stored ones.
     [[nodiscard]] Timestamp wall_now() const;
     [[nodiscard]] Timestamp expiry_now() const;
+    [[nodiscard]] Timestamp plausible_now() const;
 
   private:
     struct Key {

@@ -10,7 +10,6 @@
 #include "partition/committed_range.h"
 #include "registry/lookup.h"
 #include "storage/log_config.h"
-#include "storage/timestamps/clock_state.h"
 #include "subjects/topic_subjects.h"
 
 namespace dlog::supervisor {
@@ -24,11 +23,7 @@ void SharedMemoryWriter::show_version() {
 void SharedMemoryWriter::fired() {
     port::Clock& clock = core_.ports.clock;
     // The engine closes windows and expires history, so it must not follow an implausible jump.
-    // `expiry_now` alone would follow the slower of two clocks, however wrong it is.
-    const Duration median = milliseconds(core_.shard.wall_now().ms);
-    const Duration filtered = milliseconds(core_.shard.expiry_now().ms);
-    const bool has_jumped = median - filtered > storage::ClockJumpFilter::kJumpMax;
-    page_.set_clock_offset((has_jumped ? filtered : median) - Duration{clock.now().ns});
+    page_.set_clock_offset(milliseconds(core_.shard.plausible_now().ms) - Duration{clock.now().ns});
     if (!core_.stopping.is_raised()) clock.arm(*this, clock.now() + seconds(1));
 }
 

@@ -61,14 +61,15 @@ struct Evaluator::Output {
 
 Evaluator::Evaluator(const node::Core& home, supervisor::Service& sql, otlp::Store& store,
                      const Settings& settings)
-    : home_(home), ports_(home.ports), sql_(sql), store_(store), settings_(settings) {
-    for (const Receiver& receiver : settings.receivers) senders_.emplace_back(ports_, receiver);
+    : home_(home), sql_(sql), store_(store), settings_(settings) {
+    for (const Receiver& receiver : settings.receivers)
+        senders_.emplace_back(home_.ports, receiver);
 }
 
 void Evaluator::run() {
     DLOG_ASSERT(!is_running() && work_.held() == 0, work_.held());
     halted_ = std::make_shared<port::StopSignal>();
-    ports_.spawn.spawn(begin(halted_));
+    home_.ports.spawn.spawn(begin(halted_));
 }
 
 void Evaluator::interrupt() {
@@ -90,7 +91,7 @@ Task<void> Evaluator::replace(std::vector<alerting::GroupPtr> groups) {
     const Timestamp now = home_.shard.wall_now();
     alerting::Reloaded next;
     std::vector<Output> outputs;
-    co_await ports_.spawn.offload([&] {
+    co_await home_.ports.spawn.offload([&] {
         next = alerting::reload(rules_, groups);
         for (const alerting::RuleStatePtr& removed : next.removed) {
             RuleState state = *removed;
@@ -113,9 +114,10 @@ Task<void> Evaluator::begin(Signal halted) {
     const port::Gate::Hold hold = work_.enter();
     // Wait for the SQL engine. Without it, the earlier alert state could not be restored and every
     // rule would fail.
-    if (sql_.is_compiling()) ports_.log.info("alert rules wait until the SQL engine is compiled");
+    if (sql_.is_compiling())
+        home_.ports.log.info("alert rules wait until the SQL engine is compiled");
     while (sql_.is_compiling()) {
-        if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
+        if (!co_await halted->pause_for(home_.ports.clock, kRestorePause)) co_return;
     }
     for (int attempt = 1; !knows_alerts_; ++attempt) {
         Result<void> restored = co_await restore(halted);
@@ -123,14 +125,14 @@ Task<void> Evaluator::begin(Signal halted) {
         if (restored) break;
         if (halted->is_raised()) co_return;
         if (attempt == kRestoreAttempts) {
-            ports_.log.warn("cannot restore the alert state", {{"reason", restored.error()}});
+            home_.ports.log.warn("cannot restore the alert state", {{"reason", restored.error()}});
             break;
         }
-        if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
+        if (!co_await halted->pause_for(home_.ports.clock, kRestorePause)) co_return;
     }
     knows_alerts_ = true;
     for (std::size_t group = 0; group < rules_.size(); ++group) {
-        ports_.spawn.spawn(run_group(group, halted));
+        home_.ports.spawn.spawn(run_group(group, halted));
     }
 }
 
@@ -146,7 +148,7 @@ Task<Result<void>> Evaluator::restore(Signal halted) {
                        co_await query(std::string(alerting::kSeenAtQuery), *time, halted));
     alerting::RuleSet rules = rules_;
     const Timestamp later = home_.shard.wall_now();
-    co_await ports_.spawn.offload([&] {
+    co_await home_.ports.spawn.offload([&] {
         rules =
             alerting::restored(std::move(rules), active_at, seen_at, later, settings_.externals);
     });
@@ -159,7 +161,7 @@ Task<Result<void>> Evaluator::restore_fired(Signal halted) {
     DLOG_CO_TRY_ASSIGN(const Vector fired,
                        co_await query(std::string(alerting::kFiredQuery), now, halted));
     alerting::RuleSet rules = rules_;
-    co_await ports_.spawn.offload(
+    co_await home_.ports.spawn.offload(
         [&] { rules = alerting::with_fired(std::move(rules), fired, now, settings_.externals); });
     rules_ = std::move(rules);
     co_return {};
@@ -167,7 +169,7 @@ Task<Result<void>> Evaluator::restore_fired(Signal halted) {
 
 Task<void> Evaluator::run_group(std::size_t group, Signal halted) {
     const port::Gate::Hold hold = work_.enter();
-    port::Clock& clock = ports_.clock;
+    port::Clock& clock = home_.ports.clock;
     const std::int64_t interval_ms = rules_[group].group->interval.ms();
     const std::int64_t stagger_ms = kStagger.ms() * static_cast<std::int64_t>(group);
     // Each evaluation uses its scheduled time, so a `for` of three intervals takes exactly three
@@ -187,24 +189,24 @@ Task<void> Evaluator::run_group(std::size_t group, Signal halted) {
 }
 
 Task<void> Evaluator::evaluate(alerting::GroupState::Entry* entry, Timestamp now, Signal halted) {
-    const Instant began = ports_.clock.exact_now();
+    const Instant began = home_.ports.clock.exact_now();
     alerting::RuleStatePtr old = entry->state;
     const Timestamp time{now.ms - old->group().query_offset.ms()};
     Result<Vector> result = co_await query(old->rule().query, time, halted);
     if (halted->is_raised()) co_return;
     std::shared_ptr<RuleState> next;
     Output output;
-    co_await ports_.spawn.offload([&] {
+    co_await home_.ports.spawn.offload([&] {
         next = std::make_shared<RuleState>(*old);
         output = output_of(next->rule(), next->step(now, std::move(result), settings_.externals));
     });
-    *entry = {next, ports_.clock.exact_now() - began};
+    *entry = {next, home_.ports.clock.exact_now() - began};
     ++evaluations_;
     if (!next->error().empty()) ++failures_;
     if (!next->error().empty() && old->error().empty()) {
-        ports_.log.warn("rule evaluation failed", {{"group", next->group().name},
-                                                   {"rule", next->rule().name},
-                                                   {"reason", next->error()}});
+        home_.ports.log.warn("rule evaluation failed", {{"group", next->group().name},
+                                                        {"rule", next->rule().name},
+                                                        {"reason", next->error()}});
     }
     // The next rule of the group may read what this one has recorded.
     co_await emit(std::move(output));
@@ -214,10 +216,12 @@ Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal h
     api::Request request{.path = "/api/v1/query", .now = home_.shard.wall_now()};
     request.parameters = {
         {"query", std::move(text)}, {"time", utc_text(time)}, {"histograms", "stored"}};
-    const api::Response response = co_await web::ask_api(
-        &sql_, &ports_.spawn, otlp::Store::node_caller(), std::move(request), std::move(halted));
+    const api::Response response =
+        co_await web::ask_api(&sql_, &home_.ports.spawn, otlp::Store::node_caller(),
+                              std::move(request), std::move(halted));
     Result<Vector> result;
-    co_await ports_.spawn.offload([&] { result = alerting::parse_query_response(response.body); });
+    co_await home_.ports.spawn.offload(
+        [&] { result = alerting::parse_query_response(response.body); });
     co_return result;
 }
 
@@ -249,8 +253,8 @@ Task<void> Evaluator::emit(Output output) {
         otlp::Store::node_caller(), telemetry::Table::kMetrics, std::move(output.batches));
     if (!written) ++write_failures_;
     if (!std::exchange(has_write_failed_, !written) && !written && is_running()) {
-        ports_.log.warn("cannot write the samples that rules produced",
-                        {{"reason", written.error().text()}});
+        home_.ports.log.warn("cannot write the samples that rules produced",
+                             {{"reason", written.error().text()}});
     }
 }
 

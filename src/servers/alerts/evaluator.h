@@ -70,7 +70,6 @@ class Evaluator {
     [[nodiscard]] port::Task<void> emit(Output output);
 
     const node::Core& home_;
-    const port::Ports& ports_;
     supervisor::Service& sql_;
     otlp::Store& store_;
     const Settings& settings_;

@@ -143,7 +143,7 @@ port::Task<void> put_cuts(node::Core* core, const ListRangesRequest* body,
     }
     response->snapshot_time = found->snapshot.time.value;
     response->unpolled_nodes = std::move(found->snapshot.unpolled_nodes);
-    response->wall_time_ms = core->shard.expiry_now().ms;
+    response->wall_time_ms = core->shard.plausible_now().ms;
     for (std::size_t i = 0; i < found->cuts.size(); ++i) put_cut(found->cuts[i], parts[i]);
 }
 
