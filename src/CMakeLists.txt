@@ -313,7 +313,7 @@ dlog_unit_canary(bft quorum cometbft/validators.cc "3 * power > 2 * total_power(
 dlog_unit_canary(member durable member/member.cc "last_entry == writes_.rend() ?" "true ?")
 dlog_unit_canary(member abstain member/member.cc "!has_joined_ || is_abstaining() ||" "!has_joined_ ||")
 dlog_unit_canary(broker purge metadata/catalog/sweep.cc "2 * count > std::ssize(one.replicas)" "count > 0")
-dlog_unit_canary(broker learner replicas/replica_bounds.cc "append.learner_period == 0" "true")
+dlog_unit_canary(broker outdated replicas/replica_bounds.cc "copied_from_ == source" "true")
 dlog_unit_canary(replicas vote replicas/group_journal_open.cc "raft::choose_copy(copies)"
     "copies[0] ? 0 : raft::choose_copy(copies)")
 dlog_unit_canary(snapshots push snapshots/push.cc "if (!before->transactions.empty())" "if (false)")

@@ -381,6 +381,26 @@ void History::check_deleted(LogState& state, const Reading& reading, std::int64_
     }
 }
 
+void History::check_replica(LogId log, const Reading& reading) {
+    if (is_void(log, reading)) return;
+    LogState& state = logs_[log];
+    const std::uint32_t key_count = state.rules.key_count;
+    std::map<std::uint32_t, std::int64_t> latest;
+    for (const auto& [offset, name] : reading.records) latest[key_of(name, key_count)] = offset;
+    for (const auto* known : {&state.acknowledged, &state.seen}) {
+        for (const auto& [offset, name] : *known) {
+            if (!is_tombstone(name, key_count) || !is_readable(state, reading, offset, 0)) continue;
+            const auto last = latest.find(key_of(name, key_count));
+            if (last == latest.end() || last->second >= offset) continue;
+            const RecordName kept = reading.records.at(last->second);
+            if (is_tombstone(kept, key_count)) continue;
+            complain(state, last->second,
+                     text_of(kept) + " is on a replica that lacks what deleted it at offset " +
+                         std::to_string(offset));
+        }
+    }
+}
+
 void History::check_order(const LogState& state, const Reading& reading) {
     if (may_repeat(state)) return;
     std::map<std::uint32_t, std::uint64_t> next;

@@ -49,6 +49,7 @@ class History {
         bool has_replicas = false;      ///< Each drops what is old, and compacts, when it likes.
     };
     LogId add_log(std::string name, LogRules rules);
+    [[nodiscard]] const LogRules& rules(LogId log) const { return logs_[log].rules; }
     [[nodiscard]] bool is_cached(LogId log) const { return logs_[log].rules.is_cached; }
 
     void attempt(LogId log, RecordName first, std::uint32_t count, bool is_idempotent);
@@ -101,6 +102,8 @@ class History {
     /// Something of the log may have been lost since the reading began: it says nothing.
     [[nodiscard]] bool is_void(LogId log, const Reading& reading) const;
     void check_reading(LogId log, const Reading& reading);
+    /// Checks that a reading of one state of one replica has no key that was deleted.
+    void check_replica(LogId log, const Reading& reading);
 
     [[nodiscard]] const std::vector<std::string>& failures() const { return failures_; }
     [[nodiscard]] std::uint64_t acknowledged_records() const { return acknowledged_records_; }

@@ -269,6 +269,7 @@ class NodeLevel final : public Level {
         clients_->readings_missing =
             static_cast<std::uint32_t>(targets_.size() + groups_made_.size()) +
             (applications_ ? 1 : 0) + (counters_ ? 1 : 0) + (receipts_ ? 1 : 0) + (sql_ ? 1 : 0);
+        check_replicas(*clients_, nodes_, targets_);
         if (sql_) {
             ++sql_->wanted_audit;
             client_spawn().spawn(check_splits(*clients_, ranged_records_));

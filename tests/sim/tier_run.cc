@@ -243,6 +243,7 @@ class TierLevel final : public Level {
     void begin_readings() override {
         clients_->readings_missing =
             static_cast<std::uint32_t>(targets_.size()) + (applications_ ? 1 : 0);
+        check_replicas(*clients_, nodes_, targets_);
         if (applications_) spawn(check_applications(*clients_, steps_, *applications_));
         for (const Target& target : targets_) spawn(read_whole(*clients_, target));
     }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "bare_node.h"
+#include "batches.h"
 #include "control/cluster_side.h"
 #include "encrypted_hosts.h"
 #include "group_clients.h"
@@ -132,6 +134,51 @@ void make_topic_compacted(PlannedTopic& planned, Random& random) {
     planned.rules.key_count =
         static_cast<std::uint32_t>(random.between(1, 4) * random.between(1, 60));
     planned.rules.drops_tombstones = delete_retention_ms < kNever;
+}
+
+namespace {
+
+Task<void> check_replica(Clients& clients, node::Core& core, partition::PartitionPtr replica,
+                         LogId log) {
+    const std::uint64_t removed = core.shard.metrics().cleaner_removed_records;
+    History::Reading reading = clients.history.begin_reading(log);
+    reading.log_start_offset = replica->local_log_start_offset().value;
+    const Offset end = replica->high_watermark();
+    // The check covers the prefix that could be read.
+    for (reading.end_offset = reading.log_start_offset; reading.end_offset < end.value;) {
+        const auto bytes = co_await read_bytes(
+            &core.ports.disk, replica,
+            {.from = Offset(reading.end_offset), .max_bytes = 200'000, .at_least_one = true},
+            &clients.history);
+        if (!bytes || bytes->empty() || removed != core.shard.metrics().cleaner_removed_records)
+            break;
+        reading.end_offset =
+            note_batches(clients.history, log, *bytes, reading.end_offset, &reading);
+    }
+    clients.history.check_replica(log, reading);
+    --clients.readings_missing;
+}
+
+}  // namespace
+
+void check_replicas(Clients& clients, const std::vector<sim::Host*>& nodes,
+                    const std::vector<Target>& targets) {
+    for (sim::Host* const host : nodes) {
+        const auto* const program = static_cast<const BrokerProgram*>(host->program());
+        if (program == nullptr || !program->is_ready()) continue;
+        for (node::Core* const core : program->cores()) {
+            for (const Target& target : targets) {
+                const History::LogRules& rules = clients.history.rules(target.log);
+                const node::TopicView* const view = core->view->find(target.topic);
+                if (!rules.has_replicas || !rules.drops_tombstones || view == nullptr) continue;
+                auto replica = core->shard.find(view->topic->id, PartitionId(target.partition));
+                if (replica == nullptr) continue;
+                ++clients.readings_missing;
+                core->ports.spawn.spawn(
+                    check_replica(clients, *core, std::move(replica), target.log));
+            }
+        }
+    }
 }
 
 Task<void> make_and_use(Clients& clients, PlannedTopic planned, std::uint64_t seed,

@@ -67,6 +67,11 @@ class BrokerProgram final : public NodeProgram {
 std::optional<Duration> wipe_disk(const std::vector<sim::Host*>& nodes, sim::Host& node,
                                   Timestamp now);
 
+/// Starts to check that no replica of a compacted target has a deleted key. Clients read only some
+/// of the replicas. Counts in `readings_missing`.
+void check_replicas(Clients& clients, const std::vector<sim::Host*>& nodes,
+                    const std::vector<Target>& targets);
+
 struct PlannedTopic {
     TopicToMake topic;
     History::LogRules rules;

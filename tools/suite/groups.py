@@ -62,6 +62,8 @@ FOUND_SEEDS = (
     ("brokers", 6000059),  # A damaged compacted replica must load its keys.
     ("tiers", 54351036083010),  # A leader loses a log start offset that it has not confirmed.
     ("tiers", 77010500061),  # A replica of a compacted partition is removed, and added again with its old files.
+    ("partitions", 77010601654),  # A power loss follows the recovery from a killed compaction.
+    ("node", 57079882897173),  # A power loss follows a failed sync.
     ("partitions", 11157084390039),  # A power loss follows a kill during retention.
     ("node", 2810426545168),  # A power loss leaves a prefix of a sector, and the next sector whole.
     ("node", 53668633113131),  # A kill on a full disk leaves a truncation unsynced.
@@ -71,7 +73,7 @@ FIRST_CANARY = "flush"
 FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
 SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
                      ("broker_purge", "purged for space", "is NOT correct"),
-                     ("broker_learner", "added again", "found == expected"),
+                     ("broker_outdated", "no deleted key", "== expected"),
                      ("replicas_vote", "loses a vote", "is NOT correct"))
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300

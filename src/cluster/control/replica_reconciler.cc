@@ -207,7 +207,7 @@ Task<void> ReplicaReconciler::replace(ReplicaPtr replica) {
     const bool is_held = described != nullptr && described->is_held(group.partition.value);
     if (replicas().find(group) != replica || !is_held || is_stopping_) co_return;
     if (replica->is_outdated()) {
-        core_.ports.log.info("a new replica's old records may lack tombstones, and are replaced",
+        core_.ports.log.info("a replica has missed tombstones, and will be copied from the leader",
                              {{"topic", described->topic->name}, {"partition", group.partition}});
     } else {
         core_.ports.log.error("a replica's log is damaged, and will be copied from the leader",
@@ -219,7 +219,7 @@ Task<void> ReplicaReconciler::replace(ReplicaPtr replica) {
 }
 
 // The functions below remove replicas. Files are not deleted at once: a later metadata snapshot may
-// assign the partition back, and its local votes and records then still count.
+// assign the partition back. Its votes then still count, and its records unless they are outdated.
 
 Task<void> ReplicaReconciler::leave(TopicId topic, std::int32_t partition) {
     const port::Gate::Hold hold = work_.enter();

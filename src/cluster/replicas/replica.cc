@@ -107,23 +107,14 @@ bool has_records(const raft::Append& append) {
     return append.previous.end < append.end.end;
 }
 
-/// Returns the epoch of the entry at `offset`. A batch's own epoch field is not covered by its
-/// checksum.
-LeaderEpoch epoch_at(const raft::Append& append, Offset offset) {
-    LeaderEpoch term = append.previous.term;
-    for (const raft::Epoch& epoch : append.epochs) {
-        if (epoch.start <= offset) term = epoch.term;
-    }
-    return term;
-}
-
 /// Splits an Append's records into batches. Returns nullopt if they do not match the message.
 std::optional<record::BatchRun> batches_of(const raft::Append& append, const Buffer& records) {
     auto run = record::split_run(records, append.previous.end, append.end.end);
     if (!run) return {};
     const bool is_as_said = std::ranges::all_of(*run, [&](const record::RunBatch& batch) {
         const Offset last = batch.header.next_offset() - 1;
-        return batch.header.leader_epoch == epoch_at(append, last);
+        // The batch's checksum does not cover its epoch.
+        return batch.header.leader_epoch == append.term_at(last);
     });
     if (!is_as_said) return {};
     return *std::move(run);
@@ -243,7 +234,8 @@ void Replica::received(NodeId from, raft::Message message, Buffer records) {
     // Drop a message whose unclean recovery id differs from this replica's. The state machine would
     // ignore it, but receive_bounds() would accept its offsets.
     if (raft::rescue_of(message) != group_.rescue()) return;
-    if (const raft::Append* append = as_append(message)) check_learner_period(*append);
+    if (const raft::Append* append = as_append(message); append && has_records(*append))
+        check_purged_end(*append);
     if (is_outdated_) return;
     if (const auto* install = std::get_if<raft::Install>(&message);
         install && !storage::decode_install_image(as_bytes(install->state), install->start.end)) {
@@ -313,8 +305,6 @@ void Replica::check_for_stall() {
     if (is_stalled_ && is_behind && group_.role() == raft::Role::kLeader) hand_over();
 }
 void Replica::set_learners(std::vector<NodeId> nodes) {
-    const auto is_tracked = [this](NodeId node) { return group_.followers().contains(node); };
-    if (!std::ranges::all_of(nodes, is_tracked)) ++learner_period_;
     feed(raft::SetLearners{.nodes = std::move(nodes)});
 }
 void Replica::change_voters(std::vector<NodeId> nodes, std::size_t write_quorum) {
@@ -477,7 +467,7 @@ void Replica::perform(raft::Effects effects, Event event) {
                 send_install(shared_from_this(), outgoing.to, std::move(*install)));
             continue;
         }
-        add_bounds(outgoing.to, outgoing.message);
+        add_bounds(outgoing.message);
         add_times(outgoing.to, outgoing.message);
         auto* const append = std::get_if<raft::Append>(&outgoing.message);
         std::vector<Buffer> beside;

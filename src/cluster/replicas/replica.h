@@ -95,9 +95,9 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void check_for_stall();
     /// True if the log has stored nothing for seconds, although there is more to store.
     [[nodiscard]] bool is_stalled() const { return is_stalled_; }
-    /// True if this learner of a compacted log must delete its records and copy them again.
-    /// Compaction keeps a tombstone only for the leader's followers, so records from before the
-    /// period in which this leader has tracked the learner may never get theirs.
+    /// True if this replica must delete its records and copy them again, because the leader's
+    /// compaction has removed tombstones or end markers that they may need. That can only happen
+    /// to a replica that is new, was removed for a while, or has lost records.
     [[nodiscard]] bool is_outdated() const { return is_outdated_; }
     /// Sets a recently committed offset. A follower that lags behind it may be throttled.
     void set_expected(Offset end) { expected_ = end; }
@@ -216,8 +216,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] Offset stable_end() const;
 
     // replica_bounds.cc
-    void add_bounds(NodeId to, consensus::raft::Message& message) const;
-    void check_learner_period(const consensus::raft::Append& append);
+    void add_bounds(consensus::raft::Message& message) const;
+    void check_purged_end(const consensus::raft::Append& append);
     void receive_bounds(const consensus::raft::Received& received);
     void hear_leader(const consensus::raft::Append& append);
     void hear_follower(NodeId from, const consensus::raft::AppendReply& reply);
@@ -264,10 +264,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     std::map<NodeId, Offset> syncs_;
     Offset latest_start_;
     Offset held_by_all_;
-    /// On a leader: incremented when it starts to track a learner.
-    std::int64_t learner_period_ = 1;
-    /// On a learner: the term and period in which it began to copy the log.
-    std::pair<LeaderEpoch, std::int64_t> copied_in_{kNoEpoch, 0};
+    /// The leader's term and `purged_end` when this replica last began to copy into an empty log.
+    std::pair<LeaderEpoch, Offset> copied_from_{kNoEpoch, Offset{}};
     bool is_outdated_ = false;
     bool is_moving_start_ = false;
     /// The offset up to which a write quorum has fsynced the log. Unlike the fields above, it stays

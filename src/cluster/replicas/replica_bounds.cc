@@ -16,7 +16,7 @@ namespace dlog::replicas {
 
 namespace raft = consensus::raft;
 
-void Replica::add_bounds(NodeId to, raft::Message& message) const {
+void Replica::add_bounds(raft::Message& message) const {
     const Offset start = partition_->log_start_offset();
     if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
         reply->log_start = start;
@@ -25,17 +25,20 @@ void Replica::add_bounds(NodeId to, raft::Message& message) const {
         append->log_start = start;
         append->held_by_all = held_by_all();
         append->synced_by_quorum = synced_by_quorum_;
-        if (group_.history().configuration().find(to) != nullptr) return;
-        if (partition_->config().compacts || partition_->commit_times().compacted_end() > Offset{0})
-            append->learner_period = learner_period_;
+        append->purged_end = partition_->commit_times().purged_end();
     }
 }
 
-void Replica::check_learner_period(const raft::Append& append) {
-    const std::pair period(append.term, append.learner_period);
-    if (append.learner_period == 0 || append.term < group_.term() || period <= copied_in_) return;
-    copied_in_ = period;
-    if (group_.history().end().end == group_.history().start().end) return;
+/// Batches from before `purged_end` may only continue a copy of the same state of the same log.
+/// Other records may be ones whose tombstone or end marker would never arrive.
+void Replica::check_purged_end(const raft::Append& append) {
+    const raft::History& history = group_.history();
+    if (append.term < group_.term() || !history.contains(append.previous)) return;
+    const std::pair source(append.term, append.purged_end);
+    if (history.end().end == history.start().end) copied_from_ = source;
+    const Offset end = std::min(append.purged_end, append.end.end);
+    if (end <= append.previous.end || history.contains({append.term_at(end - 1), end})) return;
+    if (copied_from_ == source) return partition_->commit_times().purged(append.purged_end);
     is_outdated_ = true;
     services_.listener.leadership_changed(partition_);
 }
@@ -120,7 +123,7 @@ port::Task<void> Replica::move_start(std::shared_ptr<Replica> self) {
 
 Offset Replica::held_by_all() const {
     if (group_.role() != raft::Role::kLeader) return held_by_all_;
-    Offset least = stored_.end;
+    Offset least = tells_syncs() ? synced_by(services_.self) : stored_.end;
     for (const auto& [node, follower] : group_.followers()) {
         least = std::min(least, tells_syncs() ? synced_by(node) : follower.match().end);
     }

@@ -68,6 +68,8 @@ CommitTimes::CommitTimes(PartitionState& state)
       clock_(state.services.hybrid_clock),
       file_count_(index_.files().size()) {
     clock_.track(index_);
+    // An unfinished copy does not continue from the same source.
+    index_.set_purged_end(purged_end());
 }
 
 CommitTimes::~CommitTimes() {
@@ -271,6 +273,16 @@ void CommitTimes::inherit_compacted_end(Offset end) {
     needs_checkpoint_ = true;
 }
 
+Offset CommitTimes::purged_end() const {
+    return std::min(index_.purged_end(), log_.log_end_offset());
+}
+
+void CommitTimes::purged(Offset end) {
+    if (end <= index_.purged_end()) return;
+    index_.set_purged_end(end);
+    needs_checkpoint_ = true;
+}
+
 Task<Result<CommitPage>> CommitTimes::read_index(Offset from) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const std::shared_ptr<Partition> partition = state_.owner.shared_from_this();
@@ -423,7 +435,9 @@ Task<DiskResult<void>> CommitTimes::write_block(storage::CommitSeal seal) {
 }
 
 Task<void> CommitTimes::checkpointed(const storage::CommitIndex* saved) {
-    if (saved->compacted_end() >= index_.compacted_end()) needs_checkpoint_ = false;
+    if (saved->compacted_end() >= index_.compacted_end() &&
+        saved->purged_end() >= index_.purged_end())
+        needs_checkpoint_ = false;
     if (file_count_ <= saved->files().size()) co_return;
     port::Disk& disk = state_.services.ports.disk;
     // List the directory, to also find the files that a crash has left.

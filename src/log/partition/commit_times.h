@@ -64,6 +64,10 @@ class CommitTimes {
     /// Raises the GC threshold to that of another log, in the event loop turn in which its
     /// compacted batches are appended here.
     void inherit_compacted_end(Offset end);
+    /// Expired tombstones and end markers before this offset may be missing from the log.
+    [[nodiscard]] Offset purged_end() const;
+    /// Raises `purged_end`. Call it before such batches are swapped in, or appended from a leader.
+    void purged(Offset end);
 
     /// Returns a page of limited size that ends at or before the high watermark, as `from` must.
     /// The page starts after `from` if the earlier entries are deleted or unreadable.

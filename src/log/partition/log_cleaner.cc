@@ -339,8 +339,7 @@ Task<bool> LogCleaner::scan_keys(storage::DirtyScan* scan) {
 
 Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::CleaningRules rules,
                                    storage::OffsetMap* map) {
-    const Offset map_end = rules.map_end;
-    storage::GroupCleaner cleaner(group, std::move(rules), *map);
+    storage::GroupCleaner cleaner(group, rules, *map);
     const storage::SwapFileName name{group.front().base_offset, group.back().end_offset};
     const auto file = co_await state_.dir.create_cleaned(name.base_offset);
     if (!file) {
@@ -349,7 +348,7 @@ Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::Cleaning
     }
     const bool is_rewritten = co_await rewrite(&cleaner, *file);
     if (is_rewritten && cleaner.has_changed()) {
-        co_return co_await swap_in(std::move(group), &cleaner, *file, map_end);
+        co_return co_await swap_in(std::move(group), &cleaner, *file, &rules);
     }
     if (is_rewritten) log_.forget_aborted(cleaner.emptied_markers());
     co_await state_.dir.remove_rewritten(name);
@@ -392,7 +391,7 @@ Task<bool> LogCleaner::rewrite(storage::GroupCleaner* cleaner, FilePtr file) {
 }
 
 Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner* cleaner,
-                               FilePtr file, Offset map_end) {
+                               FilePtr file, const storage::CleaningRules* rules) {
     const Segment segment = cleaner->segment();
     const auto offered = co_await state_.dir.offer_swap(swap_name(segment), file);
     const std::size_t held_before = log_.tail_bytes_held();
@@ -404,7 +403,14 @@ Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner
         co_await state_.dir.remove_rewritten(swap_name(segment));
         co_return false;
     }
-    times_.compacted(map_end);
+    times_.compacted(rules->map_end);
+    if (cleaner->purged_end() > Offset{}) {
+        // A copy that this round did not wait for must see a change, even after an earlier purge of
+        // later offsets.
+        const Offset next =
+            std::min({times_.purged_end() + 1, rules->map_end, rules->deletions_end});
+        times_.purged(std::max(cleaner->purged_end(), next));
+    }
     log_.forget_aborted(cleaner->emptied_markers());
     services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
     state_.dir.read_from(segment.base_offset, std::move(file));

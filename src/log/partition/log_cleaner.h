@@ -59,7 +59,7 @@ class LogCleaner {
     [[nodiscard]] port::Task<bool> rewrite(storage::GroupCleaner* cleaner, port::FilePtr file);
     [[nodiscard]] port::Task<bool> swap_in(std::vector<storage::Segment> group,
                                            storage::GroupCleaner* cleaner, port::FilePtr file,
-                                           Offset map_end);
+                                           const storage::CleaningRules* rules);
     [[nodiscard]] port::Task<bool> finish_swap();
     [[nodiscard]] port::Task<std::optional<Buffer>> read(storage::NeedBytes need);
     [[nodiscard]] port::Task<void> pace(Instant piece_began, std::uint64_t size_bytes);

@@ -58,6 +58,11 @@ class CleanerHarness {
     void open(storage::LogConfig config = compacted(), PartitionKey key = kKey) {
         run(open_task(*this, config, std::move(key)));
     }
+    /// Starts to open the partition, and runs for `time`.
+    void open_for(Duration time) {
+        host_.ports().spawn.spawn(open_task(*this, compacted(), kKey));
+        world.run_for(time);
+    }
     void append(std::string key, std::optional<std::string> value) {
         run(append_task(*this, std::move(key), std::move(value)));
     }
@@ -282,6 +287,33 @@ TEST_CASE("power loss or a kill at any moment of a compaction loses no latest va
         harness.wait_for_rounds(1);
         (void)harness.read_all();
         REQUIRE(harness.values == harness.latest);
+        harness.restart(true);
+        harness.open();
+        (void)harness.read_all();
+        REQUIRE(harness.errors.empty());
+        REQUIRE(harness.values == harness.latest);
+    }
+}
+
+TEST_CASE("a power loss during the recovery from a killed compaction loses no latest value") {
+    for (std::uint64_t seed = 0; seed < 150; ++seed) {
+        CAPTURE(seed);
+        CleanerHarness harness(seed);
+        storage::LogConfig config = uncompacted();
+        config.segment_bytes /= 2;  // Compaction then merges segments.
+        harness.open(config);
+        harness.fill(2);
+        harness.restart(true);
+        harness.open();
+        const auto is_swapping = [&] {
+            return std::ranges::any_of(harness.disk().image.files_under("data/topics"),
+                                       [](const auto& path) { return path.ends_with(".swap"); });
+        };
+        REQUIRE(harness.world.run_until(is_swapping, seconds(9)));
+        Random& random = harness.world.random();
+        harness.world.run_for(microseconds(random.between(0, 5'000)));
+        harness.restart(false);
+        harness.open_for(microseconds(random.between(0, 2'500)));
         harness.restart(true);
         harness.open();
         (void)harness.read_all();

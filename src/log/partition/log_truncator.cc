@@ -164,11 +164,9 @@ Task<Result<void>> LogTruncator::sync_truncations() {
         const auto written = co_await writer_.write_pending();
         if (!written) co_return unexpected(error_of(written.error()));
     }
-    // File deletions must be durable too. PartitionDirectory::sync syncs the directory if needed.
-    const storage::SyncTarget target = log_.cut_target();
-    const auto synced = co_await state_.dir.sync(target.segments);
+    // File deletions must be durable too.
+    const auto synced = co_await state_.dir.sync({});
     if (!synced) co_return unexpected(error_of(synced.error()));
-    log_.persisted(target);
     is_cutting_ = false;
     co_return {};
 }

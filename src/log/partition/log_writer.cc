@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/assert.h"
 #include "base/log.h"
@@ -34,7 +35,10 @@ LogWriter::LogWriter(PartitionState& state, CommitTimes& times)
       log_(*state.log),
       times_(times),
       persisted_start_(log_.log_start_offset()),
-      marker_(services_, state.key) {}
+      marker_(services_, state.key) {
+    if (const storage::Segment& last = log_.segments().back(); !last.is_empty())
+        truncated_.push_back(last.base_offset);
+}
 
 // The write loop moves batches from memory to the segment files.
 
@@ -84,7 +88,7 @@ Task<DiskResult<void>> LogWriter::write_pending() {
     storage::WritePlan plan = log_.take_writes();
     if (plan.empty()) co_return {};
     if (written && removes_segments(plan.steps)) written = co_await unmark();
-    if (written) written = co_await state_.dir.perform(std::move(plan.steps));
+    if (written) written = co_await perform(std::move(plan.steps));
     if (!written) {
         ++services_.metrics.write_failures;
         after_lost(log_.write_failed(), written.error(), "a write failed");
@@ -98,6 +102,29 @@ Task<DiskResult<void>> LogWriter::write_pending() {
     }
     if (pauses_wanted_ > 0) state_.progress.notify_all();
     co_return written;
+}
+
+/// Executes a plan, with a sync between its truncations and its writes.
+Task<DiskResult<void>> LogWriter::perform(std::vector<storage::WriteStep> steps) {
+    auto repairs_end = steps.begin();
+    for (auto step = steps.begin(); step != steps.end(); ++step) {
+        if (const auto* cut = std::get_if<storage::TruncateSegment>(&*step)) {
+            if (std::ranges::count(truncated_, cut->segment) == 0)
+                truncated_.push_back(cut->segment);
+            repairs_end = step + 1;
+        }
+    }
+    if (!truncated_.empty()) {
+        std::vector<storage::WriteStep> repairs(steps.begin(), repairs_end);
+        steps.erase(steps.begin(), repairs_end);
+        DLOG_CO_TRY(co_await state_.dir.perform(std::move(repairs)));
+        const auto synced = co_await state_.dir.sync(truncated_);
+        // The error may concern earlier writes to these files, and no later sync would report it.
+        if (!synced) has_failed_sync_ = true;
+        DLOG_CO_TRY(synced);
+        truncated_.clear();
+    }
+    co_return co_await state_.dir.perform(std::move(steps));
 }
 
 Task<void> LogWriter::wait_for_write_gap() {

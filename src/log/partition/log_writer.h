@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "partition/partition_types.h"
@@ -51,6 +52,7 @@ class LogWriter {
     [[nodiscard]] port::Task<void> write_loop();
     /// True if a checkpoint must precede the next write.
     [[nodiscard]] bool needs_checkpoint() const;
+    [[nodiscard]] port::Task<port::DiskResult<void>> perform(std::vector<storage::WriteStep> steps);
     [[nodiscard]] port::Task<void> sync_loop();
     [[nodiscard]] port::Task<void> sync_later();
     [[nodiscard]] port::Task<void> checkpoint_once();
@@ -69,6 +71,9 @@ class LogWriter {
     Offset requested_sync_;
     SegmentMarker marker_;
     std::optional<Offset> marked_;  ///< The segment that the last-segment marker file names.
+    /// Truncated segments to sync before the next write. At first it has the last segment, which a
+    /// killed process may have truncated.
+    std::vector<Offset> truncated_;
     bool is_marking_ = false;
     int pauses_wanted_ = 0;  ///< The number of callers waiting for a gap between writes.
     bool is_writing_ = false;

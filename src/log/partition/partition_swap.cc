@@ -99,6 +99,8 @@ Task<DiskResult<void>> PartitionDirectory::finish_swap(SwapFileName segment) {
 }
 
 Task<DiskResult<void>> PartitionDirectory::repair_swaps(storage::SwapRepairs repairs) {
+    // A killed process may have left the checkpoint that decides on the swap unsynced.
+    DLOG_CO_TRY(co_await sync({}));
     DLOG_CO_TRY(co_await remove_names(std::move(repairs.remove)));
     if (repairs.finish) DLOG_CO_TRY(co_await finish_swap(*repairs.finish));
     co_return {};

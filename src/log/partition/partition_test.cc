@@ -281,6 +281,37 @@ TEST_CASE("after a failed sync the lost appends are refused and the log goes on 
     CHECK(partition->high_watermark() == Offset{6});
 }
 
+TEST_CASE("a power loss never mixes rolled-back batches with their successors") {
+    for (std::uint64_t seed = 0; seed < 5000; ++seed) {
+        CAPTURE(seed);
+        Acks acks;
+        Harness harness(seed);
+        Random& random = harness.world.random();
+        sim::HostDisk& disk = harness.host->disk();
+        PartitionPtr partition = harness.open(0);
+        harness.run(produce_all(partition, 0, 3, acks));
+        (seed % 2 == 0 ? disk.options.sync_error : disk.options.write_error) = {.one_in = 1};
+        harness.host->ports().spawn.spawn(produce(partition, std::string(5000, 'a'), acks));
+        REQUIRE(harness.world.run_until([&] { return !acks.errors.empty(); }, seconds(9)));
+        disk.options = {};
+        if (seed % 3 == 0) {
+            harness.world.run_for(microseconds(random.between(0, 300)));
+            partition.reset();
+            harness.world.kill(*harness.host);
+            harness.world.restart(*harness.host);
+            partition = harness.open(0, {}, 1);
+        }
+        for (int i = 0; i < 3; ++i)
+            harness.host->ports().spawn.spawn(produce(partition, std::string(1400, 'b'), acks));
+        harness.world.run_for(microseconds(random.between(0, 2'000)));
+        partition.reset();
+        harness.world.crash(*harness.host);
+        harness.world.restart(*harness.host);
+        REQUIRE(harness.open(0, {}, 2)->damages().empty());
+        REQUIRE_FALSE(harness.world.last_lines(20).contains("is corrupt"));
+    }
+}
+
 TEST_CASE(
     "what a sync that failed left in the system's cache is safe once a new process serves it") {
     for (std::uint64_t seed = 0; seed < 20; ++seed) {

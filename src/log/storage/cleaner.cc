@@ -292,7 +292,9 @@ bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool k
     } else if (const auto latest = map_.find(item.key); latest && record.offset < *latest) {
         return false;
     }
-    return record.value.has_value() || keeps_tombstones;
+    const bool is_expired = !record.value && !keeps_tombstones;
+    if (is_expired) purged_end_ = record.offset + 1;
+    return !is_expired;
 }
 
 /// True if the batch's tombstones or end marker have passed their delete horizon (KIP-534).
@@ -327,6 +329,7 @@ void GroupCleaner::clean_marker(const BatchWalker::Item& batch) {
         tail != rules_.producer_tails->end() && tail->second.marker == header.base_offset;
     if (is_due(header) && !is_last) {
         ++removed_records_;
+        purged_end_ = header.next_offset();
         return drop(header);
     }
     if (header.has_delete_horizon()) return keep(header, batch.bytes);

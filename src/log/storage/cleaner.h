@@ -217,6 +217,8 @@ class GroupCleaner {
 
     /// False if the group is a single segment and the output is identical to it.
     [[nodiscard]] bool has_changed() const { return has_changed_; }
+    /// The offset after the last expired tombstone or end marker that was removed, or 0.
+    [[nodiscard]] Offset purged_end() const { return purged_end_; }
     [[nodiscard]] const Segment& segment() const { return cleaned_; }
     [[nodiscard]] SegmentIndex take_index() { return std::move(index_); }
     [[nodiscard]] std::uint64_t removed_records() const { return removed_records_; }
@@ -250,6 +252,7 @@ class GroupCleaner {
     std::optional<Offset> gap_from_;
     LeaderEpoch gap_epoch_;
     bool has_changed_ = false;
+    Offset purged_end_;
     std::uint64_t removed_records_ = 0;
     std::vector<Offset> emptied_markers_;
 };

@@ -212,7 +212,6 @@ void Log::drop_active() {
     size_bytes_ -= active().size_bytes;
     verified_.forget(base, 0);
     forget_repairs(base);
-    std::erase_if(unsynced_cuts_, [&](const Cut& cut) { return cut.segment == base; });
     repairs_.push_back(RemoveSegment{base});
     segments_.pop_back();
 }
@@ -327,11 +326,6 @@ WritePlan Log::take_writes() {
 void Log::written() {
     DLOG_ASSERT(is_writing_);
     is_writing_ = false;
-    for (std::size_t i = 0; i < plan_.repair_count; ++i) {
-        if (const auto* cut = std::get_if<TruncateSegment>(&repairs_[i])) {
-            unsynced_cuts_.push_back({++cut_count_, cut->segment});
-        }
-    }
     repairs_.erase(repairs_.begin(),
                    repairs_.begin() + static_cast<std::ptrdiff_t>(plan_.repair_count));
     last_created_ = plan_.last_created;
@@ -362,14 +356,11 @@ LostRange Log::write_failed() {
     return roll_back_to_mark();
 }
 
-/// True if the segment has a truncation that is pending or not yet synced.
 bool Log::is_cut_pending(Offset segment) const {
-    const auto is_cut_of = [&](const WriteStep& step) {
+    return std::ranges::any_of(repairs_, [&](const WriteStep& step) {
         const auto* cut = std::get_if<TruncateSegment>(&step);
         return cut != nullptr && cut->segment == segment;
-    };
-    return std::ranges::any_of(repairs_, is_cut_of) ||
-           std::ranges::find(unsynced_cuts_, segment, &Cut::segment) != unsynced_cuts_.end();
+    });
 }
 
 SyncTarget Log::sync_target() {
@@ -380,7 +371,6 @@ SyncTarget Log::sync_target() {
     SyncTarget target{.end_offset = mark.at.offset,
                       .changes_dir = dir_changes_ != dir_changes_synced_,
                       .dir_changes = dir_changes_,
-                      .cuts = cut_count_,
                       .mark_id = mark.id};
     if (written > 0) mark.is_sync_target = true;
     auto segment = std::ranges::lower_bound(segments_, from.segment, {}, &Segment::base_offset);
@@ -389,16 +379,13 @@ SyncTarget Log::sync_target() {
         const bool is_last = segment->base_offset == mark.at.segment;
         const std::uint64_t begin = is_first ? from.position : 0;
         const std::uint64_t end = is_last ? mark.at.position : segment->size_bytes;
-        // A killed process may have left a truncation of a sealed segment unsynced.
-        if (end > begin || (!is_last && end > 0) || is_cut_pending(segment->base_offset))
-            target.segments.push_back(segment->base_offset);
+        if (end > begin) target.segments.push_back(segment->base_offset);
     }
     return target;
 }
 
 void Log::persisted(const SyncTarget& target) {
     dir_changes_synced_ = std::max(dir_changes_synced_, target.dir_changes);
-    std::erase_if(unsynced_cuts_, [&](const Cut& cut) { return cut.number <= target.cuts; });
     const auto mark = std::ranges::find(marks_, target.mark_id, &Mark::id);
     if (mark == marks_.begin() || mark == marks_.end()) return;
     const Offset from = marks_.front().segment.base_offset;

@@ -117,11 +117,7 @@ class Log {
     /// before the next plan is executed.
     [[nodiscard]] bool needs_checkpoint() const { return uncovered_cut_.has_value(); }
     /// True if a crash could restore truncated or rolled-back records.
-    [[nodiscard]] bool has_pending_cuts() const {
-        return !repairs_.empty() || !unsynced_cuts_.empty();
-    }
-    /// Returns the files to sync, after all writes, to make the truncations durable.
-    [[nodiscard]] SyncTarget cut_target() const;
+    [[nodiscard]] bool has_pending_cuts() const { return !repairs_.empty(); }
 
     // The functions below track open and aborted transactions (KIP-98).
 
@@ -274,14 +270,6 @@ class Log {
     std::uint64_t dir_changes_synced_ = 0;
     /// Steps that restore the files after a failure. They run before any other write.
     std::vector<WriteStep> repairs_;
-    /// Segments with an unsynced truncation, oldest first. Later data must not count as persisted
-    /// before that sync, because the truncated records could reappear in its place.
-    struct Cut {
-        std::uint64_t number = 0;
-        Offset segment;
-    };
-    std::vector<Cut> unsynced_cuts_;
-    std::uint64_t cut_count_ = 0;
     std::optional<CutBounds> uncovered_cut_;
 
     Offset cleaned_to_;

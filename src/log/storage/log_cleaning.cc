@@ -68,8 +68,8 @@ void Log::forget_aborted(std::span<const Offset> markers) {
 
 std::optional<SealSegment> Log::roll_for_compaction(Timestamp now) {
     const bool is_old = now.ms - active_first_timestamp_.ms > config_.max_compaction_lag_ms;
-    const bool is_all_persisted = !is_writing_ && marks_.size() == 1 && repairs_.empty() &&
-                                  unsynced_cuts_.empty() && marks_.front().at == tail_.end();
+    const bool is_all_persisted =
+        !is_writing_ && marks_.size() == 1 && repairs_.empty() && marks_.front().at == tail_.end();
     if (!config_.compacts || active().is_empty() || !is_old || !is_all_persisted)
         return std::nullopt;
     roll();

@@ -436,26 +436,6 @@ TEST_CASE("a write that fails after retention took the segment before goes back 
     CHECK(partition.read_all(seam, kFar).next_offset == seam + 1);
 }
 
-TEST_CASE("what was cut back is synced before anything behind it counts") {
-    TestPartition partition{small_segments(300)};
-    Log& log = partition.log();
-    REQUIRE(partition.append({.value_bytes = 30}));
-    partition.flush();
-    REQUIRE(partition.append({.value_bytes = 30}));
-    const WritePlan plan = log.take_writes();
-    for (const WriteStep& step : plan.steps) partition.dir.perform(step);
-    static_cast<void>(log.write_failed());  // The data is all in the file, but the log cannot know.
-    // The next batch does not fit, so the truncated segment gets no new bytes.
-    REQUIRE(partition.append({.value_bytes = 150}));
-    REQUIRE(log.segments().size() == 2);
-    partition.write();
-    CHECK(log.sync_target().segments == std::vector{Offset{0}, Offset{1}});
-    partition.sync();
-    REQUIRE(partition.append());
-    partition.write();
-    CHECK(log.sync_target().segments == std::vector{Offset{1}});
-}
-
 TEST_CASE("a full disk does not keep retention from making room") {
     LogConfig config = small_segments(300);
     config.retention_ms = -1;

@@ -59,7 +59,6 @@ LostRange Log::reset(LogImage image) {
         forget_repairs(segment->base_offset);
         repairs_.push_back(RemoveSegment{segment->base_offset});
     }
-    unsynced_cuts_.clear();
     segments_ = {{.base_offset = start, .end_offset = start}};
     size_bytes_ = 0;
     log_start_offset_ = std::max(log_start_offset_, image.log_start_offset);
@@ -96,16 +95,6 @@ void Log::begin_history(CutBounds cut) {
     persisted_since_checkpoint_ = 0;
     is_dirty_ = true;
     is_checkpoint_urgent_ = true;
-}
-
-SyncTarget Log::cut_target() const {
-    DLOG_ASSERT(!is_writing_);
-    SyncTarget target{.end_offset = persisted_offset(),
-                      .changes_dir = dir_changes_ > dir_changes_synced_,
-                      .dir_changes = dir_changes_,
-                      .cuts = cut_count_};
-    for (const Cut& cut : unsynced_cuts_) target.segments.push_back(cut.segment);
-    return target;
 }
 
 }  // namespace dlog::storage

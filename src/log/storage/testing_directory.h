@@ -98,6 +98,7 @@ class TestDirectory {
         } else if (const auto* cut = std::get_if<TruncateSegment>(&step)) {
             DLOG_ASSERT(logs.contains(cut->segment), cut->segment);
             logs[cut->segment].bytes.resize(cut->size_bytes);
+            sync({cut->segment}, false);
         } else if (const auto* remove = std::get_if<RemoveSegment>(&step)) {
             take_name(remove->segment);
             indexes.erase(remove->segment);

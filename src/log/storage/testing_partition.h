@@ -167,9 +167,7 @@ class TestPartition {
         if (!is_whole) return;
         if (!plan.empty()) log_->written();
         if (last < CutStep::kSynced) return;
-        const SyncTarget target = log_->cut_target();
-        dir.sync(target.segments, target.changes_dir);
-        log_->persisted(target);
+        dir.sync({}, true);
         DLOG_ASSERT(!log_->has_pending_cuts() && !log_->needs_checkpoint());
     }
 

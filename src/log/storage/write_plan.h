@@ -30,7 +30,8 @@ struct SealSegment {
     Offset segment;
     std::shared_ptr<const SegmentIndex> index;
 };
-/// Truncate the segment's .log to this size.
+/// Truncate the segment's .log to this size, and sync it before the next write. Otherwise a power
+/// loss could mix the truncated bytes with their successors, which would look like corruption.
 struct TruncateSegment {
     Offset segment;
     std::uint64_t size_bytes = 0;
@@ -65,7 +66,6 @@ struct SyncTarget {
     std::vector<Offset> segments;  ///< The .log files to sync. Empty if there is nothing to do.
     bool changes_dir = false;      ///< Sync the partition's directory too.
     std::uint64_t dir_changes = 0;
-    std::uint64_t cuts = 0;
     std::uint64_t mark_id = 0;
 };
 

@@ -120,30 +120,32 @@ TEST_CASE("so is what a follower's device cannot read any more") {
 
 using KeyValues = std::map<std::string, std::string>;
 
+Task<void> write_key(Wire& wire, std::string key, std::optional<std::string> value) {
+    record::BatchBuilder batch({});
+    batch.append(wire.ports.clock.wall_now(), as_bytes(key),
+                 value ? std::optional(as_bytes(*value)) : std::nullopt);
+    CHECK((co_await produce(wire, "t", 0, batch.build().value())).error_code == ErrorCode::kNone);
+}
+
 /// Writes and deletes a few keys at random, in several segments.
 Task<void> write_random_keys(Wire& wire, Random& random, KeyValues& expected) {
     for (int i = 0; i < 40; ++i) {
         const std::string key = std::to_string(random.below(12));
-        const std::string value = std::to_string(i) + std::string(500, '.');
-        const bool is_deleted = i >= 10 && random.chance(1, 2);
-        record::BatchBuilder batch({});
-        batch.append(wire.ports.clock.wall_now(), as_bytes(key),
-                     is_deleted ? std::nullopt : std::optional(as_bytes(value)));
-        CHECK((co_await produce(wire, "t", 0, batch.build().value())).error_code ==
-              ErrorCode::kNone);
-        expected[key] = value;
-        if (is_deleted) expected.erase(key);
+        std::optional<std::string> value;
+        expected.erase(key);
+        if (i < 10 || random.chance(1, 2))
+            value = expected[key] = std::to_string(i) + std::string(500, '.');
+        co_await write_key(wire, key, value);
     }
 }
 
-Task<void> write_other_key(Wire& wire, int count) {
-    for (int i = 0; i < count; ++i) {
-        record::BatchBuilder batch({});
-        batch.append(wire.ports.clock.wall_now(), as_bytes("other"),
-                     as_bytes(std::string(500, '.')));
-        CHECK((co_await produce(wire, "t", 0, batch.build().value())).error_code ==
-              ErrorCode::kNone);
-    }
+/// Writes 20 more records, because compaction removes expired tombstones only in a later round.
+void purge_tombstones(Nodes& nodes, std::int32_t leader, KeyValues& expected) {
+    const std::string value = expected["other"] = std::string(500, '.');
+    nodes.world.run_for(seconds(4));
+    for (int i = 0; i < 20; ++i)
+        nodes.run(leader, [&](Wire& wire) { return write_key(wire, "other", value); });
+    nodes.world.run_for(seconds(8));
 }
 
 /// Reads the log up to `end` on the replica in `rack`. Leaves `found` empty after an error.
@@ -245,16 +247,56 @@ TEST_CASE("a replica that is removed and added again brings back no deleted key"
         REQUIRE(await_replicas(nodes, 1, {1, 2}));
         nodes.world.run_for(seconds(1));
         nodes.run(leader_of(nodes, 1, "t"), write);
-        nodes.world.run_for(seconds(4));
-        // Compaction removes expired tombstones only in a later round.
-        nodes.run(leader_of(nodes, 1, "t"), [](Wire& wire) { return write_other_key(wire, 20); });
-        nodes.world.run_for(seconds(8));
+        purge_tombstones(nodes, leader_of(nodes, 1, "t"), expected);
         nodes.run(1, [](Wire& wire) { return reassign(wire, "t", {1, 2, 3}); });
         if (is_down) nodes.world.restart(nodes.host(3));
         REQUIRE(await_replicas(nodes, 1, {1, 2, 3}));
-        KeyValues found = keys_on(nodes, 3, 100);
-        found.erase("other");
-        CHECK((found == expected));
+        CHECK((keys_on(nodes, 3, 100) == expected));
+    }
+}
+
+/// Returns the log end offset of the node's replica of "t", or 0 if it is not open.
+Offset log_end_on(Nodes& nodes, std::int32_t node) {
+    if (!nodes.program(node).has_started) return {};
+    for (node::Core* core : nodes.program(node).node->cores()) {
+        const node::TopicView* const topic = core->view->find("t");
+        const auto log = topic ? core->shard.find(topic->topic->id, PartitionId(0)) : nullptr;
+        if (log != nullptr) return log->log_end_offset();
+    }
+    return {};
+}
+
+TEST_CASE("a replica that is rebuilt from two leaders brings back no deleted key") {
+    for (std::uint64_t seed = 1; seed <= 4 * number_from_environment("DLOG_ROUNDS", 1); ++seed) {
+        CAPTURE(seed);
+        Random random(seed);
+        Nodes nodes(
+            3, seed,
+            {{"log.cleaner.backoff.ms", "500"}, {"leader.replication.throttled.rate", "2000"}});
+        create_compacted(nodes);
+        // The first leader never compacts its log.
+        const std::int32_t leader = leader_of(nodes, 1, "t");
+        nodes.settings["log.cleaner.backoff.ms"] = "3600000";
+        nodes.configure(leader, {1, 2, 3});
+        nodes.kill_and_restart(leader);
+        for (int second = 0; leader_of(nodes, leader, "t") != leader; ++second) {
+            REQUIRE(second < 600);
+            nodes.world.run_for(seconds(1));
+        }
+        KeyValues expected;
+        nodes.run(leader, [&](Wire& wire) { return write_random_keys(wire, random, expected); });
+        purge_tombstones(nodes, leader, expected);
+
+        const std::int32_t victim = leader % 3 + 1;
+        nodes.world.crash(nodes.host(victim));
+        REQUIRE(nodes.host(victim).disk().image.remove_all("data/topics/t").has_value());
+        nodes.world.run_for(seconds(3));
+        nodes.world.restart(nodes.host(victim));
+        const auto has_begun = [&] { return log_end_on(nodes, victim) > Offset{0}; };
+        REQUIRE(nodes.world.run_until(has_begun, seconds(30)));
+        REQUIRE(log_end_on(nodes, victim) < Offset{40});
+        nodes.kill_and_restart(leader);
+        CHECK((keys_on(nodes, victim, 60) == expected));
     }
 }
 

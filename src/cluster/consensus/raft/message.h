@@ -71,8 +71,17 @@ struct Append {
     HybridTime clock = {};
     /// If not 0, the lease ceiling that the leader requests.
     HybridTime lease_ceiling = {};
-    /// Only for a learner of a compacted log: see `Replica::is_outdated`.
-    std::int64_t learner_period = 0;
+    /// The batches may lack tombstones and end markers before this offset.
+    Offset purged_end = {};
+
+    /// Returns the term of the entry at `offset`, which must be between `previous` and `end`.
+    [[nodiscard]] LeaderEpoch term_at(Offset offset) const {
+        LeaderEpoch found = previous.term;
+        for (const Epoch& epoch : epochs) {
+            if (epoch.start <= offset) found = epoch.term;
+        }
+        return found;
+    }
     bool operator==(const Append&) const = default;
 };
 

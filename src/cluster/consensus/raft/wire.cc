@@ -59,7 +59,7 @@ WireMessage to_wire(const Append& append) {
     wire.refill = as_bytes(append.refill);
     wire.clock = append.clock.value;
     wire.lease_ceiling = append.lease_ceiling.value;
-    wire.learner_period = append.learner_period;
+    wire.purged_end = append.purged_end.value;
     put_epochs(append.epochs, wire.epochs);
     return wire;
 }
@@ -136,13 +136,13 @@ std::optional<Message> from_wire(const AppendRecord& wire) {
                   .refill = std::string(as_text(wire.refill)),
                   .clock = HybridTime(wire.clock),
                   .lease_ceiling = HybridTime(wire.lease_ceiling),
-                  .learner_period = wire.learner_period};
+                  .purged_end = Offset(wire.purged_end)};
     const bool is_in_bounds =
         is_term(wire.term) && is_position(wire.previous_term, wire.previous_offset) &&
         is_position(wire.end_term, wire.end_offset) &&
         is_position(wire.commit_term, wire.commit_offset) && wire.log_start >= 0 &&
-        wire.held_by_all >= 0 && wire.synced_by_quorum >= 0 && is_hybrid_time(wire.clock) &&
-        is_hybrid_time(wire.lease_ceiling);
+        wire.held_by_all >= 0 && wire.purged_end >= 0 && wire.synced_by_quorum >= 0 &&
+        is_hybrid_time(wire.clock) && is_hybrid_time(wire.lease_ceiling);
     if (!is_in_bounds || !take_epochs(wire.epochs, append.epochs)) return {};
     return append;
 }

@@ -226,6 +226,7 @@ std::string CommitIndex::encode() const {
     put(out, refill_start_.value);
     put(out, refill_end_.value);
     put(out, compacted_end_.value);
+    put(out, purged_end_.value);
     return out;
 }
 
@@ -243,6 +244,7 @@ Result<CommitIndex> CommitIndex::decode(ByteView bytes) {
     DLOG_TRY_ASSIGN(index.refill_start_.value, take_number(bytes));
     DLOG_TRY_ASSIGN(index.refill_end_.value, take_number(bytes, index.end().value));
     DLOG_TRY_ASSIGN(index.compacted_end_.value, take_number(bytes));
+    DLOG_TRY_ASSIGN(index.purged_end_.value, take_number(bytes));
     if (!bytes.empty()) return unexpected(Error::kBadLength);
     if (index.recent_.start != next || index.refill_start_ > index.refill_end_ ||
         index.refill_start().value_or(next) < next) {

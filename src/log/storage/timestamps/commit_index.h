@@ -66,9 +66,13 @@ class CommitIndex {
     /// removed records that records before this offset supersede. It can exceed `end()`.
     [[nodiscard]] Offset compacted_end() const { return compacted_end_; }
     void set_compacted_end(Offset end) { compacted_end_ = end; }
+    /// Compaction, of this log or of the one that it was copied from, may have removed expired
+    /// tombstones and end markers before this offset. It can exceed `end()`.
+    [[nodiscard]] Offset purged_end() const { return purged_end_; }
+    void set_purged_end(Offset end) { purged_end_ = end; }
     /// False while a checkpoint needs no section for the index.
     [[nodiscard]] bool is_used() const {
-        return latest() > HybridTime{} || compacted_end_ > Offset{};
+        return latest() > HybridTime{} || compacted_end_ > Offset{} || purged_end_ > Offset{};
     }
 
     /// Extends the index to `entry.end`.
@@ -120,6 +124,7 @@ class CommitIndex {
     Offset refill_start_;
     Offset refill_end_;
     Offset compacted_end_;
+    Offset purged_end_;
     Offset saved_end_;
     HybridTime earliest_unsaved_ = kHybridTimeMax;
 };
