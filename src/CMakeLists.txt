@@ -288,6 +288,7 @@ dlog_mutant(guessed storage/recovery.cc "is_checkpoint_corrupt_ || !listed_.empt
 dlog_mutant(epoch storage/recovery.cc "known_epochs_.epoch_of(header.last_offset())" "kNoEpoch")
 dlog_mutant(epoch_check replicas/replica_log.cc "if (has_records &&" "if (false && has_records &&")
 dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wall_now()")
+dlog_mutant(slow partition/hybrid_clock.cc "wall_at(median_)" "ports_.clock.wall_now()")
 dlog_mutant(cached replicas/replica.cc "is_suspect ? LogIntegrity::kSuspect : " "")
 dlog_mutant(stale node/health.cc "end == kNever || core" "true || end == kNever || core")
 dlog_mutant(unawaited control/metadata_leases.cc "clock.now() < lease_end &&" "false &&")

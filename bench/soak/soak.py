@@ -28,6 +28,8 @@ ACCOUNTS = 10_000
 CLIENT_LIFE_S = 10
 HISTORY = '"min.compaction.lag.ms" = 60000, "delete.retention.ms" = 60000, "segment.ms" = 30000'
 RETENTION = '"retention.ms" = 60000, "segment.ms" = 30000'
+# The default cache of batches would take longer than the run to fill, and so look like a leak.
+SETTINGS = {"log-retention-check-interval-ms": "5000", "tail-bytes": str(4 << 20)}
 SCHEMA = (
     f"CREATE TABLE accounts (id int PRIMARY KEY, balance bigint, note text) WITH (partitions = 3, {HISTORY})",
     f"CREATE TABLE journal (payer int, payee int) WITH (partitions = 3, {RETENTION})",
@@ -95,7 +97,7 @@ def main() -> None:
     options = parser.parse_args()
     with (
         tempfile.TemporaryDirectory(prefix="dlog-soak-") as folder,
-        NodeCluster(pathlib.Path(folder), 3, {"log-retention-check-interval-ms": "5000"}) as cluster,
+        NodeCluster(pathlib.Path(folder), 3, SETTINGS) as cluster,
         concurrent.futures.ThreadPoolExecutor(4) as pool,
     ):
         nodes = list(cluster.nodes.values())

@@ -27,8 +27,8 @@ add_dependencies(sim_seeds sim_seeds_tail)
 
 # Mutants of src/CMakeLists.txt.
 foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll hasty
-        unlisted trimmed stateless boundary undecided skipped torn guessed epoch clock cached stale unawaited
-        unlocked roles)
+        unlisted trimmed stateless boundary undecided skipped torn guessed epoch clock slow cached stale
+        unawaited unlocked roles)
     sim_program(sim_seeds_${canary} mutant_${canary})
     # Their failures are expected, so nobody reads their stack traces.
     target_link_options(sim_seeds_${canary} PRIVATE $<$<CONFIG:Release>:LINKER:--strip-all>)

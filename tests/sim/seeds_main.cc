@@ -296,6 +296,7 @@ constexpr NamedCanary kCanaries[] = {
     {"guessed", Canary::kNone, true},
     {"epoch", Canary::kNone, true},
     {"clock", Canary::kNone, true},
+    {"slow", Canary::kNone, true},
     {"cached", Canary::kNone, true},
     {"stale", Canary::kNone, true},
     {"unawaited", Canary::kNone, true},

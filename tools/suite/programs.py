@@ -247,14 +247,14 @@ def canary(name: str) -> Outcome:
     # Half of the partitions are compacted, and keys that collide show there only.
     levels = {"partitions": ["keys"], "cluster": ["replicas", "alone", "stable", "aborted", "zombie"],
               "brokers": ["quorum", "undo", "persisted", "marker", "bump", "early", "poll", "hasty",
-                          "torn", "guessed", "epoch", "clock", "cached"],
+                          "torn", "guessed", "epoch", "clock", "slow", "cached"],
               "sql": ["stale", "unawaited", "unlocked", "roles", "outlived"],
               "tiers": ["unlisted", "trimmed", "stateless", "boundary", "undecided", "skipped"]}
     level = next((level for level, names in levels.items() if name in names), "node")
     # Only every fourth seed has timestamps, and few of those hit these races. A run ends at the first catch.
     first, stride = (1, 4) if name in ("early", "poll", "hasty") else (0, 1)
     # Every third seed damages logs, and every fifth has a wrong clock, and every sixth loses one node's cache.
-    selected = dict.fromkeys(("torn", "guessed", "epoch"), (2, 3)) | {"clock": (3, 5), "cached": (6, 6)}
+    selected = dict.fromkeys(("torn", "guessed", "epoch"), (2, 3)) | {"clock": (3, 5), "slow": (3, 5), "cached": (6, 6)}
     first, stride = selected.get(name, (first, stride))
     words = ["--seeds", first, 100, "--stride", stride, "--level", level, "--canary", name, "--expect-failure"]
     code, output = execute([program, *words, "--jobs", WORKERS], 600)
