@@ -12,11 +12,11 @@ from waiting import PATIENCE_S, eventually
 pytestmark = pytest.mark.full
 # The node kills an engine that computes for two seconds after a timeout.
 STALL_S = 4
+ACTIVE = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND starts_with(query, %s)"
 
 
 def wait_until_active(session, prefix):
-    query = "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND starts_with(query, %s)"
-    eventually(lambda: session.execute(query, [prefix]).fetchone(), "the statement runs", equals=(1,))
+    eventually(lambda: session.execute(ACTIVE, [prefix]).fetchone(), "the statement runs", equals=(1,))
 
 
 def test_a_timeout_interrupts_the_wait_for_a_sequence_without_a_quorum(tmp_path):
@@ -80,3 +80,18 @@ def test_an_engine_that_hangs_during_a_write_keeps_its_other_sessions(tmp_path):
             waiter.execute("UPDATE t SET n = n + 1")
         assert isinstance(commit.exception(PATIENCE_S), psycopg.errors.SerializationFailure)
         assert idle.execute("SELECT n FROM t").fetchall() == [(1,)]
+
+
+def test_statements_that_wait_for_a_dead_node_stop_no_others(tmp_path):
+    settings = {"sql-statements-max": "8"}
+    with NodeCluster(tmp_path, 3, settings) as cluster, concurrent.futures.ThreadPoolExecutor(20) as pool:
+        node, _, victim = cluster.nodes.values()
+        session = connect(node)
+        session.execute("CREATE TABLE healthy (n int)")
+        session.execute('CREATE TABLE fragile (n int) WITH ("write.quorum" = 3)')
+        writers = [connect(node) for _ in range(20)]
+        with suspended(victim.pid):
+            writes = [pool.submit(writer.execute, "INSERT INTO fragile VALUES (1)") for writer in writers]
+            eventually(lambda: session.execute(ACTIVE, ["INSERT"]).fetchone(), "all writers wait", equals=(20,))
+            session.execute("INSERT INTO healthy VALUES (1)")
+            assert not any(write.done() for write in writes)

@@ -26,8 +26,17 @@ std::string queue_of(const std::string& user, const wire::SessionKind& kind) {
 
 remote::WaitHooks wait_hooks(QueryThreads& threads, const std::string& queue,
                              std::function<void()> refresh_topics = {}) {
-    return {.begin = [&threads, &queue] { return threads.begin_wait(queue); },
-            .end = [&threads, &queue] { threads.end_wait(queue); },
+    // A wait for a lock becomes a slow response too, and must count once.
+    thread_local int depth = 0;
+    return {.begin =
+                [&threads, &queue] {
+                    if (depth > 0 || threads.begin_wait(queue)) ++depth;
+                    return depth > 0;
+                },
+            .end =
+                [&threads, &queue] {
+                    if (--depth == 0) threads.end_wait(queue);
+                },
             .refresh_topics = std::move(refresh_topics)};
 }
 
@@ -130,6 +139,8 @@ void ServedSession::start(std::int64_t topics_version, Buffer input) {
 }
 
 void ServedSession::run(std::int64_t topics_version, Buffer input) {
+    const remote::WaitHooks hooks = wait_hooks(home_.threads, queue_);
+    const remote::SlowResponses slow_responses(hooks);
     std::unique_ptr<contract::Session> opened;
     if (session_ == nullptr) opened = home_.engine.connect(log_, user_);
     log_->trust_topics(topics_version);

@@ -120,6 +120,24 @@ TEST_CASE("a statement that cannot be cancelled ends with its engine") {
     node.run(session->close());
 }
 
+TEST_CASE("a statement that ignores its timeout ends no other session") {
+    Node node([](Engine* engine) -> Task<void> {
+        while (co_await engine->await<ipc::Interrupt>()) {
+        }
+    });
+    const std::unique_ptr<Session> session = node.open();
+    const std::unique_ptr<Session> other = node.open();
+    node.ports().spawn.spawn(node.advance(session.get()));
+    node.cluster.world.run_for(seconds(1));
+    session->interrupt(wire::Interrupt::kTimedOut);
+    node.cluster.world.run_for(seconds(60));
+    CHECK_FALSE(other->has_ended());
+    node.run(other->close());
+    node.cluster.world.run_for(seconds(1));
+    CHECK(has(node.answer, "a statement of User:ann could not be cancelled"));
+    node.run(session->close());
+}
+
 TEST_CASE("an engine without sessions ends after five minutes") {
     Node node(greet);
     CHECK(node.ask() == "hello");

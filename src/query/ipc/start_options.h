@@ -12,7 +12,7 @@
 
 namespace dlog::ipc {
 
-/// The most statements per engine that may wait for locks at once. Each holds a thread.
+/// The most statements per engine that may wait for locks or slow responses. Each holds a thread.
 inline constexpr std::size_t kWaitingStatementsMax = 128;
 
 struct StartOptions {

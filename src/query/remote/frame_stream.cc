@@ -77,13 +77,17 @@ bool FrameStream::read_exactly(MutableBytes into) {
     return true;
 }
 
+bool FrameStream::await_frame(std::chrono::milliseconds patience) {
+    // Use poll(), because a thread blocked in recv() also wakes whenever the node reads a frame.
+    pollfd readable{.fd = socket_, .events = POLLIN, .revents = 0};
+    is_readable_ = is_readable_ || !unread_.empty() ||
+                   ::poll(&readable, 1, static_cast<int>(patience.count())) != 0;
+    return is_readable_;
+}
+
 std::optional<FromNode> FrameStream::read() {
-    if (unread_.empty()) {
-        // Use poll(), because a thread blocked in recv() also wakes whenever the node reads a
-        // frame.
-        pollfd readable{.fd = socket_, .events = POLLIN, .revents = 0};
-        (void)::poll(&readable, 1, -1);
-    }
+    await_frame(std::chrono::milliseconds(-1));
+    is_readable_ = false;
     std::uint8_t bytes[ipc::kHeadBytes];
     if (!read_exactly(bytes)) return std::nullopt;
     const auto head = ipc::parse_head(bytes);

@@ -1,6 +1,7 @@
 /// A blocking stream of frames to one core of the node.
 #pragma once
 
+#include <chrono>
 #include <mutex>
 #include <optional>
 
@@ -22,6 +23,8 @@ class FrameStream {
     FrameStream& operator=(const FrameStream&) = delete;
     ~FrameStream();
 
+    /// Returns false if there is nothing to read within `patience`, or ever if that is negative.
+    bool await_frame(std::chrono::milliseconds patience);
     /// Returns nullopt when the node has disconnected.
     [[nodiscard]] std::optional<FromNode> read();
 
@@ -40,6 +43,7 @@ class FrameStream {
     // The read-ahead buffer.
     Buffer ahead_ = Buffer::allocate(std::size_t{64} << 10);
     ByteView unread_;
+    bool is_readable_ = false;
 };
 
 }  // namespace dlog::remote

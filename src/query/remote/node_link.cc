@@ -13,6 +13,20 @@
 
 namespace dlog::remote {
 
+namespace {
+
+thread_local const WaitHooks* slow_response_hooks = nullptr;
+
+}  // namespace
+
+SlowResponses::SlowResponses(const WaitHooks& hooks) {
+    slow_response_hooks = &hooks;
+}
+
+SlowResponses::~SlowResponses() {
+    slow_response_hooks = nullptr;
+}
+
 NodeLink::~NodeLink() {
     DLOG_ASSERT(calls_.empty(), calls_.size());
 }
@@ -51,9 +65,11 @@ Batches NodeLink::batches_in(const FromNode& answer) {
 void NodeLink::read_one(std::unique_lock<std::mutex>& lock) {
     is_reading_ = true;
     lock.unlock();
-    std::optional<FromNode> frame = stream_.read();
+    const bool has_frame = stream_.await_frame(SlowResponses::kSlow);
+    std::optional<FromNode> frame = has_frame ? stream_.read() : std::nullopt;
     lock.lock();
     is_reading_ = false;
+    if (!has_frame) return;
     if (!frame) {
         has_ended_ = true;
         for (auto& [number, call] : calls_) call.changed.notify_one();
@@ -88,13 +104,19 @@ contract::Result<FromNode> NodeLink::PendingResponse::take() {
     std::unique_lock lock(link_->mutex_);
     Call& call = link_->calls_.at(call_);
     call.is_awaited = true;
+    const WaitHooks* const hooks = slow_response_hooks;
+    const auto slow_from = std::chrono::steady_clock::now() + SlowResponses::kSlow;
+    bool is_reported = false;
     while (!call.answer && !link_->has_ended_) {
+        if (hooks != nullptr && !is_reported && std::chrono::steady_clock::now() >= slow_from)
+            is_reported = hooks->begin();
         if (link_->is_reading_) {
-            call.changed.wait(lock);
+            call.changed.wait_for(lock, SlowResponses::kSlow);
         } else {
             link_->read_one(lock);
         }
     }
+    if (is_reported) hooks->end();
     call.is_awaited = false;
     link_->pass_on();
     if (!call.answer) {

@@ -1,8 +1,10 @@
 /// A request/response channel to one core of the node.
 #pragma once
 
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -15,6 +17,27 @@
 #include "remote/record_batches.h"
 
 namespace dlog::remote {
+
+/// Lets the session's host run other statements while one waits.
+struct WaitHooks {
+    /// Returns false if too many statements are waiting.
+    std::function<bool()> begin;
+    std::function<void()> end;
+    /// Called after each response to a lock request, whose last holder may have run DDL. Optional.
+    std::function<void()> refresh_topics = {};
+};
+
+/// While it exists, this thread reports its waits for slow responses to `hooks`, which must outlive
+/// it. Otherwise a few statements on a partition without a leader would stop all others.
+class SlowResponses {
+  public:
+    static constexpr std::chrono::milliseconds kSlow{500};
+
+    explicit SlowResponses(const WaitHooks& hooks);
+    SlowResponses(const SlowResponses&) = delete;
+    SlowResponses& operator=(const SlowResponses&) = delete;
+    ~SlowResponses();
+};
 
 /// Thread-safe. One of the waiting threads reads the stream for all of them, so a thread that waits
 /// alone is woken only by its own response.
@@ -61,7 +84,8 @@ class NodeLink {
         bool is_awaited = false;
     };
 
-    /// Reads the next response. Requires the lock, and releases it while reading.
+    /// Reads the next response, if one comes within `SlowResponses::kSlow`. Requires the lock, and
+    /// releases it while reading.
     void read_one(std::unique_lock<std::mutex>& lock);
     /// Passes the reader role to another waiting thread, if there is one.
     void pass_on();

@@ -30,10 +30,9 @@ namespace {
 constexpr Duration kCopyAnswerMax = seconds(10);
 /// How often to check whether encrypted values that the engine has read were erased.
 constexpr Duration kSecretInterval = milliseconds(500);
-/// An engine hangs if it sends nothing and gets less than `kHangCpuMax` in this many intervals.
+/// An engine hangs if it sends nothing and uses no CPU time in this many intervals.
 constexpr int kHangChecks = 6;
 constexpr Duration kHangInterval = milliseconds(500);
-constexpr Duration kHangCpuMax = milliseconds(10);
 /// The memory limit for in-flight requests and unread responses. One scan uses 2 MiB.
 constexpr std::size_t kQuestionBytesMax = std::size_t{512} << 20;
 
@@ -210,9 +209,10 @@ void EngineLane::HangWatch::fired() {
         if (session->holds_locks()) holders.push_back(session);
     }
     if (holders.empty()) return;
-    const Duration cpu_time = lane_.cpu_time();
-    const bool computes = cpu_time - std::exchange(cpu_time_, cpu_time) >= kHangCpuMax;
-    const bool is_held_back = lane_.is_throttled() || lane_.home_.process.is_background();
+    const Duration cpu_time = lane_.process().cpu_time();
+    // Even on a busy machine, a process of normal priority gets some time.
+    const bool computes = std::exchange(cpu_time_, cpu_time) != cpu_time;
+    const bool is_held_back = lane_.process().is_paused() || lane_.process().is_background();
     silent_checks_ = computes || is_held_back ? 0 : silent_checks_ + 1;
     // An idle engine sends nothing unless it is asked.
     if (silent_checks_ == kHangChecks / 3)
@@ -312,10 +312,11 @@ port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
 
 void EngineLane::add(std::int64_t number, std::shared_ptr<EngineSession> session) {
     sessions_.emplace(number, std::move(session));
+    ++home_.process.sessions;
 }
 
 void EngineLane::forget(std::int64_t number, bool counts_as_use) {
-    sessions_.erase(number);
+    if (sessions_.erase(number) > 0) --home_.process.sessions;
     if (counts_as_use) used_at_ = core_.ports.clock.now();
     if (sessions_.empty()) changed_.notify_all();
 }

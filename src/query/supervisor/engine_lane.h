@@ -91,8 +91,7 @@ class EngineLane {
     void view_changed(Revocations& revocations);
     /// Suspends the idle sessions, and waits briefly for that. Returns true if no session remains.
     [[nodiscard]] port::Task<bool> suspend_sessions();
-    [[nodiscard]] bool is_throttled() const { return home_.process.is_paused(); }
-    [[nodiscard]] Duration cpu_time() const { return home_.process.cpu_time(); }
+    [[nodiscard]] EngineProcess& process() const { return home_.process; }
 
     /// Forwards another node's request for a table file to this engine, and returns the response.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);

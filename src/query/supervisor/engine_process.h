@@ -74,6 +74,10 @@ class EngineProcess {
         return std::exchange(reason_, {});
     }
 
+    /// The open sessions on all cores, and those whose statement has ignored an interrupt.
+    std::atomic<int> sessions = 0;
+    std::atomic<int> overdue_sessions = 0;
+
   private:
     std::mutex mutex_;
     std::unique_ptr<port::Process> process_;

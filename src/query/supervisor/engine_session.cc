@@ -100,6 +100,7 @@ wire::Response EngineSession::last_answer() const {
 void EngineSession::begin(Buffer input, bool saves_state) {
     DLOG_ASSERT(!is_advancing_ && !answer_);
     interrupt_.reset();
+    is_cancelled_ = false;
     is_advancing_ = true;
     log_.set_interrupted(false);
     idle_since_.reset();
@@ -346,6 +347,7 @@ void EngineSession::interrupt(wire::Interrupt reason) {
     locks_.wake();
     if (std::exchange(pause_, std::nullopt)) return changed_.notify_all();
     if (!is_advancing_) return;
+    is_cancelled_ |= reason != wire::Interrupt::kTimedOut;
     if (!std::exchange(interrupt_, reason)) {
         interrupted_at_ = lane_->core().ports.clock.now();
         if (!is_enforcing_) lane_->core().ports.spawn.spawn(enforce(shared_from_this()));
@@ -354,12 +356,14 @@ void EngineSession::interrupt(wire::Interrupt reason) {
 
 port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
     node::Core& core = self->lane_->core();
+    EngineProcess& process = self->lane_->process();
     self->is_enforcing_ = true;
+    bool is_overdue = false;
     const auto goes_on = [&] {
         return self->interrupt_ && self->is_advancing_ && !self->answer_ && !self->has_lost_engine_;
     };
     Instant counted_from = self->interrupted_at_;
-    Duration cpu_before = self->lane_->cpu_time();
+    Duration cpu_before = process.cpu_time();
     while (goes_on()) {
         const Instant again = core.ports.clock.now() + kInterruptAgain;
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
@@ -368,15 +372,18 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         // The same holds for a lock request that is waiting for an RPC, and for a paused engine.
         if (self->log_.is_committing() || self->node_.is_committing() || self->locks_.is_busy())
             self->interrupted_at_ = core.ports.clock.now();
-        else if (self->lane_->is_throttled())
+        else if (process.is_paused())
             self->interrupted_at_ = self->interrupted_at_ + kInterruptAgain;
-        const Duration cpu = self->lane_->cpu_time();
+        const Duration cpu = process.cpu_time();
         if (std::exchange(counted_from, self->interrupted_at_) != self->interrupted_at_ &&
-            !self->lane_->is_throttled())
+            !process.is_paused())
             cpu_before = cpu;
         const bool is_starved = cpu > Duration{} && cpu - cpu_before < kInterruptCpuMin;
-        if (core.ports.clock.now() - self->interrupted_at_ >=
-            (is_starved ? kStarvedInterruptMax : kInterruptMax)) {
+        const bool is_late = core.ports.clock.now() - self->interrupted_at_ >=
+                             (is_starved ? kStarvedInterruptMax : kInterruptMax);
+        if (std::exchange(is_overdue, is_late) != is_late)
+            process.overdue_sessions += is_late ? 1 : -1;
+        if (is_late && (self->is_cancelled_ || process.overdue_sessions >= process.sessions)) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
             break;
@@ -385,6 +392,7 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         message.reason = static_cast<std::int8_t>(*self->interrupt_);
         (void)self->lane_->link().send({.session = self->number_}, message);
     }
+    if (is_overdue) --process.overdue_sessions;
     self->is_enforcing_ = false;
 }
 
