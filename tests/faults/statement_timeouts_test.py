@@ -49,6 +49,20 @@ def test_an_engine_without_cpu_time_is_not_killed_for_a_timeout(tmp_path):
         assert idle.execute("SELECT * FROM kept").fetchall() == [(1,)]
 
 
+def test_a_statement_that_ignores_its_timeout_runs_on_until_its_client_leaves(tmp_path):
+    with Node(tmp_path, {"sql-statements-max": "1"}) as node:
+        busy, other = connect(node), connect(node)
+        other.execute("CREATE TEMP TABLE kept AS SELECT 1")
+        engines = node.engines
+        busy.execute("SET statement_timeout = 500")
+        busy.pgconn.send_query(b"SELECT levenshtein(repeat('a', 999999), repeat('b', 999999))")
+        wait_until_active(other, "SELECT levenshtein")
+        time.sleep(STALL_S)
+        assert other.execute("SELECT * FROM kept").fetchall() == [(1,)]
+        busy.close()
+        eventually(lambda: node.engines != engines, "the engine is killed")
+
+
 @pytest.mark.parametrize("take", ["UPDATE t SET n = n + 1", "SELECT pg_advisory_xact_lock(1)", "LOCK TABLE t"])
 def test_an_engine_that_hangs_loses_its_locks_and_only_their_sessions(tmp_path, take):
     with NodeCluster(tmp_path) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:

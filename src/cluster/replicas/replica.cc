@@ -574,9 +574,10 @@ Task<void> Replica::send_install(std::shared_ptr<Replica> self, NodeId to, raft:
 /// Reads the records that a follower lacks. Does not suspend if they are in memory.
 Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
     const port::Gate::Hold hold = self->work_.enter();
+    partition::CommitTimes& commits = self->partition_->commit_times();
+    const Offset purged_end = commits.purged_end();
     auto records = co_await self->read(load);
     if (records) {
-        partition::CommitTimes& commits = self->partition_->commit_times();
         auto times = commits.entries_now(load.from.end, records->end);
         if (!times) times = co_await commits.read_entries(load.from.end, records->end, false);
         records->times = *std::move(times);
@@ -589,7 +590,8 @@ Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
         const Instant due = self->services_.catch_up->spend(clock.now(), records->size_bytes);
         if (clock.now() < due) (void)co_await self->closing_.pause_until(clock, due);
     }
-    if (records) {
+    // The records must be from the state of the log that their `purged_end` describes.
+    if (records && commits.purged_end() <= std::max(purged_end, load.from.end)) {
         self->loaded(load, *std::move(records));
         co_return;
     }

@@ -13,6 +13,8 @@ namespace dlog::runner {
 
 namespace {
 
+/// The node repeats an interrupt at least ten times a second.
+constexpr int kIgnoredInterruptsMax = 20;
 constexpr std::size_t kDenialBytesMax = 1024;
 
 /// A user's view refreshes get a separate thread quota. Otherwise slow views could prevent their
@@ -112,6 +114,9 @@ void ServedSession::interrupt(wire::Interrupt reason) {
     conversation_->interrupted(reason);
     if (session_ != nullptr) session_->interrupt();
     ipc::Interrupted message;
+    // The node may let the statement run on, so it must not keep others from running.
+    if (is_running_ && ++ignored_interrupts_ == kIgnoredInterruptsMax)
+        is_overdue_ = home_.threads.begin_wait(queue_);
     message.is_running = is_running_;
     (void)home_.clients.send({.session = number_}, message);
 }
@@ -159,6 +164,8 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     }
     lock.lock();
     is_running_ = false;
+    ignored_interrupts_ = 0;
+    if (std::exchange(is_overdue_, false)) home_.threads.end_wait(queue_);
     statement_timeout_ = answer.statement_timeout;
     if (client_ != nullptr && answer_client(answer)) {
         if (!is_answering_) await_client(lock);

@@ -99,6 +99,8 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
     bool is_timed_ = false;                    ///< The ticker calls `check_time`.
     Clock::time_point began_at_;
     Duration statement_timeout_;
+    int ignored_interrupts_ = 0;
+    bool is_overdue_ = false;  ///< The running statement has given up its place in the pool.
 };
 
 }  // namespace dlog::runner

@@ -30,9 +30,11 @@ namespace {
 constexpr Duration kCopyAnswerMax = seconds(10);
 /// How often to check whether encrypted values that the engine has read were erased.
 constexpr Duration kSecretInterval = milliseconds(500);
-/// An engine hangs if it sends nothing and uses no CPU time in this many intervals.
+/// An engine hangs if it sends nothing and uses less than `kHangCpuMax` in this many intervals.
+/// Its timers need less, and even on a busy machine a process with work gets more.
 constexpr int kHangChecks = 6;
 constexpr Duration kHangInterval = milliseconds(500);
+constexpr Duration kHangCpuMax = milliseconds(10);
 /// The memory limit for in-flight requests and unread responses. One scan uses 2 MiB.
 constexpr std::size_t kQuestionBytesMax = std::size_t{512} << 20;
 
@@ -210,8 +212,8 @@ void EngineLane::HangWatch::fired() {
     }
     if (holders.empty()) return;
     const Duration cpu_time = lane_.process().cpu_time();
-    // Even on a busy machine, a process of normal priority gets some time.
-    const bool computes = std::exchange(cpu_time_, cpu_time) != cpu_time;
+    const bool computes = cpu_time - cpu_time_ >= kHangCpuMax;
+    if (computes || silent_checks_ == 0) cpu_time_ = cpu_time;
     const bool is_held_back = lane_.process().is_paused() || lane_.process().is_background();
     silent_checks_ = computes || is_held_back ? 0 : silent_checks_ + 1;
     // An idle engine sends nothing unless it is asked.

@@ -166,7 +166,7 @@ class EngineLane {
         EngineLane& lane_;
         /// It counts checks and not time, so that a pause of the whole machine counts once.
         int silent_checks_ = 0;
-        Duration cpu_time_;
+        Duration cpu_time_;  ///< at the first of these checks
     };
 
     void note_secret(const std::string& topic);

@@ -1,5 +1,6 @@
 #include "supervisor/engine_session.h"
 
+#include <algorithm>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -27,6 +28,8 @@ namespace {
 
 /// The interval for resending an interrupt, because a starting statement clears earlier ones.
 constexpr Duration kInterruptAgain = milliseconds(100);
+/// The most statements that may run on in one engine after their timeout. Each can occupy a CPU.
+constexpr int kOverdueMax = 16;
 /// The limit on unread input returned by the engine, which reads less than this at a time.
 constexpr std::size_t kUnreadBytesMax = 64 << 10;
 
@@ -163,6 +166,7 @@ port::Task<wire::Response> EngineSession::next_piece(Buffer input) {
     const Instant deadline = std::exchange(deadline_, kNever);
     while (deadline != kNever && is_owed()) {
         if (co_await changed_.wait_until(lane_->core().ports.clock, deadline)) continue;
+        is_cancelled_ = true;  // Callers such as alert rules never disconnect.
         interrupt(wire::Interrupt::kTimedOut);
         break;
     }
@@ -383,7 +387,9 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
                              (is_starved ? kStarvedInterruptMax : kInterruptMax);
         if (std::exchange(is_overdue, is_late) != is_late)
             process.overdue_sessions += is_late ? 1 : -1;
-        if (is_late && (self->is_cancelled_ || process.overdue_sessions >= process.sessions)) {
+        if (is_late &&
+            (self->is_cancelled_ ||
+             process.overdue_sessions >= std::min(process.sessions.load(), kOverdueMax))) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
             break;

@@ -28,7 +28,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
   public:
     /// If an interrupt does not stop its statement within this time, the engine is killed. An
     /// engine that has had less than `kInterruptCpuMin` meanwhile may be starved, and gets longer.
-    /// After a mere timeout, the statement runs on while the engine has other sessions.
+    /// After `statement_timeout`, the statement runs on while the engine has other sessions.
     static constexpr Duration kInterruptMax = seconds(2);
     static constexpr Duration kInterruptCpuMin = seconds(1);
     static constexpr Duration kStarvedInterruptMax = seconds(30);
@@ -146,7 +146,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     bool has_asked_ = false;  ///< The engine has sent a request for this session.
     /// The reason for the pending interrupt.
     std::optional<wire::Interrupt> interrupt_;
-    bool is_cancelled_ = false;  ///< The statement was interrupted, and not only by a timeout.
+    bool is_cancelled_ =
+        false;  ///< The statement was interrupted, and not only by `statement_timeout`.
     bool is_enforcing_ = false;
     /// When the interrupt was issued, or when the statement was last reported as still queued.
     Instant interrupted_at_;

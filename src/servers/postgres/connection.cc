@@ -92,7 +92,11 @@ port::Task<void> ClientConnection::read_ahead(ClientConnection* self) {
     }
     self->has_client_finished_ = true;
     // If the client disconnects with messages still queued, they are still executed.
-    if (self->is_running_ && self->ahead_.empty()) self->interrupter_.fired();
+    if (self->is_running_ && self->ahead_.empty()) {
+        // Unlike a timeout, this stops even a statement that does not check for interrupts.
+        self->session_.interrupt(wire::Interrupt::kRequested);
+        if (self->is_running_) self->interrupter_.fired();
+    }
     self->changed_.notify_all();
 }
 
