@@ -55,8 +55,8 @@ def test_a_statement_that_ignores_its_timeout_runs_on_until_its_client_leaves(tm
         other.execute("CREATE TEMP TABLE kept AS SELECT 1")
         engines = node.engines
         busy.execute("SET statement_timeout = 500")
-        busy.pgconn.send_query(b"SELECT levenshtein(repeat('a', 999999), repeat('b', 999999))")
-        wait_until_active(other, "SELECT levenshtein")
+        busy.pgconn.send_query(b"SELECT repeat('a', 100000) LIKE '%a%a%a%a%a%a%a_b'")
+        wait_until_active(other, "SELECT repeat")
         time.sleep(STALL_S)
         assert other.execute("SELECT * FROM kept").fetchall() == [(1,)]
         busy.close()

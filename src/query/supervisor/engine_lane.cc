@@ -123,7 +123,6 @@ bool EngineLane::receive_start(const ipc::Started& started) {
 }
 
 bool EngineLane::receive(FromEngine frame) {
-    hang_watch_.heard();
     const std::int64_t number = frame.address.session;
     if (const auto* const started = std::get_if<ipc::Started>(&frame.message)) {
         return number == 0 && receive_start(*started);
@@ -138,6 +137,7 @@ bool EngineLane::receive(FromEngine frame) {
         return true;
     }
     if (number <= 0 || number > last_number_) return false;
+    hang_watch_.heard();
     if (std::holds_alternative<ipc::Copies>(frame.message) ||
         std::holds_alternative<ipc::ActivityList>(frame.message)) {
         const auto asked = calls_.find(number);
@@ -153,7 +153,6 @@ bool EngineLane::receive(FromEngine frame) {
 }
 
 bool EngineLane::receive_question(FromEngine frame) {
-    hang_watch_.heard();
     const std::int64_t number = frame.address.session;
     const bool is_keeper = number == ipc::kMaintenanceSession;
     if (!is_keeper && (number <= 0 || number > last_number_)) return false;
@@ -165,6 +164,7 @@ bool EngineLane::receive_question(FromEngine frame) {
         note_secret(present_name(core_, read->topic, read->topic_id).value_or(read->topic));
     }
     if (is_keeper) return keeper_.ask(std::move(frame));
+    hang_watch_.heard();
     if (const auto found = sessions_.find(number); found != sessions_.end()) {
         const std::shared_ptr<EngineSession> session = found->second;
         return session->ask(std::move(frame));
@@ -198,6 +198,7 @@ void EngineLane::SecretWatch::fired() {
     clock.arm(*this, clock.now() + kSecretInterval);
 }
 
+/// Background threads do not count, because they may keep running while the sessions hang.
 void EngineLane::HangWatch::heard() {
     silent_checks_ = 0;
     if (is_armed() || lane_.core_.shared.cluster == nullptr || lane_.has_ended()) return;

@@ -64,7 +64,10 @@ port::Task<void> LockCalls::serve_request(LockCalls* self, FromEngine request) {
     self->link_.hold(size);
     Response response;
     if (self->calls_.is_closed()) {
-        response = contract::fail(sqlstate::kAdminShutdown, "the session has ended");
+        const bool is_commit = std::holds_alternative<ipc::ConfirmLocks>(request.message);
+        response =
+            contract::fail(is_commit ? sqlstate::kSerializationFailure : sqlstate::kAdminShutdown,
+                           "the session has ended");
     } else if (const auto* const wanted = std::get_if<ipc::AcquireLocks>(&request.message)) {
         response = co_await self->acquire(wanted);
     } else if (const auto* const last = std::get_if<ipc::ConfirmLocks>(&request.message)) {
