@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import os
 import signal
+import threading
 import sys
 
 import confluent_kafka
@@ -60,15 +61,15 @@ def test_greedy_statements_end_neither_the_node_nor_its_other_work(node):
         assert connection.execute("SELECT min(n), max(n) FROM t").fetchone() == (1, 7)
 
 
-def test_a_statement_that_nothing_stops_ends_with_its_engine(node):
+def test_a_statement_that_ignores_a_cancel_ends_with_its_engine(node):
     with connect(node) as other, connect(node, "eve") as greedy:
         assert other.execute("SELECT 1").fetchone() == (1,)
         (first,) = node.engines
         with pytest.raises(psycopg.OperationalError, match="SQL engine exited"):
-            # On a busy machine a short limit ends the statement before it comes to the call that nothing stops.
-            for limit_ms in (200, 1000, 5000, 25_000):
+            # On a busy machine an early cancel ends the statement before it comes to the call that nothing stops.
+            for delay_s in (0.5, 2, 5, 25):
+                threading.Timer(delay_s, greedy.cancel_safe).start()
                 with contextlib.suppress(psycopg.errors.QueryCanceled):
-                    greedy.execute(f"SET statement_timeout = {limit_ms}")
                     greedy.execute("SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))")
         # A session that has only rested hears of it too.
         with pytest.raises(psycopg.OperationalError, match="SQL engine exited"):
