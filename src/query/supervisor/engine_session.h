@@ -146,8 +146,8 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     bool has_asked_ = false;  ///< The engine has sent a request for this session.
     /// The reason for the pending interrupt.
     std::optional<wire::Interrupt> interrupt_;
-    bool is_cancelled_ =
-        false;  ///< The statement was interrupted, and not only by `statement_timeout`.
+    /// The statement was interrupted, and not only by `statement_timeout`.
+    bool is_cancelled_ = false;
     bool is_enforcing_ = false;
     /// When the interrupt was issued, or when the statement was last reported as still queued.
     Instant interrupted_at_;
