@@ -20,6 +20,7 @@
 #include "client/cluster.h"
 #include "client/producer/producer.h"
 #include "port/spawn.h"
+#include "server/feature.h"
 #include "sim/world.h"
 
 namespace {
@@ -46,7 +47,7 @@ std::string host_name(std::int32_t node) {
 class Member final : public sim::Program {
   public:
     Member(sim::Host& host, node::NodeConfig config)
-        : node_(std::span(&host.ports(), 1), std::move(config)) {
+        : node_(std::span(&host.ports(), 1), std::move(config), server::add_feature_parts) {
         host.ports().spawn.spawn(start(*this));
     }
     [[nodiscard]] bool is_ready() const { return node_.is_ready(); }

@@ -1,4 +1,4 @@
-#include "mirror/journal_entries.h"
+#include "client/mirror_journal.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,9 +9,8 @@
 #include "protocol/record_variant.h"
 #include "record/batch.h"
 #include "record/reader.h"
-#include "transfer/results.h"
 
-namespace dlog::mirror {
+namespace dlog::client {
 
 namespace {
 
@@ -36,6 +35,19 @@ bool is_valid(const UserInventory& inventory) {
 
 }  // namespace
 
+std::string source_cluster_of(std::string_view journal) {
+    journal.remove_prefix(kJournalPrefix.size());
+    return std::string(journal.substr(0, journal.rfind('.')));
+}
+
+bool is_journal_of(std::string_view topic, std::string_view source_cluster) {
+    return topic.starts_with(kJournalPrefix) && source_cluster_of(topic) == source_cluster;
+}
+
+std::string served_cuts_topic(std::string_view source_cluster) {
+    return std::string(kJournalPrefix).append("cuts.").append(source_cluster);
+}
+
 Buffer encode_entry(const JournalEntry& entry) {
     protocol::Writer writer;
     const auto written = protocol::write_record(writer, entry);
@@ -43,9 +55,11 @@ Buffer encode_entry(const JournalEntry& entry) {
     return writer.take();
 }
 
-client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
+Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
     const auto invalid = [] {
-        return transfer::refused("a record is corrupt, or was written by a later version");
+        return std::unexpected(
+            Error{.kind = ErrorKind::kRefused,
+                  .detail = "a record is corrupt, or was written by a later version"});
     };
     // Entries are views into the batch, so it must not be decompressed into the scratch buffer.
     const auto header = record::read_batch_header(batch);
@@ -69,7 +83,7 @@ client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
     }
 }
 
-client::Result<std::optional<RoundCommit>> decode_round(ByteView batch) {
+Result<std::optional<RoundCommit>> decode_round(ByteView batch) {
     DLOG_TRY_ASSIGN(auto entries, decode_entries(batch));
     auto* const round = entries.size() == 1 ? std::get_if<RoundCommit>(&entries.front()) : nullptr;
     return round == nullptr ? std::nullopt : std::optional(std::move(*round));
@@ -108,4 +122,4 @@ bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more) {
     return has_changed;
 }
 
-}  // namespace dlog::mirror
+}  // namespace dlog::client

@@ -1,7 +1,10 @@
-/// The records of a journal (journal.h), and the decisions that depend only on them.
+/// The records of a mirror's journal (docs/formats/mirror-journal.md), and the decisions that
+/// depend only on them.
 #pragma once
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -10,9 +13,14 @@
 #include "base/ids.h"
 #include "client/copies.h"
 #include "client/error.h"
-#include "mirror/messages/journal_records.h"
+#include "client/messages/journal_records.h"
 
-namespace dlog::mirror {
+namespace dlog::client {
+
+[[nodiscard]] std::string source_cluster_of(std::string_view journal);
+[[nodiscard]] bool is_journal_of(std::string_view topic, std::string_view source_cluster);
+/// Returns the topic with the cuts at which SQL reads the mirror tables of this source.
+[[nodiscard]] std::string served_cuts_topic(std::string_view source_cluster);
 
 using TopicCut = RoundCommit::TopicCut;
 using DefinitionChange = RoundCommit::DefinitionChange;
@@ -22,9 +30,9 @@ using JournalEntry = std::variant<StagedAppend, RoundCommit, UserInventory>;
 
 [[nodiscard]] Buffer encode_entry(const JournalEntry& entry);
 /// Decodes the records of one whole batch. The input is untrusted.
-[[nodiscard]] client::Result<std::vector<JournalEntry>> decode_entries(ByteView batch);
+[[nodiscard]] Result<std::vector<JournalEntry>> decode_entries(ByteView batch);
 /// Returns nothing if the batch has staged appends. A `RoundCommit` is alone in its batch.
-[[nodiscard]] client::Result<std::optional<RoundCommit>> decode_round(ByteView batch);
+[[nodiscard]] Result<std::optional<RoundCommit>> decode_round(ByteView batch);
 
 /// Returns the part of `staged` that a log that ends at `end` lacks. Returns nothing if there is no
 /// such part, or if the log ends before it.
@@ -36,4 +44,4 @@ using JournalEntry = std::variant<StagedAppend, RoundCommit, UserInventory>;
 /// later one stays. Returns true if anything but a time has changed.
 bool merge_cuts(RoundCommit& round, std::vector<TopicCut> more);
 
-}  // namespace dlog::mirror
+}  // namespace dlog::client

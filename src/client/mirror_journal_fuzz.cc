@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "mirror/journal_entries.h"
+#include "client/mirror_journal.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::mirror;
+    using namespace dlog::client;
     const auto entries = decode_entries(dlog::ByteView(data, size));
     if (!entries) return 0;
     for (const JournalEntry& entry : *entries) {

@@ -1,45 +1,45 @@
-#include "mirror/origin.h"
+#include "client/mirror_origin.h"
 
 #include <cstddef>
 #include <iterator>
 #include <utility>
 
 #include "client/admin/descriptions.h"
-#include "transfer/topics.h"
+#include "client/copies.h"
 
-namespace dlog::mirror {
+namespace dlog::client {
 
 namespace {
 
-/// Indexed by `Origin::Stage`.
+/// Indexed by `MirrorOrigin::Stage`.
 constexpr std::string_view kPrefixes[] = {"mirror:", "takeover:", "return:"};
-static_assert(std::size(kPrefixes) == std::to_underlying(Origin::Stage::kReturn) + 1);
+static_assert(std::size(kPrefixes) == std::to_underlying(MirrorOrigin::Stage::kReturn) + 1);
 
 }  // namespace
 
-Origin Origin::of(std::string cluster, TopicId topic, Stage stage) {
-    return {.cluster = std::move(cluster), .topic = client::topic_id_text(topic), .stage = stage};
+MirrorOrigin MirrorOrigin::of(std::string cluster, TopicId topic, Stage stage) {
+    return {.cluster = std::move(cluster), .topic = topic_id_text(topic), .stage = stage};
 }
 
-std::optional<Origin> Origin::parse(std::string_view text) {
-    const bool is_being_promoted = text.ends_with(transfer::kPromotingEnding);
-    if (is_being_promoted) text.remove_suffix(transfer::kPromotingEnding.size());
+std::optional<MirrorOrigin> MirrorOrigin::parse(std::string_view text) {
+    const bool is_being_promoted = text.ends_with(kPromotingEnding);
+    if (is_being_promoted) text.remove_suffix(kPromotingEnding.size());
     for (std::size_t stage = 0; stage < std::size(kPrefixes); ++stage) {
         if (!text.starts_with(kPrefixes[stage])) continue;
         text.remove_prefix(kPrefixes[stage].size());
         const std::size_t slash = text.rfind('/');
         if (slash == std::string_view::npos) return std::nullopt;
-        return Origin{.cluster = std::string(text.substr(0, slash)),
-                      .topic = std::string(text.substr(slash + 1)),
-                      .stage = static_cast<Stage>(stage),
-                      .is_being_promoted = is_being_promoted};
+        return MirrorOrigin{.cluster = std::string(text.substr(0, slash)),
+                            .topic = std::string(text.substr(slash + 1)),
+                            .stage = static_cast<Stage>(stage),
+                            .is_being_promoted = is_being_promoted};
     }
     return std::nullopt;
 }
 
-std::string Origin::text() const {
+std::string MirrorOrigin::text() const {
     return std::string(kPrefixes[std::to_underlying(stage)]) + cluster + '/' + topic +
-           std::string(is_being_promoted ? transfer::kPromotingEnding : "");
+           std::string(is_being_promoted ? kPromotingEnding : "");
 }
 
-}  // namespace dlog::mirror
+}  // namespace dlog::client

@@ -8,11 +8,11 @@
 
 #include "base/ids.h"
 
-namespace dlog::mirror {
+namespace dlog::client {
 
 /// Identifies a topic in another cluster. A recreated topic has a new id, so its records are never
 /// appended to the mirror of the old one.
-struct Origin {
+struct MirrorOrigin {
     enum class Stage : std::uint8_t {
         kFollows,  ///< Mirrors append to this topic.
         /// This topic is read-only during a failover, while the topic in the other cluster receives
@@ -28,17 +28,17 @@ struct Origin {
     Stage stage = Stage::kFollows;
     bool is_being_promoted = false;
 
-    [[nodiscard]] static Origin of(std::string cluster, TopicId topic,
-                                   Stage stage = Stage::kFollows);
+    [[nodiscard]] static MirrorOrigin of(std::string cluster, TopicId topic,
+                                         Stage stage = Stage::kFollows);
     /// Returns nothing for a value that no mirror wrote, such as that of a restore.
-    [[nodiscard]] static std::optional<Origin> parse(std::string_view text);
+    [[nodiscard]] static std::optional<MirrorOrigin> parse(std::string_view text);
     /// Returns "mirror:CLUSTER/TOPIC". The other stages use the prefixes "takeover:" and "return:".
     [[nodiscard]] std::string text() const;
-    bool operator==(const Origin&) const = default;
+    bool operator==(const MirrorOrigin&) const = default;
 };
 
 /// The `mirror.source` prefix of a topic that holds records saved by a failback. Such a topic stays
 /// read-only and is never mirrored.
 inline constexpr std::string_view kSavedPrefix = "saved:";
 
-}  // namespace dlog::mirror
+}  // namespace dlog::client

@@ -17,6 +17,10 @@ class State;
 
 namespace dlog::backupplan {
 
+/// The first argument of `dlog` as a node's backup process. The others are the relay's address, the
+/// data directory, `backup.url`, `backup.keep`, `backup.retention.ms` and the previous backup's id.
+inline constexpr std::string_view kScheduledBackupArgument = "--scheduled-backup";
+
 /// The broker resource of DescribeConfigs with the settings `status` and `problem` (`Status`). Both
 /// are absent on a node without `backup.url`.
 inline constexpr std::string_view kStatusResource = "dlog:backups";

@@ -39,6 +39,9 @@ class Part {
     /// Called once the node has its metadata, before it serves clients. An error aborts startup,
     /// and its message is shown to the operator.
     [[nodiscard]] virtual port::Task<std::expected<void, std::string>> start();
+    /// Called on all parts before any of them stops. Fails the requests to other systems for which
+    /// a part could wait indefinitely.
+    virtual void cancel();
     /// Called at shutdown while clients are still connected. Responds to all pending requests,
     /// rejects later ones, and returns when the part has no work in progress.
     [[nodiscard]] virtual port::Task<void> stop();

@@ -13,6 +13,8 @@ Task<std::expected<void, std::string>> Part::start() {
     co_return {};
 }
 
+void Part::cancel() {}
+
 Task<void> Part::stop() {
     co_return;
 }
@@ -69,6 +71,11 @@ Task<std::expected<void, std::string>> start_parts(Core* home) {
 }
 
 Task<void> stop_parts(Core* home) {
+    for (Core* const core : home->shared.cores) {
+        co_await on(home, core, [](Core& there) {
+            for (const auto& part : there.parts.all()) part->cancel();
+        });
+    }
     for (std::size_t at = home->parts.all().size(); at-- > 0;) {
         for (Core* const core : home->shared.cores) {
             co_await on(home, core, [at](Core& there) { return there.parts.all().at(at)->stop(); });

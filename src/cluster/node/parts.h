@@ -37,10 +37,23 @@ class Parts {
     /// Constructs a part from `arguments`. A core has one part of each type.
     template <class T, class... Arguments>
     T& add(Arguments&&... arguments) {
+        return add_as<T, T>(std::forward<Arguments>(arguments)...);
+    }
+    /// Like `add`, for a feature's implementation of an interface through which the core calls it.
+    /// `get` finds the part by either type.
+    template <class Interface, class T, class... Arguments>
+    T& add_as(Arguments&&... arguments) {
         auto part = std::make_unique<T>(std::forward<Arguments>(arguments)...);
         T& added = *part;
-        own(kPartNumber<T>, std::move(part));
+        own(kPartNumber<Interface>, std::move(part));
+        by_number_[kPartNumber<T>] = &added;
         return added;
+    }
+    /// Adds `Interface` itself unless a feature has implemented it. Its methods then report that
+    /// the node lacks the feature.
+    template <class Interface>
+    void add_if_absent() {
+        if (by_number_[kPartNumber<Interface>] == nullptr) add<Interface>();
     }
     /// The part must have been added. Parts added before the node started can be looked up from any
     /// thread.

@@ -1,27 +1,21 @@
-/// The state of a partition's tiered storage, for `dlog tier status` and the console.
+/// The state of a partition's tiered storage, which the feature `tiers` reports to the core.
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "node/part.h"
 
-namespace dlog::node {
-struct Core;
-}
 namespace dlog::partition {
 class Partition;
 }
-namespace dlog::tier {
-struct SegmentList;
-}
 
-namespace dlog::tiermanager {
+namespace dlog::node {
 
-struct Status {
+struct TierStatus {
     /// False until this replica has read the remote segment list. The next three are then 0.
     bool is_known = false;
     Offset uploaded_end;  ///< The end of the last listed segment.
@@ -34,24 +28,18 @@ struct Status {
     std::string last_error = {};
 };
 
-/// Returns nullopt if the partition's topic is not tiered. Call it on the partition's core. It
-/// never waits, and also works on a node without an object store.
-[[nodiscard]] std::optional<Status> status_of(const node::Core& core,
-                                              const partition::Partition& partition);
+/// Call it on the partition's core. It never waits.
+class Tiering : public Part {
+  public:
+    /// Returns nullopt if the partition's topic is not tiered. Also works on a node without an
+    /// object store.
+    [[nodiscard]] virtual std::optional<TierStatus> status_of(const partition::Partition&) const {
+        return std::nullopt;
+    }
+    /// True while the leader must reject producers, because an unclean recovery may have left its
+    /// log shorter than the remote segment list. New records would reuse the offsets of listed
+    /// ones. It ends once the log continues after the list, or after 30 s without a coordinator.
+    [[nodiscard]] virtual bool awaits_list(const partition::Partition&) const { return false; }
+};
 
-/// True while the leader must reject producers, because an unclean recovery may have left its log
-/// shorter than the list. New records would reuse the offsets of listed ones. It ends once the log
-/// continues behind the list, or after 30 s without a coordinator.
-[[nodiscard]] bool awaits_list(const node::Core& core, const partition::Partition& partition);
-
-/// Shows why a topic with remote.source cannot follow its source. An empty `text` clears it.
-void report_source_error(const node::Core& core, const partition::Partition& partition,
-                         std::string text);
-/// Shows why the topic's Iceberg table cannot be published. An empty `text` clears it.
-void report_table_error(const node::Core& core, const partition::Partition& partition,
-                        std::string text);
-/// Shows the remote segment list of a read-only topic, which the manager does not read itself.
-void report_source_list(const node::Core& core, const partition::Partition& partition,
-                        std::shared_ptr<const tier::SegmentList> list);
-
-}  // namespace dlog::tiermanager
+}  // namespace dlog::node

@@ -18,6 +18,7 @@
 #include "base/joined.h"
 #include "base/time_text.h"
 #include "client/admin/access.h"
+#include "client/copies.h"
 #include "metadata/settings/retention_lock.h"
 #include "port/clock.h"
 #include "schema/live.h"
@@ -471,7 +472,7 @@ Task<Result<void>> Restorer::look_at(Plan* plan) {
                        co_await cluster_.shape_of(wanted.name, cluster_.default_deadline()));
     if (source == plan->copy.source) {
         plan->stage = Stage::kBegun;
-    } else if (source == plan->copy.source + std::string(transfer::kPromotingEnding)) {
+    } else if (source == plan->copy.source + std::string(client::kPromotingEnding)) {
         plan->stage = Stage::kPromoting;
     } else if (!source.empty()) {
         co_return reject_existing(*plan, " as a copy of " + source);

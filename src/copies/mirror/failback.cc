@@ -210,7 +210,8 @@ port::Task<Result<std::vector<Branch>>> Rejoin::branches_of(const TopicPair* pai
 port::Task<Result<void>> Rejoin::convert(const TopicPair* pair) {
     DLOG_CO_TRY_ASSIGN(auto definition,
                        at_source(co_await definition_of(&sites_.source, &pair->source)));
-    const std::string mirror_source = Origin::of(source_cluster_, definition.id).text();
+    const std::string mirror_source =
+        client::MirrorOrigin::of(source_cluster_, definition.id).text();
     DLOG_CO_TRY_ASSIGN(const transfer::CreatedCopy created,
                        at_target(co_await transfer::create_copy(
                            sites_.target, std::move(definition), mirror_source,
@@ -227,7 +228,7 @@ port::Task<Result<std::string>> Rejoin::save(const TopicPair* pair,
     client::Cluster& site = sites_.target;
     DLOG_CO_TRY_ASSIGN(auto definition, co_await definition_of(&site, &pair->target));
     const std::string name = saved_name_of(pair->target);
-    const std::string mirror_source = std::string(kSavedPrefix) + pair->name;
+    const std::string mirror_source = std::string(client::kSavedPrefix) + pair->name;
     definition.name = name;
     definition.inherited.clear();
     std::erase_if(definition.settings, [](const auto& setting) {
@@ -275,7 +276,8 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves,
         if (branches.empty() && pair.relation == Relation::kCopied) continue;
         if (!branches.empty() && !saves) outcome.diverged.push_back(summary_of(pair, branches));
         fences.push_back(
-            {pair.name, Origin::of(source_cluster_, pair.source.info->id, Origin::Stage::kReturn)});
+            {pair.name, client::MirrorOrigin::of(source_cluster_, pair.source.info->id,
+                                                 client::MirrorOrigin::Stage::kReturn)});
         pair.relation = Relation::kFenced;
         pairs.push_back(std::move(pair));
     }

@@ -134,7 +134,7 @@ class Failover {
     port::Task<Result<Ends>> source_ends();
     port::Task<Result<void>> hand_over(Duration quiet);
     port::Task<void> tell_of_members();
-    [[nodiscard]] std::vector<Fence> fences(Origin::Stage stage) const;
+    [[nodiscard]] std::vector<Fence> fences(client::MirrorOrigin::Stage stage) const;
     [[nodiscard]] bool is_fenced(const TopicPair& pair) const;
 
     Sites& sites_;
@@ -156,10 +156,11 @@ bool Failover::is_fenced(const TopicPair& pair) const {
     return origin && origin->cluster == clusters_.target;
 }
 
-std::vector<Fence> Failover::fences(Origin::Stage stage) const {
+std::vector<Fence> Failover::fences(client::MirrorOrigin::Stage stage) const {
     std::vector<Fence> all;
     for (const TopicPair& pair : pairs_) {
-        all.push_back({pair.name, Origin::of(clusters_.target, pair.target.info->id, stage)});
+        all.push_back(
+            {pair.name, client::MirrorOrigin::of(clusters_.target, pair.target.info->id, stage)});
     }
     return all;
 }
@@ -274,8 +275,8 @@ port::Task<void> Failover::tell_of_members() {
 port::Task<Result<void>> Failover::hand_over(Duration quiet) {
     if (can_fence_) {
         has_fenced_ = true;
-        DLOG_CO_TRY(
-            at_source(co_await fence_topics(sites_.source, fences(Origin::Stage::kFailover))));
+        DLOG_CO_TRY(at_source(
+            co_await fence_topics(sites_.source, fences(client::MirrorOrigin::Stage::kFailover))));
     }
     DLOG_CO_TRY_ASSIGN(const Ends ends, co_await source_ends());
     if (!can_fence_) co_await port::sleep_for(sites_.ports().clock, quiet);
@@ -309,7 +310,8 @@ port::Task<Result<void>> Failover::hand_over(Duration quiet) {
     // After an error, a mirror with --users reports that it is paused.
     if (includes_users_)
         (void)co_await set_user_sync_paused(sites_.source, clusters_.target, false);
-    co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
+    co_return at_source(
+        co_await set_origins(sites_.source, fences(client::MirrorOrigin::Stage::kFollows)));
 }
 
 port::Task<Result<FailedOver>> Failover::run(Duration quiet) {
@@ -360,8 +362,8 @@ port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
 }
 
 /// Adds the committed round, which the failover will complete.
-void add_snapshot(CopyAtRisk& copy, const Side& side, const RoundCommit& cuts) {
-    const TopicCut* const topic = find_cut(cuts, side.info->id);
+void add_snapshot(CopyAtRisk& copy, const Side& side, const client::RoundCommit& cuts) {
+    const client::TopicCut* const topic = client::find_cut(cuts, side.info->id);
     if (topic == nullptr || topic->partitions.size() > copy.ends.size()) return;
     bool is_beyond = false;
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
@@ -407,9 +409,10 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
                                                            std::string source) {
     DLOG_CO_TRY_ASSIGN(SiteTopics site, co_await list_site(target, selection));
     std::erase_if(site.topics, [&](const auto& named) {
-        const std::optional<Origin> origin = named.second.origin();
-        return !origin || (!source.empty() &&
-                           (origin->cluster != source || origin->stage != Origin::Stage::kFollows));
+        const std::optional<client::MirrorOrigin> origin = named.second.origin();
+        return !origin ||
+               (!source.empty() && (origin->cluster != source ||
+                                    origin->stage != client::MirrorOrigin::Stage::kFollows));
     });
     std::map<std::string, std::string> examples;
     for (const auto& [name, side] : site.topics) {

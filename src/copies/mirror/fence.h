@@ -5,15 +5,15 @@
 #include <vector>
 
 #include "client/cluster.h"
+#include "client/mirror_origin.h"
 #include "mirror/clusters.h"
-#include "mirror/origin.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
 struct Fence {
     std::string topic;
-    Origin origin;
+    client::MirrorOrigin origin;
 };
 
 /// Sets each topic's `mirror.source`.

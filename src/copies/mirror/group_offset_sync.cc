@@ -46,7 +46,8 @@ port::Task<Result<void>> GroupCopy::update(std::map<client::PartitionName, Offse
     DLOG_CO_TRY_ASSIGN(SiteTopics target, at_target(co_await list_site(sites_.target, topics_)));
     std::erase_if(ends, [&](const auto& end) {
         const auto origin = target.topics[end.first.first].origin();
-        return !origin || origin->stage != Origin::Stage::kFollows || origin->is_being_promoted;
+        return !origin || origin->stage != client::MirrorOrigin::Stage::kFollows ||
+               origin->is_being_promoted;
     });
     if (const Instant now = sites_.ports().clock.now();
         now - committed_since_ > kCommitAgainAfter) {

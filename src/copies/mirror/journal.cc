@@ -9,8 +9,9 @@
 #include "base/hex.h"
 #include "base/key_partition.h"
 #include "base/result.h"
+#include "client/copies.h"
+#include "client/mirror_origin.h"
 #include "mirror/clusters.h"
-#include "mirror/origin.h"
 #include "mirror/status.h"
 #include "mirror/topic_pairs.h"
 #include "port/spawn.h"
@@ -29,21 +30,11 @@ constexpr std::size_t kJournalBatchBytes = 4 << 20;
 /// after their table has deleted them.
 constexpr Duration kJournalSegmentAge = seconds(60);
 
-std::string source_cluster_of(std::string_view journal) {
-    journal.remove_prefix(transfer::kJournalPrefix.size());
-    return std::string(journal.substr(0, journal.rfind('.')));
-}
-
 }  // namespace
 
 std::string journal_name(std::string_view source_cluster, std::string_view patterns) {
-    return std::string(transfer::kJournalPrefix).append(source_cluster) + '.' +
+    return std::string(client::kJournalPrefix).append(source_cluster) + '.' +
            hex(murmur2(as_bytes(patterns)), 8);
-}
-
-bool is_journal_of(std::string_view topic, std::string_view source_cluster) {
-    return topic.starts_with(transfer::kJournalPrefix) &&
-           source_cluster_of(topic) == source_cluster;
 }
 
 port::Task<Result<std::vector<std::string>>> list_journals(client::Cluster& target,
@@ -51,19 +42,19 @@ port::Task<Result<std::vector<std::string>>> list_journals(client::Cluster& targ
     DLOG_CO_TRY_ASSIGN(const auto all, co_await target.all_topics(target.default_deadline()));
     std::vector<std::string> names;
     for (const client::TopicInfoPtr& topic : all) {
-        if (is_journal_of(topic->name, source_cluster)) names.push_back(topic->name);
+        if (client::is_journal_of(topic->name, source_cluster)) names.push_back(topic->name);
     }
     co_return names;
 }
 
-port::Task<Result<RoundCommit>> read_committed_cuts(Reader& target, Writer& writer,
-                                                    std::string source_cluster) {
+port::Task<Result<client::RoundCommit>> read_committed_cuts(Reader& target, Writer& writer,
+                                                            std::string source_cluster) {
     DLOG_CO_TRY_ASSIGN(const auto names, co_await list_journals(target.cluster(), source_cluster));
-    RoundCommit all;
+    client::RoundCommit all;
     for (const std::string& name : names) {
         Journal journal(target, writer, name);
         DLOG_CO_TRY(co_await journal.load());
-        merge_cuts(all, journal.last_round().topics);
+        client::merge_cuts(all, journal.last_round().topics);
     }
     co_return all;
 }
@@ -71,7 +62,7 @@ port::Task<Result<RoundCommit>> read_committed_cuts(Reader& target, Writer& writ
 Journal::Journal(Reader& reader, Writer& writer, std::string name)
     : reader_(reader),
       writer_(writer),
-      source_cluster_(source_cluster_of(name)),
+      source_cluster_(client::source_cluster_of(name)),
       topic_(reader, writer, std::move(name), source_cluster_),
       served_(reader, writer, source_cluster_) {}
 
@@ -105,8 +96,9 @@ port::Task<Result<void>> Journal::drop_former_mirror_topics() {
     if (last_round_.topics.empty() && last_round_.changes.empty()) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(const SiteTopics site, co_await list_target(reader_.cluster(), Selection()));
     std::map<TopicId, TopicId> source_ids;
-    for (const TopicCut& one : last_round_.topics) source_ids[one.target_id] = one.source_id;
-    for (const DefinitionChange& one : last_round_.changes)
+    for (const client::TopicCut& one : last_round_.topics)
+        source_ids[one.target_id] = one.source_id;
+    for (const client::DefinitionChange& one : last_round_.changes)
         source_ids[one.target_id] = one.source_id;
     for (const auto& [id, name] : site.refused_names) {
         if (!source_ids.contains(id)) continue;
@@ -119,14 +111,14 @@ port::Task<Result<void>> Journal::drop_former_mirror_topics() {
         for (const auto& [name, side] : *sides) {
             present.insert(side.info->id);
             const auto source_id = source_ids.find(side.info->id);
-            std::optional<Origin> origin = side.origin();
+            std::optional<client::MirrorOrigin> origin = side.origin();
             if (!origin || source_id == source_ids.end()) continue;
             origin->is_being_promoted = false;
-            if (*origin != Origin::of(source_cluster_, source_id->second)) continue;
+            if (*origin != client::MirrorOrigin::of(source_cluster_, source_id->second)) continue;
             sources_[side.info->id] = side.mirror_source;
         }
     }
-    for (const DefinitionChange& one : last_round_.changes) {
+    for (const client::DefinitionChange& one : last_round_.changes) {
         if (one.definition.empty() || present.contains(one.target_id)) continue;
         const auto definition = transfer::parse_definition(one.definition);
         if (definition) lost_tables_.push_back(definition->name);
@@ -149,20 +141,21 @@ port::Task<Result<void>> Journal::open(bool displaces) {
     if (ends_with_round_) DLOG_CO_TRY(co_await apply_round());
     DLOG_CO_TRY(co_await serve_round());
     if (!ends_with_round_ || displaces) {
-        DLOG_CO_TRY(co_await topic_.write(std::vector(1, encode_entry(last_round_))));
+        DLOG_CO_TRY(co_await topic_.write(std::vector(1, client::encode_entry(last_round_))));
     }
     co_return co_await trim();
 }
 
 port::Task<Result<void>> Journal::stage(Place place, client::CopyAppend append) {
-    queue_.push_back(encode_entry(StagedAppend{.topic = std::move(place.topic),
-                                               .partition = place.partition,
-                                               .from = append.from.value,
-                                               .to = append.to.value,
-                                               .start = append.start.value,
-                                               .batches = append.batches.view(),
-                                               .compacted_end = append.compacted_end.value,
-                                               .target_id = place.id}));
+    queue_.push_back(
+        client::encode_entry(client::StagedAppend{.topic = std::move(place.topic),
+                                                  .partition = place.partition,
+                                                  .from = append.from.value,
+                                                  .to = append.to.value,
+                                                  .start = append.start.value,
+                                                  .batches = append.batches.view(),
+                                                  .compacted_end = append.compacted_end.value,
+                                                  .target_id = place.id}));
     const std::uint64_t position = ++queued_count_;
     while (is_open_ && flushed_count_ < position) {
         if (is_flushing_) {
@@ -197,10 +190,10 @@ port::Task<void> Journal::flush() {
     flushed_.notify_all();
 }
 
-port::Task<Result<void>> Journal::commit(RoundCommit round) {
+port::Task<Result<void>> Journal::commit(client::RoundCommit round) {
     DLOG_ASSERT(is_open_ && queue_.empty() && !is_flushing_);
     const auto note_source = [this](const auto& one) {
-        sources_[one.target_id] = Origin::of(source_cluster_, one.source_id).text();
+        sources_[one.target_id] = client::MirrorOrigin::of(source_cluster_, one.source_id).text();
     };
     std::ranges::for_each(round.topics, note_source);
     std::ranges::for_each(round.changes, note_source);
@@ -208,7 +201,7 @@ port::Task<Result<void>> Journal::commit(RoundCommit round) {
         co_return unexpected(explain_ddl_error(std::move(valid).error()));
     }
     is_open_ = false;
-    DLOG_CO_TRY(co_await topic_.write(std::vector(1, encode_entry(round))));
+    DLOG_CO_TRY(co_await topic_.write(std::vector(1, client::encode_entry(round))));
     last_round_ = std::move(round);
     DLOG_CO_TRY(co_await apply_round());
     DLOG_CO_TRY(co_await serve_round());
@@ -226,7 +219,7 @@ port::Task<Result<void>> Journal::trim() {
 port::Task<Result<void>> Journal::apply_round() {
     if (!last_round_.changes.empty()) {
         ServedChange unavailable{.cuts = last_round_.topics, .deletes_history = true};
-        for (TopicCut& cut : unavailable.cuts) {
+        for (client::TopicCut& cut : unavailable.cuts) {
             cut.partitions.clear();
             unavailable.added.push_back(cut.target_id);
         }
@@ -245,16 +238,17 @@ port::Task<Result<void>> Journal::apply_round() {
 /// The mirror topics have all of `last_round_`.
 port::Task<Result<void>> Journal::serve_round() {
     ServedChange change{.cuts = last_round_.topics, .removed = std::exchange(former_ids_, {})};
-    for (const DefinitionChange& one : last_round_.changes) {
+    for (const client::DefinitionChange& one : last_round_.changes) {
         if (one.definition.empty()) change.removed.push_back(one.target_id);
     }
     DLOG_CO_TRY(co_await served_.update(std::move(change)));
     co_return Result<void>();
 }
 
-port::Task<Result<void>> Journal::apply_changes(const RoundCommit* round, bool validate_only) {
+port::Task<Result<void>> Journal::apply_changes(const client::RoundCommit* round,
+                                                bool validate_only) {
     std::vector<transfer::CopyChange> changes;
-    for (const DefinitionChange& one : round->changes) {
+    for (const client::DefinitionChange& one : round->changes) {
         changes.push_back({.id = one.target_id, .source = sources_.at(one.target_id)});
         if (one.definition.empty()) continue;
         DLOG_CO_TRY_ASSIGN(changes.back().definition, transfer::parse_definition(one.definition));
@@ -265,15 +259,15 @@ port::Task<Result<void>> Journal::apply_changes(const RoundCommit* round, bool v
 }
 
 port::Task<Result<void>> Journal::apply_page(const Page* page) {
-    std::map<std::pair<TopicId, std::int32_t>, std::vector<StagedAppend>> by_partition;
+    std::map<std::pair<TopicId, std::int32_t>, std::vector<client::StagedAppend>> by_partition;
     for (const auto& batch : page->batches) {
-        auto entries = decode_entries(batch.bytes);
+        auto entries = client::decode_entries(batch.bytes);
         if (!entries) co_return unexpected(topic_.error_of(entries.error()));
-        for (JournalEntry& entry : *entries) {
-            const auto* const staged = std::get_if<StagedAppend>(&entry);
+        for (client::JournalEntry& entry : *entries) {
+            const auto* const staged = std::get_if<client::StagedAppend>(&entry);
             if (staged == nullptr || batch.header.base_offset >= topic_.range().end) continue;
             // A topic may have left the round after some of its appends were staged.
-            const TopicCut* const topic = find_cut(last_round_, staged->target_id);
+            const client::TopicCut* const topic = client::find_cut(last_round_, staged->target_id);
             const auto index = static_cast<std::size_t>(staged->partition);
             if (topic == nullptr) continue;
             if (index >= topic->partitions.size() || staged->to > topic->partitions[index].end) {
@@ -293,13 +287,13 @@ port::Task<Result<void>> Journal::apply_page(const Page* page) {
 }
 
 /// The appends are consecutive ones of one partition, and views into `frame`.
-port::Task<void> Journal::apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
-                                        Result<void>* outcome) {
-    const TopicCut& topic = *find_cut(last_round_, appends.front().target_id);
+port::Task<void> Journal::apply_appends(std::vector<client::StagedAppend> appends,
+                                        const Buffer* frame, Result<void>* outcome) {
+    const client::TopicCut& topic = *client::find_cut(last_round_, appends.front().target_id);
     const Place place{topic.name, topic.target_id, appends.front().partition};
-    for (const StagedAppend& whole : appends) {
+    for (const client::StagedAppend& whole : appends) {
         // An interrupted or concurrent process may have applied any prefix.
-        for (std::optional<StagedAppend> rest = whole; rest;) {
+        for (std::optional<client::StagedAppend> rest = whole; rest;) {
             client::CopyAppend wanted{.source = sources_.at(topic.target_id),
                                       .from = Offset(rest->from),
                                       .to = Offset(rest->to),
@@ -315,7 +309,7 @@ port::Task<void> Journal::apply_appends(std::vector<StagedAppend> appends, const
             }
             if (!range) *outcome = unexpected(range.error());
             if (!range) co_return;
-            rest = remainder_of(*std::move(rest), range->end);
+            rest = client::remainder_of(*std::move(rest), range->end);
         }
     }
 }

@@ -28,7 +28,7 @@
 #include "base/buffer.h"
 #include "client/cluster.h"
 #include "client/copies.h"
-#include "mirror/journal_entries.h"
+#include "client/mirror_journal.h"
 #include "mirror/journal_topic.h"
 #include "mirror/leaders.h"
 #include "mirror/reader.h"
@@ -41,13 +41,12 @@ namespace dlog::mirror {
 
 /// Mirrors that select topics with the same patterns share a journal.
 [[nodiscard]] std::string journal_name(std::string_view source_cluster, std::string_view patterns);
-[[nodiscard]] bool is_journal_of(std::string_view topic, std::string_view source_cluster);
 /// Returns the names of the journals of all mirrors of this source.
 [[nodiscard]] port::Task<Result<std::vector<std::string>>> list_journals(
     client::Cluster& target, std::string source_cluster);
 /// Returns the latest committed cut of each mirror topic of this source. Changes nothing.
-[[nodiscard]] port::Task<Result<RoundCommit>> read_committed_cuts(Reader& target, Writer& writer,
-                                                                  std::string source_cluster);
+[[nodiscard]] port::Task<Result<client::RoundCommit>> read_committed_cuts(
+    Reader& target, Writer& writer, std::string source_cluster);
 
 /// Belongs to one core. Calls of `stage` may overlap each other; no other calls may overlap. After
 /// an error of `stage` or `commit`, the journal is closed.
@@ -71,7 +70,7 @@ class Journal {
     [[nodiscard]] port::Task<Result<void>> stage(Place place, client::CopyAppend append);
     /// Returns once the staged appends up to the cuts of `round` are in the mirror topics.
     /// Fails without committing if the target would reject its DDL.
-    [[nodiscard]] port::Task<Result<void>> commit(RoundCommit round);
+    [[nodiscard]] port::Task<Result<void>> commit(client::RoundCommit round);
 
     [[nodiscard]] bool is_open() const { return is_open_; }
     /// True if another process has written to the journal since it was last loaded.
@@ -80,7 +79,7 @@ class Journal {
     /// Changes whenever the staged appends have been applied or discarded.
     [[nodiscard]] std::uint64_t generation() const { return generation_; }
     /// The last committed round, without the topics that no longer mirror the source.
-    [[nodiscard]] const RoundCommit& last_round() const { return last_round_; }
+    [[nodiscard]] const client::RoundCommit& last_round() const { return last_round_; }
     /// The names of the tables whose DDL that round has, and that the target has deleted.
     [[nodiscard]] const std::vector<std::string>& lost_tables() const { return lost_tables_; }
 
@@ -88,9 +87,9 @@ class Journal {
     port::Task<Result<void>> drop_former_mirror_topics();
     port::Task<void> flush();
     port::Task<Result<void>> apply_round();
-    port::Task<Result<void>> apply_changes(const RoundCommit* round, bool validate_only);
+    port::Task<Result<void>> apply_changes(const client::RoundCommit* round, bool validate_only);
     port::Task<Result<void>> apply_page(const Page* page);
-    port::Task<void> apply_appends(std::vector<StagedAppend> appends, const Buffer* frame,
+    port::Task<void> apply_appends(std::vector<client::StagedAppend> appends, const Buffer* frame,
                                    Result<void>* outcome);
     port::Task<Result<void>> serve_round();
     port::Task<Result<void>> trim();
@@ -100,7 +99,7 @@ class Journal {
     const std::string source_cluster_;
     JournalTopic topic_;
     ServedCuts served_;
-    RoundCommit last_round_;
+    client::RoundCommit last_round_;
     /// The target ids that were removed from `last_round_` when it was loaded.
     std::vector<TopicId> former_ids_;
     std::vector<std::string> lost_tables_;

@@ -6,6 +6,7 @@
 #include "access/control_topics.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
+#include "client/copies.h"
 #include "port/clock.h"
 #include "record/builder.h"
 #include "transfer/results.h"
@@ -42,7 +43,7 @@ Error JournalTopic::error_of(Error cause) const {
         cause.detail += "; --users needs the alter privilege on the cluster";
     } else if (is_denied) {
         cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +
-                        std::string(transfer::kJournalPrefix) + "*'`, or use --no-snapshots";
+                        std::string(client::kJournalPrefix) + "*'`, or use --no-snapshots";
     } else if (cause.code == ErrorCode::kPolicyViolation) {
         cause.detail += "; if no mirror has created that topic, delete it";
     }
@@ -105,9 +106,9 @@ port::Task<Result<Page>> JournalTopic::read(Offset from, ReadKind kind) {
     co_return page;
 }
 
-port::Task<Result<std::optional<RoundCommit>>> JournalTopic::read_round(Offset offset) {
+port::Task<Result<std::optional<client::RoundCommit>>> JournalTopic::read_round(Offset offset) {
     DLOG_CO_TRY_ASSIGN(const Page page, co_await read(offset, ReadKind::kProbe));
-    auto round = decode_round(page.batches.front().bytes);
+    auto round = client::decode_round(page.batches.front().bytes);
     if (!round) co_return unexpected(error_of(round.error()));
     co_return round;
 }

@@ -12,7 +12,7 @@
 #include "base/buffer.h"
 #include "base/time.h"
 #include "client/copies.h"
-#include "mirror/journal_entries.h"
+#include "client/mirror_journal.h"
 #include "mirror/leaders.h"
 #include "mirror/reader.h"
 #include "mirror/writer.h"
@@ -50,7 +50,7 @@ class JournalTopic {
     /// Returns at least one batch. Fails with a retriable error if another process has deleted it.
     [[nodiscard]] port::Task<Result<Page>> read(Offset from, ReadKind kind);
     /// Returns nothing if the record is a staged append.
-    [[nodiscard]] port::Task<Result<std::optional<RoundCommit>>> read_round(Offset offset);
+    [[nodiscard]] port::Task<Result<std::optional<client::RoundCommit>>> read_round(Offset offset);
     /// Appends one batch, and then deletes the records before `start`.
     [[nodiscard]] port::Task<Result<void>> write(std::vector<Buffer> entries,
                                                  Offset start = kNoOffset);

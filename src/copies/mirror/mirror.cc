@@ -47,8 +47,8 @@ bool is_transient_setup_error(const Error& error) {
 
 /// The snapshots of another mirror's target are not states of the original.
 bool gets_snapshots(const TopicPair& pair, bool uses_snapshots) {
-    const std::optional<Origin> origin = pair.source.origin();
-    return uses_snapshots && !(origin && origin->stage == Origin::Stage::kFollows);
+    const std::optional<client::MirrorOrigin> origin = pair.source.origin();
+    return uses_snapshots && !(origin && origin->stage == client::MirrorOrigin::Stage::kFollows);
 }
 
 }  // namespace
@@ -340,7 +340,8 @@ port::Task<Result<void>> Mirror::set_up_copy(Topic* topic, transfer::TopicDefini
 
 port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefinition definition) {
     const std::string& name = topic->pair.name;
-    const std::string mirror_source = Origin::of(source_cluster_, definition.id).text();
+    const std::string mirror_source =
+        client::MirrorOrigin::of(source_cluster_, definition.id).text();
     if (topic->applied != definition || topic->was_hidden) {
         DLOG_CO_TRY(co_await set_up_copy(topic, definition, mirror_source));
         if (topic->pair.relation == Relation::kTakingOver) co_return Result<void>();

@@ -31,7 +31,7 @@ namespace dlog::mirror {
 
 namespace {
 
-bool excludes(const PartitionCut& cut, std::int64_t producer) {
+bool excludes(const client::PartitionCut& cut, std::int64_t producer) {
     return std::ranges::count(cut.excluded_producers, producer) > 0;
 }
 
@@ -65,7 +65,7 @@ NewNames names_after_ddl(const std::vector<transfer::TopicDefinition>& topics,
     std::map<TopicId, std::string> after;
     std::vector<std::string> names;
     for (const auto& [name, side] : later.topics) {
-        const std::optional<Origin> origin = side.origin();
+        const std::optional<client::MirrorOrigin> origin = side.origin();
         const bool is_created = origin && source_clusters.contains(origin->cluster) &&
                                 earlier.hidden.contains(transfer::address_of(side.info->id));
         if (!is_created && !before.contains(side.info->id)) continue;
@@ -95,8 +95,8 @@ class RollForward {
     port::Task<Result<void>> add_served_cuts(std::string source_cluster);
     port::Task<Result<void>> check_no_open_transaction(std::string topic, bool is_table);
     port::Task<Result<void>> resolve(const Fence* fence, const Side* side);
-    port::Task<Result<bool>> try_resolve(const Fence* fence, const TopicCut* topic);
-    port::Task<Result<bool>> is_at_cut(Place place, const PartitionCut* cut, Offset end);
+    port::Task<Result<bool>> try_resolve(const Fence* fence, const client::TopicCut* topic);
+    port::Task<Result<bool>> is_at_cut(Place place, const client::PartitionCut* cut, Offset end);
     void report(const std::vector<std::string>& tables) const;
 
     Sites& sites_;
@@ -104,7 +104,7 @@ class RollForward {
     Reader reader_;
     Writer writer_;
     const bool uses_journals_;
-    RoundCommit cuts_;
+    client::RoundCommit cuts_;
     /// The snapshot of each topic whose partitions all end at their cuts.
     std::map<std::string, std::int64_t> times_;
 };
@@ -126,7 +126,7 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
                 "over the tables as they are");
             co_return opened;
         }
-        merge_cuts(cuts_, journal.last_round().topics);
+        client::merge_cuts(cuts_, journal.last_round().topics);
         if (journal.lost_tables().empty()) continue;
         sites_.say("warning: the snapshot includes these tables, which the target has deleted: " +
                    joined(journal.lost_tables(), ", "));
@@ -141,7 +141,7 @@ port::Task<Result<void>> RollForward::add_served_cuts(std::string source_cluster
     // The journals have the same cuts or later ones, but are hidden from a user without privileges.
     if (uses_journals_ && (co_await served.is_listed()).value_or(true)) co_return Result<void>();
     auto round = co_await served.load();
-    if (round && *round && !uses_journals_) merge_cuts(cuts_, std::move((*round)->topics));
+    if (round && *round && !uses_journals_) client::merge_cuts(cuts_, std::move((*round)->topics));
     if (round) co_return Result<void>();
     if (round.error().code == protocol::ErrorCode::kTopicAuthorizationFailed)
         co_return unexpected(round.error());
@@ -162,13 +162,14 @@ port::Task<Result<void>> RollForward::check_no_open_transaction(std::string topi
         " has an open transaction, and this user cannot read whether SQL has shown it as "
         "committed\n  run this again as a super user, or after `dlog acl add --allow USER "
         "--operation all --topic '" +
-        std::string(transfer::kJournalPrefix) + "*'`" +
+        std::string(client::kJournalPrefix) + "*'`" +
         (is_table ? "" : "\n  if the mirror ran without --snapshot-topics, add --no-snapshots"));
 }
 
 /// An interrupted failover may have appended markers after the cut. So may a mirror without
 /// snapshots, whose markers can also commit a transaction that the cut excludes.
-port::Task<Result<bool>> RollForward::is_at_cut(Place place, const PartitionCut* cut, Offset end) {
+port::Task<Result<bool>> RollForward::is_at_cut(Place place, const client::PartitionCut* cut,
+                                                Offset end) {
     const auto keeps_cut = [cut](const auto& batch) {
         const auto marker = record::read_end_marker(batch.bytes);
         return marker && marker->is_commit != excludes(*cut, marker->producer_id.value);
@@ -186,7 +187,8 @@ port::Task<Result<bool>> RollForward::is_at_cut(Place place, const PartitionCut*
 }
 
 /// Commits the topic's visible transactions. Returns true if all partitions end at their cuts.
-port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const TopicCut* topic) {
+port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence,
+                                                  const client::TopicCut* topic) {
     const std::size_t count = topic->partitions.size();
     const Instant deadline = target_.default_deadline();
     DLOG_CO_TRY_ASSIGN(std::vector<Offset> ends, co_await transfer::read_high_watermarks(
@@ -196,7 +198,7 @@ port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const Topi
     for (const client::OpenTransaction& open : all_open) {
         const auto index = static_cast<std::size_t>(open.partition);
         if (index >= count) continue;
-        const PartitionCut& cut = topic->partitions[index];
+        const client::PartitionCut& cut = topic->partitions[index];
         const bool is_visible = open.start.value < cut.end && !excludes(cut, open.producer_id);
         if (!is_visible || ends[index].value < cut.end) continue;
         DLOG_CO_TRY(
@@ -212,10 +214,10 @@ port::Task<Result<bool>> RollForward::try_resolve(const Fence* fence, const Topi
 }
 
 port::Task<Result<void>> RollForward::resolve(const Fence* fence, const Side* side) {
-    const TopicCut* const found = find_cut(cuts_, side->info->id);
+    const client::TopicCut* const found = client::find_cut(cuts_, side->info->id);
     if (found == nullptr || found->partitions.size() > side->info->partitions.size())
         co_return Result<void>();
-    TopicCut topic = *found;
+    client::TopicCut topic = *found;
     topic.name = fence->topic;
     const auto attempt = [&] { return try_resolve(fence, &topic); };
     DLOG_CO_TRY_ASSIGN(const bool is_at_cuts,
@@ -250,9 +252,9 @@ port::Task<Result<NewNames>> RollForward::run(
     std::vector<Fence> fences;
     std::set<std::string> source_clusters;
     for (const transfer::TopicDefinition& topic : *topics) {
-        std::optional<Origin> origin = site.topics[topic.name].origin();
+        std::optional<client::MirrorOrigin> origin = site.topics[topic.name].origin();
         // In the other stages, the topic holds this cluster's own records.
-        if (!origin || origin->stage != Origin::Stage::kFollows) continue;
+        if (!origin || origin->stage != client::MirrorOrigin::Stage::kFollows) continue;
         origin->is_being_promoted = true;
         source_clusters.insert(origin->cluster);
         fences.push_back({topic.name, *std::move(origin)});
@@ -293,9 +295,9 @@ port::Task<Result<bool>> are_served_cuts_unused(Reader* reader, Writer* writer,
     if (!*round) co_return false;
     DLOG_CO_TRY_ASSIGN(const SiteTopics site, co_await list_site(reader->cluster(), Selection()));
     co_return std::ranges::none_of(site.topics, [&](const auto& named) {
-        const std::optional<Origin> origin = named.second.origin();
-        return origin && origin->stage == Origin::Stage::kFollows &&
-               find_cut(**round, named.second.info->id) != nullptr;
+        const std::optional<client::MirrorOrigin> origin = named.second.origin();
+        return origin && origin->stage == client::MirrorOrigin::Stage::kFollows &&
+               client::find_cut(**round, named.second.info->id) != nullptr;
     });
 }
 
@@ -312,7 +314,7 @@ port::Task<Result<void>> delete_if_unused(Reader* reader, Writer* writer,
     if (unused.size() == names.size()) {
         DLOG_CO_TRY_ASSIGN(const bool is_unused,
                            co_await are_served_cuts_unused(reader, writer, source_cluster));
-        if (is_unused) unused.push_back(served_cuts_topic(source_cluster));
+        if (is_unused) unused.push_back(client::served_cuts_topic(source_cluster));
     }
     if (unused.empty()) co_return Result<void>();
     DLOG_CO_TRY_ASSIGN(

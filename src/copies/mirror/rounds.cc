@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "client/mirror_origin.h"
 #include "client/snapshot.h"
-#include "mirror/origin.h"
 #include "mirror/served_cuts.h"
 #include "mirror/topic_pairs.h"
 #include "port/clock.h"
@@ -35,11 +35,11 @@ std::unexpected<Error> changed_at_source(std::string what) {
     return unexpected(client::broker_error(ErrorCode::kOffsetNotAvailable, std::move(what)));
 }
 
-TopicCut cut_of(const Rounds::Table& table, const std::vector<client::RangeResponse>& ranges,
-                HybridTime time) {
-    TopicCut topic{table.target_address, table.source_id, table.target_id, time.value, {}};
+client::TopicCut cut_of(const Rounds::Table& table,
+                        const std::vector<client::RangeResponse>& ranges, HybridTime time) {
+    client::TopicCut topic{table.target_address, table.source_id, table.target_id, time.value, {}};
     for (const client::RangeResponse& range : ranges) {
-        PartitionCut& cut = topic.partitions.emplace_back();
+        client::PartitionCut& cut = topic.partitions.emplace_back();
         cut.end = range.end;
         for (const auto& one : range.excluded) {
             cut.excluded_producers.push_back(one.producer_id);
@@ -71,7 +71,7 @@ bool is_reservation(const record::BatchSplitter::Item& batch, record::ReaderScra
 
 /// Moves a sequence's cut past the reservations that follow it. Any other record may move the
 /// sequence back, and must not be copied without the rest of its snapshot.
-port::Task<Result<void>> add_reservations(Reader* source, Place place, PartitionCut* cut) {
+port::Task<Result<void>> add_reservations(Reader* source, Place place, client::PartitionCut* cut) {
     const auto read = source->begin(std::move(place), Offset(cut->end), ReadKind::kProbe);
     const Result<Page> page = co_await read->page.get();
     if (!page) co_return unexpected(page.error());
@@ -84,10 +84,12 @@ port::Task<Result<void>> add_reservations(Reader* source, Place place, Partition
 }
 
 /// True if a table has missed a round. SQL reads tables together only if they have the same time.
-bool have_different_times(const RoundCommit& round, const std::vector<TopicCut>& cuts) {
+bool have_different_times(const client::RoundCommit& round,
+                          const std::vector<client::TopicCut>& cuts) {
     std::set<std::int64_t> times;
-    for (const TopicCut& cut : cuts) {
-        if (const TopicCut* const known = find_cut(round, cut.target_id)) times.insert(known->time);
+    for (const client::TopicCut& cut : cuts) {
+        if (const client::TopicCut* const known = client::find_cut(round, cut.target_id))
+            times.insert(known->time);
     }
     return times.size() > 1;
 }
@@ -216,9 +218,9 @@ port::Task<Result<void>> Rounds::prepare(const Work* work) {
         co_return Result<void>();
     }
     DLOG_CO_TRY_ASSIGN(
-        const RoundCommit committed,
+        const client::RoundCommit committed,
         at_target(co_await read_committed_cuts(link_.target, link_.writer, work->source_cluster)));
-    for (const TopicCut& topic : committed.topics) loaded_.insert(topic.target_id);
+    for (const client::TopicCut& topic : committed.topics) loaded_.insert(topic.target_id);
     journal_.emplace(link_.target, link_.writer, work->journal);
     co_return Result<void>();
 }
@@ -242,8 +244,8 @@ port::Task<Result<std::int16_t>> Rounds::choose_replication_factor(const Work* w
     client::Cluster& target = link_.sites.target;
     std::size_t replicas = 1;
     for (const Table& table : work->tables) {
-        client::CopyAppend query{.source =
-                                     Origin::of(work->source_cluster, table.source_id).text()};
+        client::CopyAppend query{
+            .source = client::MirrorOrigin::of(work->source_cluster, table.source_id).text()};
         const Place place{table.target_address, table.target_id, 0, table.name};
         DLOG_CO_TRY(co_await link_.writer.append(place, std::move(query)));
         DLOG_CO_TRY_ASSIGN(const auto info, co_await target.shape_of(table.target_address,
@@ -272,7 +274,7 @@ port::Task<Result<void>> Rounds::add_served_tables(const Work* work) {
     DLOG_CO_TRY_ASSIGN(exists, co_await served.update(std::move(change)));
     if (exists) co_return Result<void>();
     co_return unexpected(client::broker_error(ErrorCode::kUnknownTopicOrPartition,
-                                              served_cuts_topic(work->source_cluster)));
+                                              client::served_cuts_topic(work->source_cluster)));
 }
 
 port::Task<Result<void>> Rounds::open_journal(const Work* work) {
@@ -418,7 +420,7 @@ port::Task<Result<void>> Rounds::copy_round(const Work* work) {
     for (bool is_exact = false; !std::exchange(is_exact, true);) {
         snapshot_at = ports.clock.now();
         DLOG_CO_TRY_ASSIGN(snapshot, at_source(co_await take_snapshot(work)));
-        for (const TopicCut& topic : snapshot.cuts) {
+        for (const client::TopicCut& topic : snapshot.cuts) {
             const auto& copies = tables.at(topic.target_id)->partitions;
             for (std::size_t i = 0; i < copies.size(); ++i) {
                 const Range cut{snapshot.starts.at(topic.target_id)[i],
@@ -428,22 +430,22 @@ port::Task<Result<void>> Rounds::copy_round(const Work* work) {
         }
         DLOG_CO_TRY(co_await run_at_once(&ports.spawn, std::exchange(tasks, {})));
     }
-    RoundCommit round = journal_->last_round();
+    client::RoundCommit round = journal_->last_round();
     round.changes = snapshot.changes;
     std::erase_if(round.topics,
-                  [this](const TopicCut& cut) { return dropped_.contains(cut.source_id); });
+                  [this](const client::TopicCut& cut) { return dropped_.contains(cut.source_id); });
     const bool has_late_table = have_different_times(round, snapshot.cuts);
-    if (merge_cuts(round, snapshot.cuts) || has_late_table || !round.changes.empty() ||
+    if (client::merge_cuts(round, snapshot.cuts) || has_late_table || !round.changes.empty() ||
         journal_->has_staged()) {
         DLOG_CO_TRY(at_target(co_await journal_->commit(std::move(round))));
     }
-    for (DefinitionChange& change : snapshot.changes)
+    for (client::DefinitionChange& change : snapshot.changes)
         applied_[change.target_id] = std::move(change.definition);
     std::erase_if(applied_, [&](const auto& one) {
         return !tables.contains(one.first) &&
                std::ranges::count(work->orphans, one.first, &Orphan::target_id) == 0;
     });
-    for (const TopicCut& topic : snapshot.cuts) {
+    for (const client::TopicCut& topic : snapshot.cuts) {
         for (const auto& copy : tables.at(topic.target_id)->partitions)
             tasks.push_back(copy->finish_round(snapshot_at));
     }

@@ -96,11 +96,11 @@ class Rounds {
 
   private:
     struct Snapshot {
-        std::vector<TopicCut> cuts;
+        std::vector<client::TopicCut> cuts;
         /// The start offsets of the cuts, by target id.
         std::map<TopicId, std::vector<Offset>> starts = {};
         /// The definitions that differ from `applied_`.
-        std::vector<DefinitionChange> changes = {};
+        std::vector<client::DefinitionChange> changes = {};
     };
 
     /// Returns false if no table was ready.

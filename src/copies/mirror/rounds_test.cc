@@ -127,9 +127,9 @@ Task<void> copy_one_record(Sites* sites, bool fences_last) {
         fence.origin.is_being_promoted = true;
         CHECK((co_await fence_mirrors(sites->target, std::vector(1, fence))).has_value());
     }
-    RoundCommit round = journal.last_round();
+    client::RoundCommit round = journal.last_round();
     round.changes.clear();
-    for (TopicCut& topic : round.topics) topic.partitions.at(0).end = 1;
+    for (client::TopicCut& topic : round.topics) topic.partitions.at(0).end = 1;
     CHECK((co_await journal.commit(round)).has_value() != fences_last);
     co_await link.close();
 }
@@ -146,10 +146,12 @@ std::map<std::string, std::int64_t> served_ends(ClusterPair& two) {
         const Survey found = (co_await survey(sites, Selection())).value();
         Link link(sites, true);
         ServedCuts served(link.target, link.writer, found.clusters.source);
-        const RoundCommit round = (co_await served.load()).value().value_or(RoundCommit());
+        const client::RoundCommit round =
+            (co_await served.load()).value().value_or(client::RoundCommit());
         for (const TopicPair& pair : found.topics) {
-            const TopicCut* const cut =
-                pair.target.info == nullptr ? nullptr : find_cut(round, pair.target.info->id);
+            const client::TopicCut* const cut = pair.target.info == nullptr
+                                                    ? nullptr
+                                                    : client::find_cut(round, pair.target.info->id);
             if (cut != nullptr)
                 ends[pair.name] = cut->partitions.empty() ? -1 : cut->partitions[0].end;
         }
@@ -314,9 +316,9 @@ TEST_CASE("the served cuts precede the tables, and outlive the failover of other
 
 TEST_CASE("a delayed change of the served cuts has no effect") {
     const TopicId id{1, 2};
-    const TopicCut unavailable{{}, {}, id, 5, {}};
-    const TopicCut served{{}, {}, id, 5, {{.end = 3}}};
-    RoundCommit round;
+    const client::TopicCut unavailable{{}, {}, id, 5, {}};
+    const client::TopicCut served{{}, {}, id, 5, {{.end = 3}}};
+    client::RoundCommit round;
     CHECK_FALSE(apply_served_change(round, {.cuts = {served}}));
     CHECK(apply_served_change(round, {.added = {id}}));
     CHECK(apply_served_change(round, {.cuts = {unavailable}}));
@@ -414,7 +416,7 @@ TEST_CASE("an append that was staged for a deleted mirror topic does not reach i
         client::CopyAppend append{.from = Offset{0}, .to = Offset{1}};
         append.batches = batch_at(0, as_bytes("stale"));
         CHECK((co_await journal.stage(deleted, std::move(append))).has_value());
-        RoundCommit round = journal.last_round();
+        client::RoundCommit round = journal.last_round();
         round.topics.at(0).partitions.at(0).end = 1;
         CHECK((co_await journal.commit(round)).has_value());
         co_await link.close();
@@ -443,23 +445,25 @@ TEST_CASE("the remainder of a staged append starts at the end of the log") {
     const Buffer first = batch_at(5, as_bytes("a"));
     const Buffer second = batch_at(8, as_bytes("b"));
     const std::string both = std::string(as_text(first.view())).append(as_text(second.view()));
-    const StagedAppend staged{"t", 0, 5, 10, -1, as_bytes(both), 0, {}};
-    CHECK_FALSE(remainder_of(staged, Offset{4}).has_value());
-    CHECK(remainder_of(staged, Offset{5}) == staged);
-    CHECK(remainder_of(staged, Offset{7}) == StagedAppend{"t", 0, 7, 10, -1, second.view(), 0, {}});
-    CHECK(remainder_of(staged, Offset{9}).value().batches.empty());
-    CHECK_FALSE(remainder_of(staged, Offset{10}).has_value());
+    const client::StagedAppend staged{"t", 0, 5, 10, -1, as_bytes(both), 0, {}};
+    CHECK_FALSE(client::remainder_of(staged, Offset{4}).has_value());
+    CHECK(client::remainder_of(staged, Offset{5}) == staged);
+    CHECK(client::remainder_of(staged, Offset{7}) ==
+          client::StagedAppend{"t", 0, 7, 10, -1, second.view(), 0, {}});
+    CHECK(client::remainder_of(staged, Offset{9}).value().batches.empty());
+    CHECK_FALSE(client::remainder_of(staged, Offset{10}).has_value());
 }
 
 TEST_CASE("a journal rejects records that no mirror writes") {
-    const auto is_valid = [](const JournalEntry& entry) {
-        return decode_entries(batch_at(0, encode_entry(entry).view()).view()).has_value();
+    const auto is_valid = [](const client::JournalEntry& entry) {
+        return client::decode_entries(batch_at(0, client::encode_entry(entry).view()).view())
+            .has_value();
     };
-    CHECK(is_valid(StagedAppend{"t", 0, 1, 2, -1, {}, 0, {}}));
-    CHECK_FALSE(is_valid(StagedAppend{"t", -1, 1, 2, -1, {}, 0, {}}));
-    CHECK_FALSE(is_valid(StagedAppend{"t", 0, 2, 1, -1, {}, 0, {}}));
-    CHECK_FALSE(is_valid(RoundCommit{{{"a", {}, {}, -1, {}}}, {}}));
-    CHECK_FALSE(decode_entries(batch_at(0, as_bytes("text")).view()).has_value());
+    CHECK(is_valid(client::StagedAppend{"t", 0, 1, 2, -1, {}, 0, {}}));
+    CHECK_FALSE(is_valid(client::StagedAppend{"t", -1, 1, 2, -1, {}, 0, {}}));
+    CHECK_FALSE(is_valid(client::StagedAppend{"t", 0, 2, 1, -1, {}, 0, {}}));
+    CHECK_FALSE(is_valid(client::RoundCommit{{{"a", {}, {}, -1, {}}}, {}}));
+    CHECK_FALSE(client::decode_entries(batch_at(0, as_bytes("text")).view()).has_value());
 }
 
 TEST_CASE("a continuous query brings its plain input topics into the rounds") {

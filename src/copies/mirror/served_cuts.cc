@@ -18,63 +18,60 @@ constexpr Duration kServedSegmentAge = seconds(86'400);
 /// Mirrors with different journals share the topic.
 constexpr int kServedAttemptsMax = 10;
 
-std::pair<std::int64_t, bool> progress_of(const TopicCut& cut) {
+std::pair<std::int64_t, bool> progress_of(const client::TopicCut& cut) {
     return {cut.time, !cut.partitions.empty()};
 }
 
 /// A journal is input from the target, so the two lists may disagree.
-bool has_excluded_offsets(const PartitionCut& cut) {
+bool has_excluded_offsets(const client::PartitionCut& cut) {
     return cut.excluded_offsets.size() == cut.excluded_producers.size();
 }
 
 }  // namespace
 
-std::string served_cuts_topic(std::string_view source_cluster) {
-    return std::string(transfer::kJournalPrefix).append("cuts.").append(source_cluster);
-}
-
-bool apply_served_change(RoundCommit& served, const ServedChange& change) {
-    const std::vector<TopicCut> before = served.topics;
-    std::vector<TopicCut> later;
+bool apply_served_change(client::RoundCommit& served, const ServedChange& change) {
+    const std::vector<client::TopicCut> before = served.topics;
+    std::vector<client::TopicCut> later;
     for (const TopicId id : change.added) {
-        if (find_cut(served, id) == nullptr) later.push_back({{}, {}, id, 0, {}});
+        if (client::find_cut(served, id) == nullptr) later.push_back({{}, {}, id, 0, {}});
     }
-    merge_cuts(served, std::exchange(later, {}));
-    for (TopicCut cut : change.cuts) {
+    client::merge_cuts(served, std::exchange(later, {}));
+    for (client::TopicCut cut : change.cuts) {
         cut.name.clear();
         if (!std::ranges::all_of(cut.partitions, has_excluded_offsets)) cut.partitions.clear();
-        const TopicCut* const known = find_cut(served, cut.target_id);
+        const client::TopicCut* const known = client::find_cut(served, cut.target_id);
         if (known != nullptr && progress_of(cut) >= progress_of(*known)) {
             later.push_back(std::move(cut));
         }
     }
-    merge_cuts(served, std::move(later));
+    client::merge_cuts(served, std::move(later));
     for (const TopicId id : change.removed) {
-        std::erase_if(served.topics, [id](const TopicCut& cut) { return cut.target_id == id; });
+        std::erase_if(served.topics,
+                      [id](const client::TopicCut& cut) { return cut.target_id == id; });
     }
     return served.topics != before;
 }
 
 ServedCuts::ServedCuts(Reader& reader, Writer& writer, std::string_view source_cluster)
-    : topic_(reader, writer, served_cuts_topic(source_cluster), source_cluster) {}
+    : topic_(reader, writer, client::served_cuts_topic(source_cluster), source_cluster) {}
 
 port::Task<Result<void>> ServedCuts::create(std::int16_t replication_factor) {
     // No table can be read while the topic has no leader.
     return topic_.create_replicated(replication_factor, kServedSegmentAge);
 }
 
-port::Task<Result<std::optional<RoundCommit>>> ServedCuts::load() {
+port::Task<Result<std::optional<client::RoundCommit>>> ServedCuts::load() {
     const auto located = co_await topic_.locate();
     if (!located && located.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) {
         // The node that has responded may only be late.
         const Result<bool> exists = co_await is_listed();
-        if (exists && !*exists) co_return std::optional<RoundCommit>();
+        if (exists && !*exists) co_return std::optional<client::RoundCommit>();
     }
     if (!located) co_return unexpected(located.error());
     const Range range = topic_.range();
-    if (range.start == range.end) co_return std::optional(RoundCommit());
+    if (range.start == range.end) co_return std::optional(client::RoundCommit());
     DLOG_CO_TRY_ASSIGN(auto round, co_await topic_.read_round(range.end - 1));
-    co_return std::optional(std::move(round).value_or(RoundCommit()));
+    co_return std::optional(std::move(round).value_or(client::RoundCommit()));
 }
 
 port::Task<Result<bool>> ServedCuts::update(ServedChange change) {
@@ -85,7 +82,7 @@ port::Task<Result<bool>> ServedCuts::update(ServedChange change) {
 }
 
 port::Task<Result<bool>> ServedCuts::try_update(const ServedChange* change) {
-    DLOG_CO_TRY_ASSIGN(std::optional<RoundCommit> served, co_await load());
+    DLOG_CO_TRY_ASSIGN(std::optional<client::RoundCommit> served, co_await load());
     if (!served) co_return false;
     const Range range = topic_.range();
     if (apply_served_change(*served, *change)) {
@@ -94,12 +91,12 @@ port::Task<Result<bool>> ServedCuts::try_update(const ServedChange* change) {
         const Offset start = change->deletes_history ? range.end
                              : is_long               ? range.end - kServedRoundsKept
                                                      : kNoOffset;
-        DLOG_CO_TRY(co_await topic_.write(std::vector(1, encode_entry(*served)), start));
+        DLOG_CO_TRY(co_await topic_.write(std::vector(1, client::encode_entry(*served)), start));
         co_return true;
     }
     // An interrupted attempt may have appended its record, and not deleted the earlier ones.
-    const auto is_current = [&](const TopicCut& cut) {
-        const TopicCut* const known = find_cut(*served, cut.target_id);
+    const auto is_current = [&](const client::TopicCut& cut) {
+        const client::TopicCut* const known = client::find_cut(*served, cut.target_id);
         return known != nullptr && progress_of(cut) == progress_of(*known);
     };
     if (change->deletes_history && std::ranges::any_of(change->cuts, is_current)) {

@@ -20,17 +20,15 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "mirror/journal_entries.h"
+#include "client/mirror_journal.h"
 #include "mirror/journal_topic.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
-[[nodiscard]] std::string served_cuts_topic(std::string_view source_cluster);
-
 struct ServedChange {
     /// Each replaces a table's earlier cut. At the same time, a cut with partitions is the later.
-    std::vector<TopicCut> cuts = {};
+    std::vector<client::TopicCut> cuts = {};
     /// Tables that become unavailable if they have no cut. Only this adds a table.
     std::vector<TopicId> added = {};
     std::vector<TopicId> removed = {};
@@ -38,7 +36,7 @@ struct ServedChange {
 };
 
 /// Returns true if `served` has changed. A repeated or delayed `cuts` changes nothing.
-bool apply_served_change(RoundCommit& served, const ServedChange& change);
+bool apply_served_change(client::RoundCommit& served, const ServedChange& change);
 
 /// Belongs to one core. Calls must not overlap, but several processes may write to the topic.
 class ServedCuts {
@@ -49,7 +47,7 @@ class ServedCuts {
     [[nodiscard]] port::Task<Result<void>> create(std::int16_t replication_factor);
     [[nodiscard]] port::Task<Result<bool>> is_listed() { return topic_.is_listed(); }
     /// Returns nothing if the topic does not exist.
-    [[nodiscard]] port::Task<Result<std::optional<RoundCommit>>> load();
+    [[nodiscard]] port::Task<Result<std::optional<client::RoundCommit>>> load();
     /// Returns false if the topic does not exist. Safe to retry.
     [[nodiscard]] port::Task<Result<bool>> update(ServedChange change);
 

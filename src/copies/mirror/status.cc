@@ -98,7 +98,8 @@ port::Task<Result<void>> validate_ddl(Sites* sites, const Survey* found) {
     for (const Orphan& orphan : found->orphans) {
         const TopicId id = orphan.source_id;
         if (!catalog.dropped_ids.contains(id) && catalog.find(id) == nullptr) continue;
-        changes.push_back({orphan.target_id, Origin::of(found->clusters.source, id).text()});
+        changes.push_back(
+            {orphan.target_id, client::MirrorOrigin::of(found->clusters.source, id).text()});
     }
     for (const TopicPair& pair : found->topics) {
         if (pair.relation != Relation::kCopied || !(pair.source.is_table || pair.needs_ddl))

@@ -126,9 +126,9 @@ port::Task<Result<void>> read_mirror_sources(client::Cluster* cluster, SiteTopic
 
 /// Returns the id of the topic of `cluster` that `side` mirrors, unless a failover has begun.
 std::optional<TopicId> followed_id(const Side& side, const std::string& cluster) {
-    const std::optional<Origin> origin = side.origin();
-    if (!origin || origin->cluster != cluster || origin->stage != Origin::Stage::kFollows ||
-        origin->is_being_promoted) {
+    const std::optional<client::MirrorOrigin> origin = side.origin();
+    if (!origin || origin->cluster != cluster ||
+        origin->stage != client::MirrorOrigin::Stage::kFollows || origin->is_being_promoted) {
         return std::nullopt;
     }
     return transfer::parse_topic_id_text(origin->topic);
@@ -161,9 +161,10 @@ void pair_by_id(const SiteTopics& source, const SiteTopics& target, std::vector<
     }
     std::set<TopicId> moved;
     for (TopicPair& pair : pairs) {
-        const std::optional<Origin> origin = pair.source.origin();
+        const std::optional<client::MirrorOrigin> origin = pair.source.origin();
         // The topics of another mirror's target take part in no round.
-        if (pair.source.info == nullptr || (origin && origin->stage == Origin::Stage::kFollows))
+        if (pair.source.info == nullptr ||
+            (origin && origin->stage == client::MirrorOrigin::Stage::kFollows))
             continue;
         const std::optional<TopicId> occupant = followed_id(pair.target, source.cluster);
         if (occupant == pair.source.info->id) continue;
@@ -237,24 +238,26 @@ std::string_view problem_of(Relation relation) {
 }
 
 std::optional<Relation> relate(const Side& source, const Side& target, const ClusterIds& clusters) {
-    const std::optional<Origin> back = source.origin();
-    const std::optional<Origin> forth = target.origin();
+    const std::optional<client::MirrorOrigin> back = source.origin();
+    const std::optional<client::MirrorOrigin> forth = target.origin();
     const bool points_back = back && back->cluster == clusters.target;
     const bool points_forth = forth && forth->cluster == clusters.source;
     if (source.info == nullptr) {
         return points_forth ? std::optional(Relation::kDeleted) : std::nullopt;
     }
-    if (source.mirror_source.starts_with(kSavedPrefix)) return std::nullopt;
-    if (points_back && back->stage != Origin::Stage::kFailover) return Relation::kReversed;
+    if (source.mirror_source.starts_with(client::kSavedPrefix)) return std::nullopt;
+    if (points_back && back->stage != client::MirrorOrigin::Stage::kFailover)
+        return Relation::kReversed;
     if (target.info == nullptr) return Relation::kNew;
     if (target.mirror_source.empty()) {
         return points_back ? Relation::kTakingOver : Relation::kBothLead;
     }
     if (!points_forth) return Relation::kForeign;
     if (forth->is_being_promoted) return Relation::kTakingOver;
-    if (forth->stage != Origin::Stage::kFollows) return Relation::kFenced;
-    return *forth == Origin::of(clusters.source, source.info->id) ? Relation::kCopied
-                                                                  : Relation::kRecreated;
+    if (forth->stage != client::MirrorOrigin::Stage::kFollows) return Relation::kFenced;
+    return *forth == client::MirrorOrigin::of(clusters.source, source.info->id)
+               ? Relation::kCopied
+               : Relation::kRecreated;
 }
 
 port::Task<Result<bool>> takes_copies(client::Cluster& cluster) {

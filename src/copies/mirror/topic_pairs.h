@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "client/cluster.h"
+#include "client/mirror_origin.h"
 #include "mirror/clusters.h"
 #include "mirror/leaders.h"
-#include "mirror/origin.h"
 #include "pattern/search.h"
 #include "port/task.h"
 
@@ -49,7 +49,9 @@ struct Side {
     /// Dropped, or not yet part of a round. `info` then has its address, and no leaders.
     bool is_hidden = false;
 
-    [[nodiscard]] std::optional<Origin> origin() const { return Origin::parse(mirror_source); }
+    [[nodiscard]] std::optional<client::MirrorOrigin> origin() const {
+        return client::MirrorOrigin::parse(mirror_source);
+    }
     [[nodiscard]] std::int32_t partition_count() const;
     [[nodiscard]] Place place(std::int32_t partition) const;
 };

@@ -31,36 +31,39 @@ JournalTopic inventory_topic(Reader& reader, Writer& writer, const std::string& 
             source_cluster};
 }
 
-port::Task<Result<UserInventory>> load_inventory(JournalTopic* topic) {
+port::Task<Result<client::UserInventory>> load_inventory(JournalTopic* topic) {
     DLOG_CO_TRY(co_await topic->locate());
     const Range range = topic->range();
-    if (range.start == range.end) co_return UserInventory();
+    if (range.start == range.end) co_return client::UserInventory();
     DLOG_CO_TRY_ASSIGN(const Page page, co_await topic->read(range.end - 1, ReadKind::kProbe));
-    auto entries = decode_entries(page.batches.front().bytes);
-    if (entries && (entries->empty() || !std::holds_alternative<UserInventory>(entries->back())))
+    auto entries = client::decode_entries(page.batches.front().bytes);
+    if (entries &&
+        (entries->empty() || !std::holds_alternative<client::UserInventory>(entries->back())))
         entries = transfer::refused("the last record is not an inventory");
     if (!entries) co_return unexpected(topic->error_of(entries.error()));
-    co_return std::get<UserInventory>(std::move(entries->back()));
+    co_return std::get<client::UserInventory>(std::move(entries->back()));
 }
 
 /// Step 2.
-port::Task<Result<void>> merge_reverse(Link* link, std::string target_cluster, UserInventory* own) {
+port::Task<Result<void>> merge_reverse(Link* link, std::string target_cluster,
+                                       client::UserInventory* own) {
     JournalTopic topic = inventory_topic(link->source, link->source_writer, target_cluster);
     DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic.is_listed());
     if (!exists) co_return Result<void>();
     DLOG_CO_TRY(co_await topic.locate());
     if (own->reverse_id == topic.id() && own->reverse_end == topic.range().end.value)
         co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(const UserInventory reverse, co_await load_inventory(&topic));
+    DLOG_CO_TRY_ASSIGN(const client::UserInventory reverse, co_await load_inventory(&topic));
     own->reverse_id = topic.id();
     own->reverse_end = topic.range().end.value;
-    for (const UserInventory::Item& item : reverse.items)
+    for (const client::UserInventory::Item& item : reverse.items)
         if (item.is_confirmed) own->items.push_back(item);
     co_return Result<void>();
 }
 
-port::Task<Result<void>> write_inventory(JournalTopic& topic, const UserInventory& inventory) {
-    return topic.write(std::vector(1, encode_entry(inventory)), topic.range().end);
+port::Task<Result<void>> write_inventory(JournalTopic& topic,
+                                         const client::UserInventory& inventory) {
+    return topic.write(std::vector(1, client::encode_entry(inventory)), topic.range().end);
 }
 
 port::Task<Result<void>> try_set_paused(client::Cluster* target, JournalTopic* topic,
@@ -75,7 +78,7 @@ port::Task<Result<void>> try_set_paused(client::Cluster* target, JournalTopic* t
             "pausing or resuming --users needs the alter privilege on the cluster");
     DLOG_CO_TRY_ASSIGN(const bool exists, co_await topic->is_listed());
     if (!exists) co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(UserInventory inventory, co_await load_inventory(topic));
+    DLOG_CO_TRY_ASSIGN(client::UserInventory inventory, co_await load_inventory(topic));
     if (std::exchange(inventory.is_paused, is_paused) == is_paused) co_return Result<void>();
     co_return co_await write_inventory(*topic, inventory);
 }
@@ -121,7 +124,7 @@ class UserSync {
                 "topics");
         }
         DLOG_CO_TRY(at_source(co_await read_source()));
-        UserInventory next = stored_;
+        client::UserInventory next = stored_;
         // Its error is returned last, so that it delays no other revocation.
         Result<void> merged = at_source(co_await merge_reverse(&link_, target_cluster, &next));
         DLOG_CO_TRY(at_target(co_await check_unchanged()));
@@ -168,7 +171,7 @@ class UserSync {
     }
 
     /// Steps 4 and 6. Returns the part of the target's state that was copied from the source.
-    port::Task<Result<ClusterState>> reconcile_and_store(UserInventory next) {
+    port::Task<Result<ClusterState>> reconcile_and_store(client::UserInventory next) {
         DLOG_CO_TRY_ASSIGN(const ClusterState target, co_await read_target_state(&sites_.target));
         transfer::Inventory inventory;
         for (const auto& item : std::exchange(next.items, {}))
@@ -199,7 +202,7 @@ class UserSync {
     Sites& sites_;
     const std::string source_cluster_;
     JournalTopic topic_;
-    UserInventory stored_;  ///< As of the last `load`.
+    client::UserInventory stored_;  ///< As of the last `load`.
     ClusterState source_;
     transfer::Notes notes_;
     std::size_t uncopied_count_ = 0;  ///< Of the target's credentials, ACLs, roles and members.

@@ -50,7 +50,7 @@ struct Topics {
     transfer::TopicDefinition source;
     TopicId target_id;
     /// The `mirror.source` value that makes the old topic read-only at the cutover.
-    mirror::Origin fence;
+    client::MirrorOrigin fence;
     /// True if an earlier run has set `fence`. The new topic may since be in use, with its own
     /// settings.
     bool is_fenced = false;
@@ -114,7 +114,7 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
     DLOG_CO_TRY_ASSIGN(const std::string cluster_id,
                        co_await transfer::read_cluster_id(*cluster, deadline));
     const auto fence_for = [&](TopicId target) {
-        return mirror::Origin::of(cluster_id, target, mirror::Origin::Stage::kFailover);
+        return client::MirrorOrigin::of(cluster_id, target, client::MirrorOrigin::Stage::kFailover);
     };
     DLOG_CO_TRY_ASSIGN(const std::string fenced,
                        co_await transfer::source_of(*cluster, plan->from, deadline));

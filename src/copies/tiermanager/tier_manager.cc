@@ -242,10 +242,10 @@ Task<void> TierManager::run_registration(TierManager* self) {
 
 void TierManager::measure(node::MetricSums& sums) const {
     if (!context_) return;
-    Status total;
+    node::TierStatus total;
     for (const auto& [key, partition] : partitions_) {
         if (!partition->is_leader() || !partition->is_current()) continue;
-        const Status status = partition->status();
+        const node::TierStatus status = partition->status();
         total.remote_bytes += status.remote_bytes;
         total.lag_bytes += status.lag_bytes;
         total.lag_age = std::max(total.lag_age, status.lag_age);
@@ -273,21 +273,20 @@ void TierManager::measure(node::MetricSums& sums) const {
               static_cast<std::uint64_t>(total.lag_age.ms() / 1000));
 }
 
-std::optional<Status> status_of(const node::Core& core, const partition::Partition& partition) {
-    if (!partition.config().tier.is_enabled) return std::nullopt;
-    if (const TieredPartition* const tiered = core.part<TierManager>().find(partition))
-        return tiered->status();
-    Status status;
-    if (core.config.tier == nullptr) {
-        status.last_error = "node " + std::to_string(core.config.node_id.value) +
+std::optional<node::TierStatus> TierManager::status_of(const partition::Partition& log) const {
+    if (!log.config().tier.is_enabled) return std::nullopt;
+    if (const TieredPartition* const tiered = find(log)) return tiered->status();
+    node::TierStatus status;
+    if (core_.config.tier == nullptr) {
+        status.last_error = "node " + std::to_string(core_.config.node_id.value) +
                             " has no object store; restart it with --tier URL";
     }
     return status;
 }
 
-bool awaits_list(const node::Core& core, const partition::Partition& partition) {
-    if (core.config.tier == nullptr || !is_freshly_rescued(core, partition)) return false;
-    const TieredPartition* const tiered = core.part<TierManager>().find(partition);
+bool TierManager::awaits_list(const partition::Partition& log) const {
+    if (core_.config.tier == nullptr || !is_freshly_rescued(core_, log)) return false;
+    const TieredPartition* const tiered = find(log);
     return tiered == nullptr || tiered->awaits_list();
 }
 

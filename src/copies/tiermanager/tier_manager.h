@@ -8,7 +8,7 @@
 #include <optional>
 #include <set>
 
-#include "node/part.h"
+#include "node/tier_status.h"
 #include "tiermanager/context.h"
 #include "tiermanager/tiered_partition.h"
 
@@ -19,12 +19,15 @@ namespace dlog::tiermanager {
 ///
 /// Every `tier.interval.ms`, it queues the partitions that have work. A few workers serve each
 /// queue in FIFO order, one remote segment per turn, which bounds memory and is fair.
-class TierManager final : public node::Part {
+class TierManager final : public node::Tiering {
   public:
     explicit TierManager(node::Core& core);
 
     /// Returns null until the first check after the partition has opened or changed its leader.
     [[nodiscard]] TieredPartition* find(const partition::Partition& log) const;
+    [[nodiscard]] std::optional<node::TierStatus> status_of(
+        const partition::Partition& log) const override;
+    [[nodiscard]] bool awaits_list(const partition::Partition& log) const override;
 
     [[nodiscard]] port::Task<std::expected<void, std::string>> start() override;
     [[nodiscard]] port::Task<void> stop() override;
@@ -63,5 +66,15 @@ class TierManager final : public node::Part {
     Queue retention_queue_;
     Queue store_queue_;
 };
+
+/// Shows why a topic with remote.source cannot follow its source. An empty `text` clears it.
+void report_source_error(const node::Core& core, const partition::Partition& partition,
+                         std::string text);
+/// Shows why the topic's Iceberg table cannot be published. An empty `text` clears it.
+void report_table_error(const node::Core& core, const partition::Partition& partition,
+                        std::string text);
+/// Shows the remote segment list of a read-only topic, which the manager does not read itself.
+void report_source_list(const node::Core& core, const partition::Partition& partition,
+                        std::shared_ptr<const tier::SegmentList> list);
 
 }  // namespace dlog::tiermanager

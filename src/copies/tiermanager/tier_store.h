@@ -17,8 +17,7 @@ class TierStore final : public node::Part {
 
     /// Null if the node has no `tier.url`.
     [[nodiscard]] objects::Store* get() const { return store_.get(); }
-    /// Call it before any part stops, because parts wait for their requests to a hanging store.
-    void cancel();
+    void cancel() override;
     void release() override { store_.reset(); }
 
   private:

@@ -52,8 +52,8 @@ void TieredPartition::topic_changed() {
     retention_at_ = {};
 }
 
-Status TieredPartition::status() const {
-    Status status{.is_known = list_ != nullptr, .uploaded_end = {}, .lag_age = {}};
+node::TierStatus TieredPartition::status() const {
+    node::TierStatus status{.is_known = list_ != nullptr, .uploaded_end = {}, .lag_age = {}};
     if (list_ != nullptr) {
         const tier::Extent total = list_->total();
         status.uploaded_end = list_->end;

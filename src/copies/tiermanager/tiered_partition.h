@@ -6,12 +6,12 @@
 #include <string>
 #include <vector>
 
+#include "node/tier_status.h"
 #include "partition/partition.h"
 #include "partition/tiered_log.h"
 #include "port/task.h"
 #include "tier/policy.h"
 #include "tiermanager/context.h"
-#include "tiermanager/status.h"
 
 namespace dlog::tiermanager {
 
@@ -48,7 +48,7 @@ class TieredPartition {
     void set_source_list(tiercoordinator::ListPtr list) {
         if (!is_writable()) list_ = std::move(list);
     }
-    [[nodiscard]] Status status() const;
+    [[nodiscard]] node::TierStatus status() const;
 
     /// The checks are cheap, and the jobs return true if they have more work right away.
     [[nodiscard]] bool has_retention_work() const;

@@ -15,7 +15,7 @@
 #include "record/copy.h"
 #include "tiercoordinator/list_objects.h"
 #include "tiercoordinator/segment_lists.h"
-#include "tiermanager/status.h"
+#include "tiermanager/tier_manager.h"
 #include "tiermanager/tier_store.h"
 #include "tierreader/verified_download.h"
 #include "tierrecovery/source.h"

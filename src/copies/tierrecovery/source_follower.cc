@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "node/tier_settings.h"
 #include "tiercoordinator/segment_lists.h"
-#include "tiermanager/status.h"
+#include "tiermanager/tier_manager.h"
 #include "tierrecovery/catch_up.h"
 
 namespace dlog::tierrecovery {

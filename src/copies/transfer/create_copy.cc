@@ -123,7 +123,8 @@ class CopyMaker {
         }
         const Described& present = found.begin()->second;
         const std::string_view source = value_in(present.own, client::kMirrorSourceSetting);
-        if (source == source_ + std::string(kPromotingEnding) && !options_.converts_existing) {
+        if (source == source_ + std::string(client::kPromotingEnding) &&
+            !options_.converts_existing) {
             co_return CreatedCopy{.is_being_promoted = true};
         }
         if (source != source_ && !options_.converts_existing) co_return exists_already(source);

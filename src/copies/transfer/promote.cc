@@ -37,8 +37,8 @@ class Promotion {
         source_ = value_in(described.own, client::kMirrorSourceSetting);
         if (source_.empty()) co_return Promoted{};
         outcome_.was_copy = true;
-        if (!source_.ends_with(kPromotingEnding)) {
-            source_ += kPromotingEnding;
+        if (!source_.ends_with(client::kPromotingEnding)) {
+            source_ += client::kPromotingEnding;
             DLOG_CO_TRY(co_await set_source(source_));
         }
         DLOG_CO_TRY_ASSIGN(outcome_.copied_ends, co_await read_ends());

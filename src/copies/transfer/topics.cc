@@ -141,7 +141,7 @@ bool is_copied(std::string_view topic) {
     // cluster's sessions.
     return !metadata::is_internal_topic(topic) && !metadata::is_for_super_users(topic) &&
            topic != "__notifications" && topic != "__remote_log_metadata" &&
-           !topic.starts_with(kJournalPrefix);
+           !topic.starts_with(client::kJournalPrefix);
 }
 
 Task<Result<std::vector<std::string>>> list_topics(client::Cluster& cluster, Instant deadline) {

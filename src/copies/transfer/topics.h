@@ -85,9 +85,6 @@ void name_authors(const Settings& wanted, std::vector<client::SettingChange>& ch
 [[nodiscard]] std::string definition_json(const TopicDefinition& definition);
 [[nodiscard]] Result<TopicDefinition> parse_definition(std::string_view json);
 
-/// The names of mirrors' journals (mirror/journal.h) start with this.
-inline constexpr std::string_view kJournalPrefix = "__mirror.";
-
 /// Returns false for internal topics, such as `__consumer_offsets`, and for journals.
 [[nodiscard]] bool is_copied(std::string_view topic);
 
@@ -150,9 +147,6 @@ struct CreatedCopy {
 /// Returns the topic's `mirror.source`, which is empty for an ordinary topic.
 [[nodiscard]] port::Task<Result<std::string>> source_of(client::Cluster& cluster, std::string topic,
                                                         Instant deadline);
-
-/// `promote` first appends this suffix to `mirror.source`, which fences any running mirror.
-inline constexpr std::string_view kPromotingEnding = " (being promoted)";
 
 struct Promoted {
     /// False if the topic was already an ordinary topic, in which case nothing was done.

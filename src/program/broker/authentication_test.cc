@@ -11,6 +11,7 @@
 #include "broker/testing_node.h"
 #include "node/token_issuers.h"
 #include "port/clock.h"
+#include "postgres/server.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_delegation_token.h"
 #include "protocol/messages/describe_configs.h"
@@ -190,7 +191,8 @@ Task<std::vector<std::string>> talk_sql(Wire& wire, Buffer bytes) {
 }
 
 Task<void> serve_sql(Broker* node, supervisor::Service* service, bool* is_served) {
-    (void)co_await node->serve_sql(service, std::nullopt);
+    postgres::Server server(*service, std::nullopt);
+    co_await server.serve(node->cores()[0]);
     *is_served = true;
 }
 

@@ -41,10 +41,7 @@
 #include "port/disk.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
-#include "postgres/server.h"
-#include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
-#include "tiermanager/tier_store.h"
 
 namespace dlog::broker {
 
@@ -54,8 +51,6 @@ struct Broker::Impl {
     std::vector<std::unique_ptr<node::ReservedDisk>> disks;  ///< indexed by core
     node::NodeShared shared;
     guard::NodeGuard node_guard;
-    std::unique_ptr<postgres::Server> postgres;      ///< null until `bind_sql`
-    std::optional<port::Endpoint> postgres_address;  ///< set if the listener is bound
     /// Each core owns its components, which use all members declared above.
     std::vector<std::unique_ptr<node::Core>> cores;
     std::unique_ptr<control::Controller> controller;
@@ -105,7 +100,8 @@ port::Task<void> stop_shard(node::Core& core) {
 
 }  // namespace
 
-Broker::Broker(std::span<const port::Ports> cores, node::NodeConfig config, Nets nets)
+Broker::Broker(std::span<const port::Ports> cores, node::NodeConfig config, AddParts add_more,
+               Nets nets)
     : impl_(std::make_unique<Impl>()) {
     DLOG_ASSERT(!cores.empty() && (nets.peers.empty() || nets.peers.size() == cores.size()));
     DLOG_ASSERT(nets.encrypting.empty() || nets.encrypting.size() == cores.size());
@@ -144,7 +140,7 @@ Broker::Broker(std::span<const port::Ports> cores, node::NodeConfig config, Nets
     for (node::Core* const core : impl_->shared.cores) {
         port::Net* const encrypting =
             nets.encrypting.empty() ? nullptr : nets.encrypting[core->id().value];
-        add_parts(*core, impl_->node_guard, encrypting);
+        add_parts(*core, impl_->node_guard, encrypting, add_more);
     }
 }
 
@@ -356,7 +352,8 @@ port::Task<std::expected<void, std::string>> Broker::enroll(Services services) {
     co_return {};
 }
 
-port::Task<std::expected<void, std::string>> Broker::start(Services services) {
+port::Task<std::expected<void, std::string>> Broker::start(
+    std::function<port::Task<Services>()> advertise) {
     Impl& self = *impl_;
     node::Core& home = self.controller_core();
     DLOG_ASSERT(!self.is_started);
@@ -373,7 +370,8 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     DLOG_CO_TRY(co_await self.controller->open());
     if (self.shared.dir.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
-    if (services.postgres) co_await claim_postgres_port(&services);
+    Services services;
+    if (advertise) services = co_await advertise();
     if (self.shared.dir.meta.is_refilling) co_await control::end_refill_if_new(&home);
     DLOG_CO_TRY(co_await enroll(std::move(services)));
     if (home.stopping.is_raised())
@@ -404,60 +402,6 @@ port::Task<std::expected<void, std::string>> Broker::start(Services services) {
     co_return {};
 }
 
-/// Sets the port that the registration needs, or removes the listener if its port is in use.
-port::Task<void> Broker::claim_postgres_port(Services* services) {
-    Impl& self = *impl_;
-    port::Endpoint& address = services->postgres->listen;
-    if (self.cluster != nullptr && address.port != 0) {
-        // The port stays closed during recovery, or else clients would wait here instead of trying
-        // another node.
-        const auto probe = co_await self.controller_core().ports.net.listen(address);
-        if (!probe) services->postgres.reset();
-        co_return;
-    }
-    co_await bind_sql(services->sql, services->postgres);
-    if (self.postgres_address) {
-        address = *self.postgres_address;
-    } else {
-        services->postgres.reset();
-    }
-}
-
-port::Task<void> Broker::bind_sql(supervisor::Service* service,
-                                  std::optional<node::Listener> listener) {
-    Impl& self = *impl_;
-    DLOG_ASSERT(service != nullptr && self.postgres == nullptr);
-    node::Core& home = self.controller_core();
-    self.postgres = std::make_unique<postgres::Server>(*service, listener);
-    for (const auto& each : self.cores) {
-        co_await node::on(&home, each.get(),
-                          [&self](node::Core& core) { self.postgres->join(core); });
-    }
-    if (!listener) co_return;
-    const auto endpoint = co_await self.postgres->bind(&home);
-    if (endpoint) {
-        self.postgres_address = *endpoint;
-        co_return;
-    }
-    home.ports.log.warn(
-        "cannot listen for PostgreSQL clients: choose another address with --postgres",
-        {{"listen", listener->listen.text()}, {"reason", port::net_error_name(endpoint.error())}});
-}
-
-port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
-    supervisor::Service* service, std::optional<node::Listener> listener) {
-    Impl& self = *impl_;
-    DLOG_ASSERT(self.is_ready);
-    node::Core& home = self.controller_core();
-    if (self.postgres == nullptr) co_await bind_sql(service, std::move(listener));
-    for (const auto& each : self.cores) {
-        co_await node::on(&home, each.get(),
-                          [service](node::Core& core) { add_sql_parts(core, *service); });
-    }
-    if (self.postgres_address) co_await self.postgres->open(&home);
-    co_return self.postgres_address;
-}
-
 void Broker::cancel_start() {
     if (impl_->is_ready) return;
     node::Core& home = impl_->controller_core();
@@ -477,10 +421,6 @@ port::Task<void> Broker::stop() {
     }
     if (self.cluster != nullptr && was_ready) {
         co_await self.cluster->hand_over(home.ports.clock.now() + kLeadershipTransferMax);
-    }
-    for (const auto& core : self.cores) {
-        co_await node::on(&home, core.get(),
-                          [](node::Core& there) { there.part<tiermanager::TierStore>().cancel(); });
     }
     co_await node::stop_parts(&home);
     for (const auto& core : self.cores) {
@@ -505,13 +445,6 @@ port::Task<void> Broker::stop() {
 
 const std::vector<node::Core*>& Broker::cores() const {
     return impl_->shared.cores;
-}
-
-port::Task<std::optional<Buffer>> Broker::call_sql(CoreId core, NodeId node, Buffer question,
-                                                   Instant deadline) {
-    control::ClusterSide* const side = impl_->cores.at(core.value)->cluster_side;
-    if (side == nullptr) co_return std::nullopt;
-    co_return co_await side->ask(node, replicas::kSqlCall, std::move(question), deadline);
 }
 
 std::unique_ptr<port::Net> Broker::inner_net(CoreId core, access::Caller caller) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <expected>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -24,21 +25,18 @@ struct InternalAppend;
 struct InternalAppended;
 }  // namespace dlog::node
 
-namespace dlog::supervisor {
-class Service;
-}
-
 namespace dlog::broker {
 
 /// The listeners that the node advertises beside Kafka's.
 struct Services {
-    supervisor::Service* sql = nullptr;  ///< Required with `postgres`.
-    /// `Broker::serve_sql` must get it too.
     std::optional<node::Listener> postgres = std::nullopt;
     std::optional<node::Listener> http = std::nullopt;  ///< Already bound.
     /// The listeners behind the WireGuard gateway, each named after its service.
     std::vector<node::Listener> tunnel = {};
 };
+
+/// Adds the parts of SQL and the features to a core, after the core's own.
+using AddParts = void (*)(node::Core& core);
 
 /// Constructed, started, stopped and destroyed on core 0, which also runs the controller. `cores`
 /// holds the ports of each core in order. Their implementations must outlive the node.
@@ -50,21 +48,17 @@ class Broker {
         std::span<port::Net* const> peers;
         std::span<port::Net* const> encrypting;
     };
-    Broker(std::span<const port::Ports> cores, node::NodeConfig config, Nets nets = {});
+    Broker(std::span<const port::Ports> cores, node::NodeConfig config, AddParts add_more,
+           Nets nets = {});
     Broker(const Broker&) = delete;
     Broker& operator=(const Broker&) = delete;
     ~Broker();
 
     /// Opens the data directory, recovers all partitions, replays the metadata log and starts the
     /// listeners. Returns once clients are served. The error is a message for the operator.
-    [[nodiscard]] port::Task<std::expected<void, std::string>> start(Services services = {});
-
-    /// Enables SQL on Kafka connections, and on the PostgreSQL listener if one is given. Call it
-    /// after `start`. `service` must remain usable until `stop` has finished. Returns the
-    /// listener's address. If the address is in use, logs a warning and returns nothing; the node
-    /// keeps running.
-    [[nodiscard]] port::Task<std::optional<port::Endpoint>> serve_sql(
-        supervisor::Service* service, std::optional<node::Listener> postgres);
+    /// `advertise` runs once the Kafka listeners are bound.
+    [[nodiscard]] port::Task<std::expected<void, std::string>> start(
+        std::function<port::Task<Services>()> advertise = {});
 
     /// Cancels a `start` that is waiting for other nodes, so that it fails soon.
     void cancel_start();
@@ -81,10 +75,6 @@ class Broker {
     /// Appends records through `kafka::produce_inner`. Must be called on `core`.
     [[nodiscard]] port::Task<node::InternalAppended> append(CoreId core,
                                                             node::InternalAppend* wanted);
-    /// Sends an RPC to the SQL service of another node. Must be called on `core`. Returns nothing
-    /// if that node rejects the request or is down.
-    [[nodiscard]] port::Task<std::optional<Buffer>> call_sql(CoreId core, NodeId node,
-                                                             Buffer question, Instant deadline);
 
     /// True from the end of `start` until `stop` begins. Safe to call on any core.
     [[nodiscard]] bool is_ready() const;
@@ -97,9 +87,6 @@ class Broker {
     [[nodiscard]] port::Task<std::expected<void, std::string>> join_cluster();
     [[nodiscard]] port::Task<std::expected<void, std::string>> listen();
     [[nodiscard]] port::Task<std::expected<void, std::string>> enroll(Services services);
-    [[nodiscard]] port::Task<void> claim_postgres_port(Services* services);
-    [[nodiscard]] port::Task<void> bind_sql(supervisor::Service* service,
-                                            std::optional<node::Listener> listener);
 
     struct Impl;
     std::unique_ptr<Impl> impl_;

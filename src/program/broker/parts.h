@@ -1,25 +1,15 @@
 /// The list of the components (parts) that make up a node.
 #pragma once
 
+#include "broker/broker.h"
+
 namespace dlog::guard {
 struct NodeGuard;
-}
-namespace dlog::node {
-struct Core;
-}
-namespace dlog::port {
-class Net;
-}
-namespace dlog::supervisor {
-class Service;
 }
 
 namespace dlog::broker {
 
 /// Adds the parts that a core has from startup. `encrypting` is null if no listener uses TLS.
-void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting);
-/// Adds the parts that serve SQL. Called once the node serves clients, and the core has
-/// joined the PostgreSQL server.
-void add_sql_parts(node::Core& core, supervisor::Service& service);
+void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting, AddParts add_more);
 
 }  // namespace dlog::broker

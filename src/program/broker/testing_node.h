@@ -19,6 +19,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "record/reader.h"
+#include "server/feature.h"
 #include "sim/world.h"
 
 namespace dlog::broker::testing {
@@ -41,7 +42,7 @@ struct NodeProgram final : sim::Program {
             wants_restart = true;
             node->cancel_start();
         };
-        node = std::make_unique<Broker>(cores, std::move(config));
+        node = std::make_unique<Broker>(cores, std::move(config), server::add_feature_parts);
         host.ports().spawn.spawn(start(*this));
     }
 

@@ -368,7 +368,7 @@ ConfigResult<void> place_on_loopback(Config& config) {
     const std::int64_t self = std::clamp<std::int64_t>(config.integer("node.id"), 1, kIdMax);
     for (const Listener& listener : kListeners) {
         const std::string_view key = listener.key;
-        if (config.source(key) != ConfigSource::kDefault) continue;
+        if (find_config_key(key) < 0 || config.source(key) != ConfigSource::kDefault) continue;
         if (key == "listen" && config.is_set("listeners")) continue;
         DLOG_TRY(config.set(key, address(listener, self), ConfigSource::kCluster, "cluster.nodes"));
     }

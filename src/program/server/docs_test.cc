@@ -9,10 +9,10 @@
 #include "backuprunner/runner.h"
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
+#include "console/topic_metrics.h"
 #include "control/cluster_metrics.h"
 #include "node/tier_settings.h"
 #include "objects/directory.h"
-#include "observe/topic_metrics.h"
 #include "otlp/counts.h"
 #include "pipelines/service.h"
 #include "publisher/publisher.h"
@@ -103,7 +103,7 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
             dlog::backuprunner::metrics_text(*node.program().node->cores().front()) +
             gateway.metrics_text() + dlog::otlp::Counts().text() +
             dlog::control::render_cluster_metrics({}) + dlog::server::process_metrics_text() +
-            dlog::observe::render_disk_metrics({}) + dlog::observe::render_topic_metrics({}, {})));
+            dlog::console::render_disk_metrics({}) + dlog::console::render_topic_metrics({}, {})));
 }
 
 TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") {

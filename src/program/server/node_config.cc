@@ -9,18 +9,11 @@
 #include "base/assert.h"
 #include "base/parse_number.h"
 #include "base/result.h"
-#include "base/split.h"
-#include "base/trim.h"
 #include "node/broker_config.h"
 #include "node/hosts.h"
-#include "node/tier_settings.h"
-#include "objects/location.h"
-#include "objects/open.h"
-#include "server/backup_settings.h"
 #include "server/config_keys.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
-#include "server/proof_settings.h"
 
 namespace dlog::server {
 
@@ -119,65 +112,7 @@ ConfigResult<void> set_cluster(const Config& config, node::NodeConfig& node) {
     return {};
 }
 
-ConfigResult<void> set_tier(const Config& config, node::NodeConfig& node) {
-    if (!config.is_set("tier.url")) return {};
-    if (const auto valid = objects::check_location(config.text("tier.url")); !valid) {
-        return unexpected(
-            ConfigError{"tier.url: " + valid.error().text + "; " + valid.error().hint});
-    }
-    const auto bytes = [&](std::string_view key) {
-        return static_cast<std::uint64_t>(config.integer(key));
-    };
-    node.tier = std::make_shared<const node::TierSettings>(
-        node::TierSettings{.url = config.text("tier.url"),
-                           .cache_bytes = bytes("tier.cache.bytes"),
-                           .segment_bytes = bytes("tier.segment.bytes"),
-                           .segment_age = milliseconds(config.integer("tier.segment.ms")),
-                           .upload_bytes_per_second = bytes("tier.upload.bytes.per.second"),
-                           .delete_delay = milliseconds(config.integer("tier.delete.delay.ms")),
-                           .orphan_age = milliseconds(config.integer("tier.orphan.age.ms")),
-                           .interval = milliseconds(config.integer("tier.interval.ms")),
-                           .followers_verify = config.text("tier.verify.replicas") == "all"});
-    return {};
-}
-
-/// Resolves symbolic links, as far as the path exists. The result ends with a slash.
-std::string real_directory(const std::string& path) {
-    std::error_code error;
-    const std::filesystem::path absolute = std::filesystem::absolute(path, error);
-    const std::filesystem::path real = std::filesystem::weakly_canonical(absolute, error);
-    return (error ? absolute.lexically_normal() : real) / "";
-}
-
-ConfigResult<void> check_external_directories(const Config& config) {
-    std::vector<std::string> own = {config.text("data.dir")};
-    for (const std::string_view key : {"tier.url", "backup.url"}) {
-        const auto store = objects::parse_location(config.text(key));
-        if (store && store->scheme.empty()) own.push_back(store->text);
-    }
-    for (const std::string& directory : external_directories(config)) {
-        const std::string real = real_directory(directory);
-        for (const std::string& path : own) {
-            const std::string other = real_directory(path);
-            if (!real.starts_with(other) && !other.starts_with(real)) continue;
-            return unexpected(ConfigError{"sql.external.directories: " + directory + " overlaps " +
-                                          path + ", which holds the node's own data"});
-        }
-    }
-    return {};
-}
-
 }  // namespace
-
-std::vector<std::string> external_directories(const Config& config) {
-    std::vector<std::string> directories;
-    for (const std::string_view path : split_at(config.text("sql.external.directories"), ',')) {
-        std::error_code error;
-        const std::filesystem::path absolute = std::filesystem::absolute(trim(path), error);
-        if (!error) directories.push_back(absolute.lexically_normal() / "");
-    }
-    return directories;
-}
 
 ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
     node::NodeConfig node;
@@ -192,10 +127,6 @@ ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
         node.settings[std::string(key.name)] = kafka_text(key, config);
     }
     DLOG_TRY(set_cluster(config, node));
-    DLOG_TRY(set_tier(config, node));
-    DLOG_TRY(set_backups(config, node));
-    DLOG_TRY(check_external_directories(config));
-    DLOG_TRY_ASSIGN(node.proofs, make_proof_config(config));
     if (auto applied = node::apply_settings(node); !applied) {
         return unexpected(ConfigError{std::move(applied).error()});
     }

@@ -12,9 +12,6 @@ namespace dlog::server {
 /// The error names the invalid key, or the two keys that conflict.
 [[nodiscard]] ConfigResult<node::NodeConfig> make_node_config(const Config& config);
 
-/// Returns `sql.external.directories` as absolute paths that end with a slash.
-[[nodiscard]] std::vector<std::string> external_directories(const Config& config);
-
 /// Lowers `connections_max` and `open_files_max` to fit the file descriptor limit. Connections get
 /// at most three quarters and segment files the rest, so that clients cannot starve partitions of
 /// descriptors. Returns false if nothing had to be lowered.

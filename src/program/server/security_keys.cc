@@ -156,51 +156,6 @@ std::vector<ConfigKey> ldap_keys() {
     };
 }
 
-/// Settings for external witnesses and for the checkpoint log that other programs read.
-std::vector<ConfigKey> proof_keys() {
-    return {
-        {.name = "proofs.witnesses",
-         .type = KeyType::kList,
-         .default_value = "",
-         .value_name = "KEY@URL,...",
-         .documentation = "External witnesses (`dlog witness`) that cosign the checkpoints of "
-                          "verified topics. Must be the same on all nodes."},
-        {.name = "proofs.witnesses.required",
-         .type = KeyType::kInteger,
-         .default_value = "0",
-         .value_name = "N",
-         .documentation = "How many of `proofs.witnesses` must cosign. With fewer signatures, no "
-                          "checkpoint or receipt is issued.",
-         .maximum = 30},
-        {.name = "proofs.ml.dsa",
-         .type = KeyType::kBoolean,
-         .default_value = "false",
-         .value_name = "true|false",
-         .documentation =
-             "Adds a post-quantum ML-DSA-87 signature to the checkpoints that this node issues."},
-        {.name = "proofs.checkpoints.interval.ms",
-         .type = KeyType::kInteger,
-         .default_value = "10000",
-         .value_name = "MS",
-         .documentation = "How often each log's latest checkpoint is written to the "
-                          "`__checkpoints` topic, which other programs can verify. 0 disables it.",
-         .maximum = 86'400'000},
-        {.name = "proofs.checkpoints.witnesses",
-         .type = KeyType::kList,
-         .default_value = "",
-         .value_name = "KEY@URL,...",
-         .documentation = "Witnesses that cosign the `__checkpoints` log. Any "
-                          "c2sp.org/tlog-witness server works."},
-        {.name = "proofs.checkpoints.witnesses.required",
-         .type = KeyType::kInteger,
-         .default_value = "0",
-         .value_name = "N",
-         .documentation = "How many witnesses must cosign a checkpoint of `__checkpoints` before "
-                          "it is published.",
-         .maximum = 30},
-    };
-}
-
 std::vector<ConfigKey> key_management_keys() {
     return {
         {.name = "encryption.key",
@@ -218,18 +173,6 @@ std::vector<ConfigKey> key_management_keys() {
          .documentation = "Leaves these to the object store's own encryption: `tier`, `backup`, "
                           "`iceberg`. An encrypted node publishes Iceberg tables only with the "
                           "last."},
-        {.name = "proofs.signing.key",
-         .type = KeyType::kList,
-         .default_value = "",
-         .value_name = "URI",
-         .documentation = "PKCS#11 URIs of Ed25519 keys that sign verified topics. `dlog cluster "
-                          "rotate-key` switches the cluster to the first one."},
-        {.name = "proofs.node.key",
-         .type = KeyType::kText,
-         .default_value = "",
-         .value_name = "URI",
-         .documentation = "The PKCS#11 URI of the Ed25519 key with which this node countersigns "
-                          "checkpoints. Default: the file `witness.key` in the data directory."},
     };
 }
 

@@ -3,6 +3,7 @@
 
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/listener.h"
@@ -16,6 +17,8 @@ struct StartSummary {
     std::optional<port::Endpoint> postgres;
     std::optional<node::Listener> http;
     bool is_sql_compiling = false;
+    /// Further addresses by name, which only the log shows.
+    std::vector<std::pair<std::string, std::string>> others = {};
 
     /// Lists the addresses, and a shell command that works from any directory of this machine.
     [[nodiscard]] std::string text() const;

@@ -12,7 +12,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "keyrings/keyring_store.h"
-#include "node/part.h"
+#include "node/value_keys.h"
 #include "partition/partition.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -24,7 +24,7 @@ struct Core;
 
 namespace dlog::keyrings {
 
-class Keyrings final : public node::Part {
+class Keyrings final : public node::ValueKeys {
   public:
     explicit Keyrings(node::Core& core) : core_(core), store_(core) {}
 
@@ -32,19 +32,12 @@ class Keyrings final : public node::Part {
     void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
     [[nodiscard]] std::vector<node::Call> calls() override;
 
-    /// The result is valid until the caller next suspends. Returns null if the keyring may be
-    /// stale: the nodes have not agreed on it under the partition's current leader, or not within
-    /// `kKeyLease`. Call `prepare` in that case.
-    [[nodiscard]] sealing::Sealer* find(const partition::Partition& partition);
-    /// Returns true once `find` succeeds, or false if no majority agreed in time.
-    [[nodiscard]] port::Task<bool> prepare(partition::PartitionPtr partition, Instant deadline);
-    /// Call when a record references a key that the local keyring lacks. `find` then returns null
-    /// until `prepare` has synchronized with the other nodes.
-    void distrust(const partition::Partition& partition);
-
-    /// Grows whenever keys of the topic are destroyed. Data read at another count must no longer be
-    /// served. Returns nullopt if the topic has no keyring yet, or was deleted.
-    [[nodiscard]] std::optional<std::uint64_t> erasure_count(TopicId topic) const;
+    [[nodiscard]] bool is_available() const override { return true; }
+    [[nodiscard]] sealing::Sealer* find(const partition::Partition& partition) override;
+    [[nodiscard]] port::Task<bool> prepare(partition::PartitionPtr partition,
+                                           Instant deadline) override;
+    void distrust(const partition::Partition& partition) override;
+    [[nodiscard]] std::optional<std::uint64_t> erasure_count(TopicId topic) const override;
 
     /// Each core has a store, but only the one on the controller's core is used.
     [[nodiscard]] KeyringStore& store() { return store_; }

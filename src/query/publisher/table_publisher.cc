@@ -19,7 +19,7 @@
 #include "subjects/topic_subjects.h"
 #include "supervisor/column_policy.h"
 #include "tiercoordinator/cluster_objects.h"
-#include "tiermanager/status.h"
+#include "tiermanager/tier_manager.h"
 #include "tiermanager/tier_store.h"
 
 namespace dlog::publisher {

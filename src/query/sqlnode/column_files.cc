@@ -1,4 +1,4 @@
-#include "kafka/handlers/ranges/column_files.h"
+#include "sqlnode/column_files.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include "columnar/file_name.h"
 #include "node/engine_directories.h"
 
-namespace dlog::kafka {
+namespace dlog::sqlnode {
 
 namespace {
 
@@ -63,4 +63,4 @@ port::Task<void> count_column_files(node::Core* core, protocol::ListRangesRespon
     }
 }
 
-}  // namespace dlog::kafka
+}  // namespace dlog::sqlnode

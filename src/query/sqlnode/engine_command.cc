@@ -1,4 +1,4 @@
-#include "server/engine_command.h"
+#include "sqlnode/engine_command.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -18,10 +18,10 @@
 #include "ipc/start_options.h"
 #include "node/engine_directories.h"
 #include "server/executable.h"
-#include "server/telemetry_settings.h"
+#include "telemetry/node/telemetry_settings.h"
 #include "wasm/limits.h"
 
-namespace dlog::server {
+namespace dlog::sqlnode {
 
 namespace {
 
@@ -38,30 +38,31 @@ constexpr std::chrono::hours kUnusedMax(7 * 24);
 
 /// Returns the CPU budget for building column files. The default is higher with OTLP enabled,
 /// because the normal budget handles only a few thousand spans per second.
-std::uint32_t columns_cpu_percent(const Config& config) {
+std::uint32_t columns_cpu_percent(const server::Config& config) {
     constexpr std::string_view kKey = "sql.columns.cpu.percent";
     constexpr std::uint32_t kForTelemetry = 50;
-    if (config.source(kKey) == ConfigSource::kDefault && opens_otlp(config)) return kForTelemetry;
+    if (config.source(kKey) == server::ConfigSource::kDefault && opens_otlp(config))
+        return kForTelemetry;
     return static_cast<std::uint32_t>(config.integer(kKey));
 }
 
 }  // namespace
 
-ConfigResult<void> check_engine_memory(const Config& config) {
+server::ConfigResult<void> check_engine_memory(const server::Config& config) {
     if (engine_memory_bytes(config, 1) >= kEngineBytesMin ||
         config.boolean("sql.memory.overcommit"))
         return {};
-    return std::unexpected(ConfigError{
+    return std::unexpected(server::ConfigError{
         "sql.memory.bytes is less than 256 MiB, which a SQL engine needs to stay within its limit\n"
         "  increase it, or set sql.memory.overcommit=true to let the engine exceed it"});
 }
 
-std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count) {
+std::size_t engine_memory_bytes(const server::Config& config, std::size_t sharer_count) {
     const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
     return std::max(all_bytes / sharer_count, kMemoryMin);
 }
 
-reactor::Command engine_command(const Config& config, std::size_t core_count,
+reactor::Command engine_command(const server::Config& config, std::size_t core_count,
                                 const std::string& privileges, const supervisor::EngineShare& share,
                                 std::string data_keys) {
     const std::size_t memory_bytes =
@@ -96,7 +97,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count),
         .key_bytes = data_keys.size()};
-    return {.program = find_program(kProgram),
+    return {.program = server::find_program(kProgram),
             .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = supervisor::kStreamsOfCore * core_count,
@@ -107,7 +108,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
 }
 
 bool is_engine_compiling() {
-    const std::string program = find_program(kProgram);
+    const std::string program = server::find_program(kProgram);
     if (::access(program.c_str(), X_OK) == 0) return false;
     const int marker = ::open((program + ".building").c_str(), O_RDONLY | O_CLOEXEC);
     if (marker < 0) return false;
@@ -155,4 +156,4 @@ void trim_tenant_dirs(const std::string& data_dir, supervisor::EngineRunner::Kep
     }
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::sqlnode

@@ -9,19 +9,20 @@
 #include "server/config.h"
 #include "supervisor/engine_host.h"
 
-namespace dlog::server {
+namespace dlog::sqlnode {
 
 /// An engine with less memory can exceed it, because the program itself takes about 60 MiB.
 inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
 
 /// Rejects a memory limit that even a single engine could not keep.
-[[nodiscard]] ConfigResult<void> check_engine_memory(const Config& config);
+[[nodiscard]] server::ConfigResult<void> check_engine_memory(const server::Config& config);
 /// Returns the memory limit of one of this many engines.
-[[nodiscard]] std::size_t engine_memory_bytes(const Config& config, std::size_t sharer_count);
+[[nodiscard]] std::size_t engine_memory_bytes(const server::Config& config,
+                                              std::size_t sharer_count);
 
 /// Takes the arguments of `supervisor::EngineRunner::start`. The dlog-engine executable is next to
 /// the running program, or in ../lib/dlog once installed.
-[[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
+[[nodiscard]] reactor::Command engine_command(const server::Config& config, std::size_t core_count,
                                               const std::string& privileges,
                                               const supervisor::EngineShare& share,
                                               std::string data_keys = {});
@@ -41,4 +42,4 @@ void clean_engine_dirs(const std::string& data_dir, const std::optional<std::str
 /// Implements `supervisor::EngineRunner::trim_tenants`.
 void trim_tenant_dirs(const std::string& data_dir, supervisor::EngineRunner::KeptDirs kept);
 
-}  // namespace dlog::server
+}  // namespace dlog::sqlnode

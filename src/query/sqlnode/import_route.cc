@@ -1,4 +1,4 @@
-#include "web/import_route.h"
+#include "sqlnode/import_route.h"
 
 #include <algorithm>
 #include <array>
@@ -17,10 +17,10 @@
 #include "base/text.h"
 #include "client/sql_messages.h"
 #include "contract/import_command.h"
+#include "sqlnode/response_stream.h"
 #include "web/json_response.h"
-#include "web/response_stream.h"
 
-namespace dlog::web {
+namespace dlog::sqlnode {
 
 namespace {
 
@@ -203,12 +203,12 @@ port::Task<http::Response> handle_import(supervisor::Service* service, const por
         body = co_await import.run(*std::move(command), topic, request.body);
     }
     co_await (*session)->close();
-    co_return body ? json_response(*std::move(body)) : sql_error_response(body.error());
+    co_return body ? web::json_response(*std::move(body)) : sql_error_response(body.error());
 }
 
 }  // namespace
 
-Route import_route(supervisor::Service& service, const port::Ports& home) {
+web::Route import_route(supervisor::Service& service, const port::Ports& home) {
     return {.method = "POST",
             .path = "/v1/import",
             .body_bytes_max = kImportBodyBytesMax,
@@ -217,4 +217,4 @@ Route import_route(supervisor::Service& service, const port::Ports& home) {
             }};
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::sqlnode

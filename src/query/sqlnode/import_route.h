@@ -5,9 +5,9 @@
 #include "supervisor/service.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::sqlnode {
 
 /// `service` and `home` must outlive the route.
-[[nodiscard]] Route import_route(supervisor::Service& service, const port::Ports& home);
+[[nodiscard]] web::Route import_route(supervisor::Service& service, const port::Ports& home);
 
-}  // namespace dlog::web
+}  // namespace dlog::sqlnode

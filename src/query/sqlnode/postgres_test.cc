@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "broker/testing_node.h"
+#include "postgres/server.h"
 #include "supervisor/testing_service.h"
 #include "wire/testing_client.h"
 
@@ -22,9 +23,11 @@ using Lines = std::vector<std::string>;
 
 Task<void> open(Broker* node, supervisor::Service* service,
                 std::optional<port::Endpoint>* endpoint) {
-    *endpoint = co_await node->serve_sql(
-        service,
+    postgres::Server server(
+        *service,
         node::Listener{.name = "POSTGRES", .listen = {"node", 5432}, .advertised = {"node", 5432}});
+    co_await server.serve(node->cores()[0]);
+    *endpoint = server.address();
 }
 
 /// The messages that a client has received.

@@ -1,4 +1,4 @@
-#include "web/response_stream.h"
+#include "sqlnode/response_stream.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -10,7 +10,7 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 
-namespace dlog::web {
+namespace dlog::sqlnode {
 
 namespace {
 
@@ -126,4 +126,4 @@ port::Task<std::expected<std::unique_ptr<ResponseStream>, http::Response>> run_s
     co_return stream;
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::sqlnode

@@ -19,7 +19,7 @@
 #include "wire/error.h"
 #include "wire/frames.h"
 
-namespace dlog::web {
+namespace dlog::sqlnode {
 
 class ResponseStream final : public http::BodySource, private port::Notifier::Listener {
   public:
@@ -67,4 +67,4 @@ class ResponseStream final : public http::BodySource, private port::Notifier::Li
 run_statement(supervisor::Service* service, port::Spawn* home, access::Caller caller,
               wire::HttpStatement statement, std::shared_ptr<port::StopSignal> gone);
 
-}  // namespace dlog::web
+}  // namespace dlog::sqlnode

@@ -12,6 +12,7 @@
 #include "ipc/messages/copies.h"
 #include "metadata/topic_name.h"
 #include "node/engine_directories.h"
+#include "postgres/server.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_records.h"
@@ -19,7 +20,7 @@
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "record/builder.h"
-#include "server/testing_engine.h"
+#include "sqlnode/testing_engine.h"
 
 namespace dlog::supervisor::testing {
 namespace {
@@ -49,7 +50,8 @@ struct ColumnNode : Node {
         return config;
     }
     Task<void> serve() {
-        (void)co_await cluster.program().node->serve_sql(&*service, std::nullopt);
+        postgres::Server server(*service, std::nullopt);
+        co_await server.serve(cluster.program().node->cores()[0]);
         service->keep_topics();
     }
     void wait(std::int64_t count) { cluster.world.run_for(seconds(count)); }

@@ -8,7 +8,7 @@
 
 #include "contract/locks.h"
 #include "locking/mode.h"
-#include "server/testing_engine.h"
+#include "sqlnode/testing_engine.h"
 
 namespace dlog::supervisor::testing {
 namespace {

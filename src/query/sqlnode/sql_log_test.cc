@@ -19,6 +19,7 @@
 #include "partition/hybrid_clock.h"
 #include "reactor/reactor.h"
 #include "remote/remote_log.h"
+#include "server/feature.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/log_calls.h"
@@ -56,7 +57,8 @@ struct RunningNode {
         config.listeners = {{.listen = {"127.0.0.1", 0}, .advertised = {"127.0.0.1", 0}}};
         config.access.is_open_without_rules = true;
         config.transactions_topic_partitions = 2;
-        self->node = std::make_unique<broker::Broker>(cores, std::move(config));
+        self->node =
+            std::make_unique<broker::Broker>(cores, std::move(config), server::add_feature_parts);
         self->names.emplace(self->node->cores().front()->shared);
         const auto started = co_await self->node->start();
         if (!started) self->failure = started.error();

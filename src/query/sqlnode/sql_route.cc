@@ -1,4 +1,4 @@
-#include "web/sql_route.h"
+#include "sqlnode/sql_route.h"
 
 #include <string>
 #include <string_view>
@@ -7,16 +7,13 @@
 #include "base/quotes.h"
 #include "http/accept.h"
 #include "http/response.h"
+#include "sqlnode/response_stream.h"
 #include "web/json_response.h"
-#include "web/large_text.h"
-#include "web/response_stream.h"
 #include "wire/frames.h"
 
-namespace dlog::web {
+namespace dlog::sqlnode {
 
 namespace {
-
-constexpr std::size_t kStatementBytesMax = 16 << 20;
 
 /// A row format and the content type that selects it.
 struct RowEncoding {
@@ -36,48 +33,6 @@ constexpr RowEncoding kShapes[] = {
 std::string requested_database(const http::Request& request) {
     const std::string* const name = request.head.parameter("database");
     return name == nullptr ? std::string() : *name;
-}
-
-port::Task<http::Response> handle_sql(supervisor::Service* service, node::Core* home,
-                                      http::Request request, access::Caller caller) {
-    const std::string* const accept = request.head.header("accept");
-    const RowEncoding* const shape =
-        http::most_preferred(kShapes, accept == nullptr ? "" : *accept);
-    if (shape == nullptr) {
-        co_return http::say(
-            406,
-            "Accept must allow application/json, application/x-ndjson, application/vnd.dlog.rows, "
-            "text/csv, application/vnd.apache.parquet or application/vnd.apache.arrow.stream");
-    }
-    auto at = time_asked(request.head, home->shard.wall_now());
-    if (!at) co_return std::move(at).error();
-    auto record_time = parse_record_time(request.head.parameter("record_time"));
-    if (!record_time) co_return std::move(record_time).error();
-    auto rows = co_await run_statement(service, &home->ports.spawn, std::move(caller),
-                                       wire::HttpStatement{.text = std::move(request.body),
-                                                           .format = shape->format,
-                                                           .at = at->value_or(kNoTimestamp),
-                                                           .uses_record_time = *record_time,
-                                                           .database = requested_database(request)},
-                                       std::move(request.gone));
-    if (!rows) co_return std::move(rows).error();
-    co_return ResponseStream::response_of(*std::move(rows), shape->content_type);
-}
-
-/// The query is the body; `graph` and `params` are URL parameters.
-port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Core* home,
-                                         http::Request request, access::Caller caller) {
-    const std::string* const graph = request.head.parameter("graph");
-    const std::string* const parameters = request.head.parameter("params");
-    if (graph == nullptr) {
-        co_return http::say(400, "name the graph, as in /v1/cypher?graph=social");
-    }
-    co_await offload_if_large(home, &caller, request.body.size(), [&] {
-        request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " +
-                       in_quotes(request.body, '\'') + ", " +
-                       in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
-    });
-    co_return co_await handle_sql(service, home, std::move(request), std::move(caller));
 }
 
 port::Task<http::Response> subscribe(supervisor::Service* service, const port::Ports* home,
@@ -110,7 +65,33 @@ port::Task<http::Response> subscribe(supervisor::Service* service, const port::P
 
 }  // namespace
 
-Route subscribe_route(supervisor::Service& service, const port::Ports& home) {
+port::Task<http::Response> handle_sql(supervisor::Service* service, node::Core* home,
+                                      http::Request request, access::Caller caller) {
+    const std::string* const accept = request.head.header("accept");
+    const RowEncoding* const shape =
+        http::most_preferred(kShapes, accept == nullptr ? "" : *accept);
+    if (shape == nullptr) {
+        co_return http::say(
+            406,
+            "Accept must allow application/json, application/x-ndjson, application/vnd.dlog.rows, "
+            "text/csv, application/vnd.apache.parquet or application/vnd.apache.arrow.stream");
+    }
+    auto at = web::time_asked(request.head, home->shard.wall_now());
+    if (!at) co_return std::move(at).error();
+    auto record_time = parse_record_time(request.head.parameter("record_time"));
+    if (!record_time) co_return std::move(record_time).error();
+    auto rows = co_await run_statement(service, &home->ports.spawn, std::move(caller),
+                                       wire::HttpStatement{.text = std::move(request.body),
+                                                           .format = shape->format,
+                                                           .at = at->value_or(kNoTimestamp),
+                                                           .uses_record_time = *record_time,
+                                                           .database = requested_database(request)},
+                                       std::move(request.gone));
+    if (!rows) co_return std::move(rows).error();
+    co_return ResponseStream::response_of(*std::move(rows), shape->content_type);
+}
+
+web::Route subscribe_route(supervisor::Service& service, const port::Ports& home) {
     return {.method = "GET",
             .path = "/v1/subscribe",
             .answer = [&service, &home](http::Request request, access::Caller caller) {
@@ -118,16 +99,7 @@ Route subscribe_route(supervisor::Service& service, const port::Ports& home) {
             }};
 }
 
-Route cypher_route(supervisor::Service& service, node::Core& home) {
-    return {.method = "POST",
-            .path = "/v1/cypher",
-            .body_bytes_max = kStatementBytesMax,
-            .answer = [&service, &home](http::Request request, access::Caller caller) {
-                return answer_cypher(&service, &home, std::move(request), std::move(caller));
-            }};
-}
-
-Route sql_route(supervisor::Service& service, node::Core& home) {
+web::Route sql_route(supervisor::Service& service, node::Core& home) {
     return {.method = "POST",
             .path = "/v1/sql",
             .body_bytes_max = kStatementBytesMax,
@@ -136,4 +108,4 @@ Route sql_route(supervisor::Service& service, node::Core& home) {
             }};
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::sqlnode

@@ -11,8 +11,8 @@
 #include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "ipc/shm/layout.h"
-#include "keyrings/keyrings.h"
 #include "node/cross_core.h"
+#include "node/value_keys.h"
 #include "port/clock.h"
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
@@ -183,12 +183,12 @@ void EngineLane::note_secret(const std::string& topic) {
         core_.view == nullptr ? nullptr : core_.view->find(std::string_view(topic));
     if (known == nullptr || !known->config.encrypts_values) return;
     const TopicId id = known->topic->id;
-    secrets_.try_emplace(id, core_.part<keyrings::Keyrings>().erasure_count(id));
+    secrets_.try_emplace(id, core_.part<node::ValueKeys>().erasure_count(id));
     if (!secret_watch_.is_armed()) secret_watch_.fired();
 }
 
 void EngineLane::SecretWatch::fired() {
-    const auto& keyrings = lane_.core_.part<keyrings::Keyrings>();
+    const auto& keyrings = lane_.core_.part<node::ValueKeys>();
     for (const auto& [topic, count] : lane_.secrets_) {
         if (keyrings.erasure_count(topic) == count) continue;
         // Killing the process also discards its in-memory copies of the values.

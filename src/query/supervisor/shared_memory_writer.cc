@@ -8,8 +8,8 @@
 #include "node/log_start.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
-#include "registry/lookup.h"
 #include "storage/log_config.h"
+#include "subjects/schema_source.h"
 #include "subjects/topic_subjects.h"
 
 namespace dlog::supervisor {
@@ -17,7 +17,7 @@ namespace dlog::supervisor {
 void SharedMemoryWriter::show_version() {
     if (core_.view == nullptr) return;
     page_.set_topics_version(core_.part<subjects::TopicSubjects>().definitions_version(tenant_));
-    if (!is_listening()) core_.part<registry::Lookup>().changed().add(*this);
+    if (!is_listening()) core_.part<subjects::SchemaSource>().changed().add(*this);
 }
 
 void SharedMemoryWriter::fired() {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "access/tenant.h"
 #include "base/result.h"
 #include "metadata/internal_topics.h"
 #include "node/core.h"
@@ -71,6 +72,19 @@ std::vector<SubjectVersion> Lookup::cached_versions(std::string_view subject) co
         }
         return versions;
     });
+}
+
+port::Task<LookupResult<void>> Lookup::delete_subjects(std::string tenant) {
+    const auto delete_some = [&](node::Core& /*home*/) {
+        return service_.handle(
+            {.action = confluent::Action::kDeleteNamespace, .subject = access::in_tenant(tenant)},
+            {.is_owner = true});
+    };
+    while (true) {
+        const auto deleted = co_await node::on(&core_, &core_.other(CoreId(0)), delete_some);
+        if (!deleted) co_return lookup_error(deleted.error());
+        if (deleted->records.empty()) co_return {};
+    }
 }
 
 bool Lookup::is_loaded() const {

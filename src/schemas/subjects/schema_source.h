@@ -1,4 +1,4 @@
-/// The schema registry as the rest of the node sees it: `core.part<registry::Lookup>()`.
+/// The schemas of the registry, which the feature `registry` provides to the core.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +16,7 @@ namespace dlog::serde {
 class Codec;
 }
 
-namespace dlog::registry {
-
-class Service;
-struct KafkaAccess;
+namespace dlog::subjects {
 
 struct LookupError {
     /// False if the id is unknown or its schema is invalid. True if `_schemas` or `dlog-schemas` is
@@ -54,52 +51,47 @@ struct SubjectVersion {
 };
 
 /// One per core. The lookups check no privilege, and cost nothing while `_schemas` does not exist.
-class Lookup final : public node::Part {
+/// On a node without the feature, those that wait fail.
+class SchemaSource : public node::Part {
   public:
-    /// Add the part to core 0 first. Only that core uses `access`.
-    Lookup(node::Core& core, KafkaAccess access);
-    ~Lookup() override;
-
     /// Returns null if the schema is not in the node's cache. Any thread may call it. It takes a
     /// lock, so keep the result for a whole batch.
-    [[nodiscard]] CompiledSchemaPtr cached_schema(std::int32_t id) const;
+    [[nodiscard]] virtual CompiledSchemaPtr cached_schema(std::int32_t /*id*/) const { return {}; }
     /// Compiles the schema if necessary. Finds every id whose registration was acknowledged before
     /// the call, on any node.
-    [[nodiscard]] port::Task<LookupResult<CompiledSchemaPtr>> schema(std::int32_t id);
+    [[nodiscard]] virtual port::Task<LookupResult<CompiledSchemaPtr>> schema(std::int32_t /*id*/) {
+        co_return absent();
+    }
 
     /// Waits until the node's copy has every acknowledged change, which costs a request to the
     /// leader of `_schemas`.
-    [[nodiscard]] port::Task<LookupResult<void>> catch_up();
-    /// Also waits until each core has learned of those changes. See `SchemaLog::propagate`.
-    [[nodiscard]] port::Task<LookupResult<void>> catch_up_all_cores();
-    /// Returns the subject's versions in the node's copy, in ascending order. Any thread may call
-    /// it.
-    [[nodiscard]] std::vector<SubjectVersion> cached_versions(std::string_view subject) const;
+    [[nodiscard]] virtual port::Task<LookupResult<void>> catch_up() { co_return absent(); }
+    /// Also waits until each core has learned of those changes.
+    [[nodiscard]] virtual port::Task<LookupResult<void>> catch_up_all_cores() { return catch_up(); }
+    /// Returns a subject's versions in the node's copy, in ascending order. Any thread may call it.
+    [[nodiscard]] virtual std::vector<SubjectVersion> cached_versions(std::string_view) const {
+        return {};
+    }
+    /// Deletes all subjects of a tenant.
+    [[nodiscard]] virtual port::Task<LookupResult<void>> delete_subjects(std::string /*tenant*/) {
+        co_return absent();
+    }
 
-    /// False while `_schemas` is absent or new, or while this core knows a fence
-    /// (`SchemaLog::propagate`) that the copy has not passed. A restore can replace that topic at
-    /// any time.
-    [[nodiscard]] bool is_loaded() const;
+    /// False while `_schemas` is absent or new, or while this core knows of a change that the copy
+    /// lacks. A restore can replace that topic at any time.
+    [[nodiscard]] virtual bool is_loaded() const { return false; }
 
     /// Increases when the node's copy changes. Any thread may call it.
-    [[nodiscard]] std::uint64_t generation() const;
+    [[nodiscard]] virtual std::uint64_t generation() const { return 0; }
     /// Notified on this core after `generation` has increased.
     [[nodiscard]] port::Notifier& changed() { return changed_; }
 
-    /// Belongs to core 0.
-    [[nodiscard]] Service& service() const { return service_; }
-
-    [[nodiscard]] port::Task<std::expected<void, std::string>> start() override;
-    [[nodiscard]] port::Task<void> stop() override;
-    void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
-    void measure(node::MetricSums& sums) const override;
-
   private:
-    node::Core& core_;
+    static std::unexpected<LookupError> absent() {
+        return std::unexpected(LookupError{.message = "this build lacks the feature registry"});
+    }
+
     port::Notifier changed_;
-    const std::unique_ptr<Service> owned_;  ///< Null except on core 0.
-    Service& service_;
-    bool is_started_ = false;
 };
 
-}  // namespace dlog::registry
+}  // namespace dlog::subjects

@@ -26,13 +26,13 @@ constexpr std::size_t kKnownBytesMax = 64 << 20;
 constexpr std::size_t kEntryBytes = 1 << 10;
 
 void add_version(decoding::TopicSchemas& schemas, decoding::Subject& subject,
-                 const registry::CompiledSchemaPtr& schema, bool is_latest) {
+                 const CompiledSchemaPtr& schema, bool is_latest) {
     subject.versions.push_back(
         {.id = schema->id, .codec = *schema->codec, .compiled = {schema, &schema->bytes}});
     if (is_latest && schema->has_write_rules) schemas.has_write_rules = true;
 }
 
-registry::LookupError in_context(registry::LookupError error, const std::string& context) {
+LookupError in_context(LookupError error, const std::string& context) {
     error.message = context + ": " + error.message;
     return error;
 }
@@ -59,7 +59,7 @@ bool TopicSubjects::has_registry() const {
 }
 
 std::uint64_t TopicSubjects::generation() const {
-    return core_.part<registry::Lookup>().generation();
+    return core_.part<SchemaSource>().generation();
 }
 
 std::int64_t TopicSubjects::definitions_version(std::string_view tenant) const {
@@ -68,19 +68,19 @@ std::int64_t TopicSubjects::definitions_version(std::string_view tenant) const {
 }
 
 bool TopicSubjects::is_loaded() const {
-    return !has_registry() || core_.part<registry::Lookup>().is_loaded();
+    return !has_registry() || core_.part<SchemaSource>().is_loaded();
 }
 
-port::Task<registry::LookupResult<void>> TopicSubjects::catch_up(Freshness freshness) {
+port::Task<LookupResult<void>> TopicSubjects::catch_up(Freshness freshness) {
     if (!has_registry() || (freshness == Freshness::kLocal && is_loaded())) co_return {};
-    const auto read = co_await core_.part<registry::Lookup>().catch_up();
+    const auto read = co_await core_.part<SchemaSource>().catch_up();
     if (read) co_return {};
     co_return std::unexpected(in_context(read.error(), "cannot read the schema registry"));
 }
 
 std::vector<std::int32_t> TopicSubjects::ids_of(const std::string& subject) const {
-    auto versions = core_.part<registry::Lookup>().cached_versions(subject);
-    std::ranges::sort(versions, {}, [](const registry::SubjectVersion& one) {
+    auto versions = core_.part<SchemaSource>().cached_versions(subject);
+    std::ranges::sort(versions, {}, [](const SubjectVersion& one) {
         return std::pair(!one.is_deleted, one.version);
     });
     std::vector<std::int32_t> ids;
@@ -124,7 +124,7 @@ std::optional<decoding::TopicSchemasPtr> TopicSubjects::cached(std::string_view 
     for (decoding::Subject* const subject : {&schemas.key, &schemas.value}) {
         const std::vector<std::int32_t> ids = ids_of(subject->name);
         for (const std::int32_t id : ids) {
-            const auto schema = core_.part<registry::Lookup>().cached_schema(id);
+            const auto schema = core_.part<SchemaSource>().cached_schema(id);
             if (schema == nullptr || (size_bytes += schema->codec->memory_bytes()) > kTopicBytesMax)
                 return std::nullopt;
             add_version(schemas, *subject, schema, id == ids.back());
@@ -133,8 +133,8 @@ std::optional<decoding::TopicSchemasPtr> TopicSubjects::cached(std::string_view 
     return keep(topic, std::move(schemas), now);
 }
 
-port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::find(
-    std::string topic, Freshness freshness) {
+port::Task<LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::find(std::string topic,
+                                                                        Freshness freshness) {
     if (topic.empty()) co_return nullptr;
     DLOG_CO_TRY(co_await catch_up(freshness));
     if (auto known = cached(topic)) co_return *std::move(known);
@@ -152,7 +152,7 @@ port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::fin
             }
             add_version(schemas, *subject, *schema, id == ids.back());
             if ((size_bytes += (*schema)->codec->memory_bytes()) <= kTopicBytesMax) continue;
-            co_return std::unexpected(registry::LookupError{
+            co_return std::unexpected(LookupError{
                 .message = "the versions of subject " + subject->name +
                            " need over 128 MiB: permanently delete those that no record uses"});
         }
@@ -160,15 +160,14 @@ port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> TopicSubjects::fin
     co_return keep(topic, std::move(schemas), began);
 }
 
-port::Task<registry::LookupResult<registry::CompiledSchemaPtr>> TopicSubjects::load(
-    std::int32_t id) {
-    auto schema = co_await core_.part<registry::Lookup>().schema(id);
+port::Task<LookupResult<CompiledSchemaPtr>> TopicSubjects::load(std::int32_t id) {
+    auto schema = co_await core_.part<SchemaSource>().schema(id);
     if (schema || !schema.error().lacks_memory) co_return schema;
     for (node::Core* const core : core_.shared.cores) {
         co_await node::on(&core_, core,
                           [](node::Core& there) { there.part<TopicSubjects>().forget_all(); });
     }
-    co_return co_await core_.part<registry::Lookup>().schema(id);
+    co_return co_await core_.part<SchemaSource>().schema(id);
 }
 
 void TopicSubjects::forget_all() {

@@ -12,7 +12,7 @@
 #include "node/metadata_snapshot.h"
 #include "node/part.h"
 #include "port/task.h"
-#include "registry/lookup.h"
+#include "subjects/schema_source.h"
 
 namespace dlog::subjects {
 
@@ -39,7 +39,7 @@ class TopicSubjects final : public node::Part {
     /// is 0 until the metadata is loaded. With a tenant, it ignores the metadata of other tenants.
     [[nodiscard]] std::int64_t definitions_version(std::string_view tenant = {}) const;
     /// Brings the node's copy up to date.
-    [[nodiscard]] port::Task<registry::LookupResult<void>> catch_up(Freshness freshness);
+    [[nodiscard]] port::Task<LookupResult<void>> catch_up(Freshness freshness);
     /// True if `catch_up` would return at once with `Freshness::kLocal`.
     [[nodiscard]] bool is_loaded() const;
 
@@ -53,15 +53,15 @@ class TopicSubjects final : public node::Part {
     /// Returns nothing if `find` would have to wait with `Freshness::kLocal`.
     [[nodiscard]] std::optional<decoding::TopicSchemasPtr> cached(std::string_view topic);
     /// The result is null if the topic has no subject. The error message is complete.
-    [[nodiscard]] port::Task<registry::LookupResult<decoding::TopicSchemasPtr>> find(
-        std::string topic, Freshness freshness);
+    [[nodiscard]] port::Task<LookupResult<decoding::TopicSchemasPtr>> find(std::string topic,
+                                                                           Freshness freshness);
 
   private:
     [[nodiscard]] std::uint64_t generation() const;
     /// Returns the distinct ids of the subject's versions, with that of the latest one last.
     [[nodiscard]] std::vector<std::int32_t> ids_of(const std::string& subject) const;
     /// If the node lacks memory, this empties the caches of all cores and tries once more.
-    port::Task<registry::LookupResult<registry::CompiledSchemaPtr>> load(std::int32_t id);
+    port::Task<LookupResult<CompiledSchemaPtr>> load(std::int32_t id);
     void forget_all();
     decoding::TopicSchemasPtr keep(std::string_view topic, decoding::TopicSchemas schemas,
                                    std::uint64_t generation);

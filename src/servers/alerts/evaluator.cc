@@ -12,8 +12,8 @@
 #include "base/time_text.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "telemetry/node/api_route.h"
 #include "telemetry/rows.h"
-#include "web/api_route.h"
 
 namespace dlog::alerts {
 
@@ -62,7 +62,7 @@ struct Evaluator::Output {
 Evaluator::Evaluator(const node::Core& home, supervisor::Service& sql, otlp::Store& store,
                      const Settings& settings)
     : home_(home), sql_(sql), store_(store), settings_(settings) {
-    for (const Receiver& receiver : settings.receivers)
+    for (const web::Receiver& receiver : settings.receivers)
         senders_.emplace_back(home_.ports, receiver);
 }
 
@@ -217,8 +217,8 @@ Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal h
     request.parameters = {
         {"query", std::move(text)}, {"time", utc_text(time)}, {"histograms", "stored"}};
     const api::Response response =
-        co_await web::ask_api(&sql_, &home_.ports.spawn, otlp::Store::node_caller(),
-                              std::move(request), std::move(halted));
+        co_await telemetry::ask_api(&sql_, &home_.ports.spawn, otlp::Store::node_caller(),
+                                    std::move(request), std::move(halted));
     Result<Vector> result;
     co_await home_.ports.spawn.offload(
         [&] { result = alerting::parse_query_response(response.body); });
@@ -227,15 +227,15 @@ Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal h
 
 Evaluator::Output Evaluator::output_of(const alerting::Rule& rule,
                                        const alerting::Effects& effects) const {
-    const auto has = [this](Receiver::Kind kind) {
-        return std::ranges::count(settings_.receivers, kind, &Receiver::kind) > 0;
+    const auto has = [this](web::Receiver::Kind kind) {
+        return std::ranges::count(settings_.receivers, kind, &web::Receiver::kind) > 0;
     };
     Output output{.batches = batches_of(effects)};
-    if (has(Receiver::Kind::kAlertmanager)) {
+    if (has(web::Receiver::Kind::kAlertmanager)) {
         output.for_alertmanager =
             alerting::alertmanager_messages(rule, effects.for_alertmanager, settings_.externals);
     }
-    if (has(Receiver::Kind::kWebhook)) {
+    if (has(web::Receiver::Kind::kWebhook)) {
         output.for_webhooks =
             alerting::webhook_messages(rule, effects.for_webhooks, settings_.externals);
     }
@@ -245,7 +245,7 @@ Evaluator::Output Evaluator::output_of(const alerting::Rule& rule,
 Task<void> Evaluator::emit(Output output) {
     // Send notifications first: the write may fail for the very reason that the alert reports.
     for (Sender& sender : senders_) {
-        const bool is_webhook = sender.kind() == Receiver::Kind::kWebhook;
+        const bool is_webhook = sender.kind() == web::Receiver::Kind::kWebhook;
         sender.send(is_webhook ? output.for_webhooks : output.for_alertmanager);
     }
     if (output.batches.empty()) co_return;

@@ -36,7 +36,8 @@ port::Task<void> Sender::deliver() {
                 (void)co_await stopping_.pause_until(clock, outbox_.next_attempt());
             continue;
         }
-        const auto status = co_await post(ports_, &receiver_, message->body, kTimeout, &stopping_);
+        const auto status =
+            co_await web::post(ports_, &receiver_, message->body, kTimeout, &stopping_);
         outbox_.end(clock.now(), status ? std::optional(*status) : std::nullopt);
         if (!stopping_.is_raised()) note(status);
     }

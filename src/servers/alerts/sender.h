@@ -8,18 +8,18 @@
 
 #include "alerting/messages.h"
 #include "alerting/outbox.h"
-#include "alerts/receiver.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "web/receiver.h"
 
 namespace dlog::alerts {
 
 /// Confined to one core. Its delivery coroutine runs only while messages are queued.
 class Sender {
   public:
-    Sender(const port::Ports& ports, Receiver receiver)
+    Sender(const port::Ports& ports, web::Receiver receiver)
         : ports_(ports), receiver_(std::move(receiver)) {}
 
     /// Queues the messages and returns immediately.
@@ -27,7 +27,7 @@ class Sender {
     /// Discards any messages that are still queued.
     [[nodiscard]] port::Task<void> stop();
 
-    [[nodiscard]] Receiver::Kind kind() const { return receiver_.kind; }
+    [[nodiscard]] web::Receiver::Kind kind() const { return receiver_.kind; }
     [[nodiscard]] const alerting::Outbox& outbox() const { return outbox_; }
 
   private:
@@ -35,7 +35,7 @@ class Sender {
     void note(const std::expected<int, std::string>& status);
 
     const port::Ports& ports_;
-    const Receiver receiver_;
+    const web::Receiver receiver_;
     alerting::Outbox outbox_;
     /// The error of the last attempt; empty on success. It is logged only when it changes.
     std::string failure_;

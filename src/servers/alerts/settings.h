@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "alerting/rule_state.h"
-#include "alerts/receiver.h"
+#include "web/receiver.h"
 
 namespace dlog::alerts {
 
 struct Settings {
     /// Paths, or `alerting::kBuiltinFile`.
     std::vector<std::string> files;
-    std::vector<Receiver> receivers;
+    std::vector<web::Receiver> receivers;
     alerting::Externals externals;
 };
 

@@ -8,10 +8,10 @@
 #include "node/cross_core.h"
 #include "node/log_start.h"
 #include "node/metrics.h"
+#include "node/tier_status.h"
 #include "partition/partition.h"
 #include "port/disk.h"
 #include "replicas/call_body.h"
-#include "tiermanager/status.h"
 
 namespace dlog::console {
 
@@ -50,7 +50,7 @@ void add_partition(const node::Core& core, const partition::Partition& partition
     told.first = node::visible_start(core, partition).value;
     told.end = status.high_watermark.value;
     told.live_replicas = static_cast<std::int32_t>(partition.live_replicas());
-    if (const auto tier = tiermanager::status_of(core, partition)) {
+    if (const auto tier = core.part<node::Tiering>().status_of(partition)) {
         told.remote_bytes = static_cast<std::int64_t>(tier->remote_bytes);
         told.has_tier_problem = !tier->last_error.empty() || tier->lag_age > kUploadLagMax;
     }

@@ -1,4 +1,4 @@
-#include "observe/topic_metrics.h"
+#include "console/topic_metrics.h"
 
 #include <algorithm>
 #include <string_view>
@@ -14,7 +14,7 @@
 #include "node/metrics.h"
 #include "partition/partition.h"
 
-namespace dlog::observe {
+namespace dlog::console {
 
 namespace {
 
@@ -141,7 +141,7 @@ port::Task<std::string> topic_metrics_text(node::Core* home, TakeSnapshot take_s
     if (home->stopping.is_raised()) co_return std::string();
     if (!numbers.groups.empty()) numbers.look = co_await take_snapshot();
     const node::MetadataPtr view = home->view;
-    const monitor::VisibleScope scope = console::scope_of(*home, caller);
+    const monitor::VisibleScope scope = scope_of(*home, caller);
     std::string text;
     co_await home->ports.spawn.offload([&] {
         numbers.topics = with_names(topics, *view);
@@ -165,4 +165,4 @@ port::Task<std::string> disk_metrics_text(node::Core* home) {
     co_return space ? render_disk_metrics(*space) : std::string();
 }
 
-}  // namespace dlog::observe
+}  // namespace dlog::console

@@ -16,7 +16,7 @@ namespace dlog::node {
 struct Core;
 }
 
-namespace dlog::observe {
+namespace dlog::console {
 
 /// The metrics of one topic's partitions on one node.
 struct TopicNumbers {
@@ -50,4 +50,4 @@ using TakeSnapshot = std::function<port::Task<monitor::SnapshotPtr>()>;
 /// Returns an empty string if the disk space cannot be determined.
 [[nodiscard]] port::Task<std::string> disk_metrics_text(node::Core* home);
 
-}  // namespace dlog::observe
+}  // namespace dlog::console

@@ -1,8 +1,11 @@
 #include "kafka/api_table.h"
 
 #include <iterator>
+#include <string>
+#include <utility>
 
 #include "kafka/client_metrics.h"
+#include "kafka/gateway.h"
 #include "kafka/handlers/access_handlers.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
@@ -37,6 +40,16 @@ struct Served {
     Operation on_cluster = Operation::kAny;
     std::string_view limits = "";
 };
+
+port::Task<Response> reject_unserved(Request request) {
+    co_return broken_request("this build lacks the feature for " + std::string(request.api->name));
+}
+
+/// The table holds the privileges and quotas of all APIs, so that a feature cannot bypass them.
+port::Task<Response> handle_in_feature(Request request) {
+    const Handler handler = request.gateway->feature_handler(request.api->key);
+    return (handler == nullptr ? reject_unserved : handler)(std::move(request));
+}
 
 constexpr std::string_view kInternalTopics =
     "Internal topics require the client id __admin_client.";
@@ -370,23 +383,23 @@ constexpr Served kServed[] = {
      .limits = "DLog extension, advertised only to DLog clients. Returns the commit timestamps of "
                "a partition's batches and transactions."},
     {.key = ApiKey::kExportSecrets,
-     .handler = handle_export_secrets,
+     .handler = handle_in_feature,
      .is_always_audited = true,
      .limits = "DLog extension, advertised only to DLog clients. Exports credentials and signing "
                "keys. Super users only."},
     {.key = ApiKey::kImportSecrets,
-     .handler = handle_import_secrets,
+     .handler = handle_in_feature,
      .is_for_controller = true,
      .is_always_audited = true,
      .limits = "DLog extension, advertised only to DLog clients. Imports another cluster's "
                "credentials and signing keys. Super users only."},
     {.key = ApiKey::kCopyKeyring,
-     .handler = handle_copy_keyring,
+     .handler = handle_in_feature,
      .is_always_audited = true,
      .limits = "DLog extension, advertised only to DLog clients. Reads a topic's keyring, or "
                "merges it into a mirror or restored topic. Super users only."},
     {.key = ApiKey::kAppendLeaves,
-     .handler = handle_append_leaves,
+     .handler = handle_in_feature,
      .byte_quota = ByteQuota::kProducer,
      .on_topics = Operation::kWrite,
      .limits = "DLog extension, advertised only to DLog clients. Appends the hashes of deleted "
@@ -400,7 +413,7 @@ constexpr Served kServed[] = {
      .limits = "DLog extension, advertised only to DLog clients. Lists the offset ranges of "
                "partitions, or their cuts at a snapshot."},
     {.key = ApiKey::kProveRecord,
-     .handler = handle_prove_record,
+     .handler = handle_in_feature,
      .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
      .limits = "DLog extension, advertised only to DLog clients. Returns the proof for a record of "
@@ -412,18 +425,18 @@ constexpr Served kServed[] = {
      .limits = "DLog extension, advertised only to DLog clients. Runs unclean elections and "
                "reports the possible data loss."},
     {.key = ApiKey::kRotateLogKey,
-     .handler = handle_rotate_log_key,
+     .handler = handle_in_feature,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
      .limits = "DLog extension, advertised only to DLog clients. Rotates the signing key of "
                "verified topics."},
     {.key = ApiKey::kForgetKeys,
-     .handler = handle_forget_keys,
+     .handler = handle_in_feature,
      .on_topics = Operation::kDelete,
      .limits = "DLog extension, advertised only to DLog clients. Destroys keys of a topic with "
                "encryption=per-key."},
     {.key = ApiKey::kProveLeaves,
-     .handler = handle_prove_leaves,
+     .handler = handle_in_feature,
      .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
      .limits = "DLog extension, advertised only to DLog clients. Returns the hashes of a verified "
@@ -495,6 +508,10 @@ node::ApiNames api_names() {
     node::ApiNames names;
     for (const ApiEntry& api : api_table()) names[static_cast<std::size_t>(api.key)] = api.name;
     return names;
+}
+
+bool is_served(const ApiEntry& api, const Gateway& gateway) {
+    return api.handler != handle_in_feature || gateway.feature_handler(api.key) != nullptr;
 }
 
 const ApiEntry* find_api(std::int16_t key) {

@@ -73,6 +73,9 @@ inline constexpr std::int16_t kApiVersionsKey = 18;
 /// Returns the API names that label the metrics.
 [[nodiscard]] node::ApiNames api_names();
 
+/// False if the API belongs to a feature that this build lacks.
+[[nodiscard]] bool is_served(const ApiEntry& api, const Gateway& gateway);
+
 /// Null when the API is not served.
 [[nodiscard]] const ApiEntry* find_api(std::int16_t key);
 

@@ -10,9 +10,9 @@
 #include "base/result.h"
 #include "kafka/gateway.h"
 #include "kafka/loop_budget.h"
-#include "keyrings/keyrings.h"
 #include "node/core.h"
 #include "node/log_replay.h"
+#include "node/value_keys.h"
 #include "partition/decode_offload.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -43,7 +43,7 @@ void report(const node::Core& owner, const partition::Partition& partition,
 }
 
 sealing::Sealer* sealer_of(const node::Core& owner, const partition::Partition& partition) {
-    return owner.part<keyrings::Keyrings>().find(partition);
+    return owner.part<node::ValueKeys>().find(partition);
 }
 
 /// Runs encryption or decryption in the compute pool. Requires `knows_value_keys`.
@@ -109,7 +109,7 @@ Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* own
             report(*owner, *partition, opened.error());
             co_return unexpected(ErrorCode::kKafkaStorageError);
         }
-        owner->part<keyrings::Keyrings>().distrust(*partition);
+        owner->part<node::ValueKeys>().distrust(*partition);
     }
 }
 
@@ -120,8 +120,8 @@ bool knows_value_keys(const node::Core& owner, const partition::Partition& parti
 }
 
 Task<bool> learn_value_keys(node::Core* owner, partition::PartitionPtr partition) {
-    return owner->part<keyrings::Keyrings>().prepare(std::move(partition),
-                                                     owner->ports.clock.now() + kAgreementTimeout);
+    return owner->part<node::ValueKeys>().prepare(std::move(partition),
+                                                  owner->ports.clock.now() + kAgreementTimeout);
 }
 
 std::size_t sealing_cost(const record::BatchHeader& header, std::size_t records_bytes) {

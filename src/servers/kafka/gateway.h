@@ -1,7 +1,9 @@
 /// Serves the Kafka protocol on one core.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -12,10 +14,16 @@
 #include "guard/acceptor.h"
 #include "guard/core_guard.h"
 #include "guard/open_connections.h"
+#include "kafka/api_table.h"
 #include "kafka/connection.h"
 #include "kafka/fetch_session.h"
 #include "node/part.h"
 #include "port/task.h"
+#include "protocol/messages/api_key.h"
+
+namespace dlog::protocol {
+struct ListRangesResponse;
+}
 
 namespace dlog::kafka {
 
@@ -47,6 +55,18 @@ class Gateway final : public node::Part {
         sql_acceptor_ = std::move(acceptor);
     }
     [[nodiscard]] bool has_sql() const { return sql_acceptor_ != nullptr; }
+    /// Sets the handler of an API that the table assigns to a feature. Call it before the node
+    /// starts.
+    void set_feature_handler(protocol::ApiKey key, Handler handler) {
+        feature_handlers_[std::to_underlying(key)] = handler;
+    }
+    /// Returns null if no feature has set one.
+    [[nodiscard]] Handler feature_handler(std::int16_t key) const {
+        const auto found = feature_handlers_.find(key);
+        return found == feature_handlers_.end() ? nullptr : found->second;
+    }
+    /// Adds the counts of SQL's column files to a ListRanges response. Null on a node without SQL.
+    port::Task<void> (*count_column_files)(node::Core*, protocol::ListRangesResponse*) = nullptr;
     /// Call before the first connection. `tracer` belongs to this core and must outlive all
     /// connections.
     void trace_by(Tracer& tracer) { tracer_ = &tracer; }
@@ -71,6 +91,7 @@ class Gateway final : public node::Part {
     guard::MemoryBudget compute_slots_{4};
     guard::OpenConnections<ClientConnection> connections_;
     std::function<void(guard::AcceptedClient)> sql_acceptor_;
+    std::map<std::int16_t, Handler> feature_handlers_;
     Tracer* tracer_ = nullptr;
 };
 

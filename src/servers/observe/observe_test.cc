@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "console/topic_metrics.h"
 #include "monitor/testing_snapshots.h"
 #include "observe/log_tap.h"
 #include "observe/scraper.h"
 #include "observe/testing_rows.h"
-#include "observe/topic_metrics.h"
 
 namespace dlog::observe {
 namespace {

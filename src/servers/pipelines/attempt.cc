@@ -396,7 +396,7 @@ Task<Outcome> Attempt::consume(const client::Fetched* fetched) {
 }
 
 Task<Outcome> Attempt::load_schemas(subjects::Freshness freshness) {
-    registry::LookupResult<decoding::TopicSchemasPtr> schemas;
+    subjects::LookupResult<decoding::TopicSchemasPtr> schemas;
     if (selector_->decodes() && !plan_.subject_stem.empty()) {
         schemas = co_await context_.core.part<subjects::TopicSubjects>().find(plan_.subject_stem,
                                                                               freshness);

@@ -5,7 +5,6 @@
 
 #include "access/caller_text.h"
 #include "access/control_topics.h"
-#include "alerts/receiver.h"
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -17,6 +16,7 @@
 #include "schema/live.h"
 #include "subjects/topic_subjects.h"
 #include "transfer/referenced_topics.h"
+#include "web/receiver.h"
 
 namespace dlog::pipelines {
 
@@ -86,8 +86,8 @@ bool is_enabled(const node::TopicView& topic) {
 
 std::expected<void, std::string> check_webhook(std::string_view url,
                                                std::span<const std::string> patterns) {
-    DLOG_TRY_ASSIGN(const alerts::Receiver receiver,
-                    alerts::parse_receiver_url(alerts::Receiver::Kind::kWebhook, url));
+    DLOG_TRY_ASSIGN(const web::Receiver receiver,
+                    web::parse_receiver_url(web::Receiver::Kind::kWebhook, url));
     const std::string place = lower_ascii(receiver.url.endpoint.text());
     const auto matches = [&place](std::string_view pattern) {
         return pattern.starts_with("*.") ? place.ends_with(pattern.substr(1)) : place == pattern;

@@ -3,7 +3,6 @@
 #include <optional>
 #include <utility>
 
-#include "alerts/receiver.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -13,6 +12,7 @@
 #include "port/stop_signal.h"
 #include "rules/record_rule.h"
 #include "tls/secure_net.h"
+#include "web/receiver.h"
 
 namespace dlog::pipelines {
 
@@ -80,8 +80,7 @@ class WebhookTarget final : public Target {
     Task<Opened> open() override {
         // For https, this reads the system's certificate authorities.
         co_await ports_.spawn.offload([this] {
-            receiver_ =
-                alerts::parse_receiver(alerts::Receiver::Kind::kWebhook, plan_.pipeline.webhook);
+            receiver_ = web::parse_receiver(web::Receiver::Kind::kWebhook, plan_.pipeline.webhook);
         });
         if (!receiver_) co_return unexpected(receiver_.error());
         std::shared_ptr<port::Net> net;
@@ -132,7 +131,7 @@ class WebhookTarget final : public Target {
 
     const port::Ports ports_;
     const Plan& plan_;
-    std::expected<alerts::Receiver, std::string> receiver_;
+    std::expected<web::Receiver, std::string> receiver_;
     port::StopSignal closing_;
     std::optional<http::Client> client_;
 };

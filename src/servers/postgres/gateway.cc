@@ -16,11 +16,11 @@
 
 namespace dlog::postgres {
 
-Gateway::Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys,
+Gateway::Gateway(node::Core& core, supervisor::Service& service, std::shared_ptr<Shared> shared,
                  StartupRules rules)
     : guard_(core.part<guard::CoreGuard>()),
       service_(service),
-      keys_(keys),
+      shared_(std::move(shared)),
       connections_(core.metrics.connections_open) {
     acceptor_.emplace(guard_, [this, rules](guard::AcceptedClient accepted_client) {
         receive(std::move(accepted_client), rules);
@@ -38,12 +38,12 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
     // TLS may wrap the connection during the startup phase.
     port::OnProxyAbort on_abort(*accepted_client.connection);
     auto client =
-        co_await let_in(&self->guard_, &self->keys_, rules, std::move(accepted_client.connection),
-                        std::move(accepted_client.caller));
+        co_await let_in(&self->guard_, &self->shared_->keys, rules,
+                        std::move(accepted_client.connection), std::move(accepted_client.caller));
     if (!client || core.stopping.is_raised()) co_return;
     client->ends = std::min(client->ends, accepted_client.ends);
     const wire::CancelRequest cancel_key =
-        self->keys_.add(core.config.node_id, core.ports.entropy.next());
+        self->shared_->keys.add(core.config.node_id, core.ports.entropy.next());
     const auto counted = accepted_client.admission.count_tenant(core, client->caller);
     wire::Result<std::unique_ptr<supervisor::Session>> session;
     if (counted) {
@@ -57,7 +57,7 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
             wire::Error{.sqlstate = sqlstate::kTooManyConnections, .message = counted.error()});
     }
     if (!session) {
-        self->keys_.remove(cancel_key);
+        self->shared_->keys.remove(cancel_key);
         if (counted && !self->service_.is_compiling()) {
             core.ports.log.warn(
                 "could not open an SQL session",
@@ -77,7 +77,7 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         (*session)->set_addresses(peer,
                                   listener.is_for_tunnel ? listener.advertised : listener.listen);
     }
-    self->keys_.set_session(cancel_key, **session);
+    self->shared_->keys.set_session(cancel_key, **session);
     {
         ClientConnection connection(self->guard_, *std::move(client), **session);
         const guard::OpenConnections<ClientConnection>::Entry entry(self->connections_, connection);
@@ -87,9 +87,9 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         co_await connection.run();
         on_abort.stop_listening();
     }
-    self->keys_.clear_session(cancel_key);
+    self->shared_->keys.clear_session(cancel_key);
     co_await (*session)->close();
-    self->keys_.remove(cancel_key);
+    self->shared_->keys.remove(cancel_key);
 }
 
 void Gateway::close() {

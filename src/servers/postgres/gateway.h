@@ -1,11 +1,14 @@
 /// Serves the PostgreSQL protocol on one core.
 #pragma once
 
+#include <memory>
 #include <optional>
+#include <vector>
 
 #include "guard/acceptor.h"
 #include "guard/core_guard.h"
 #include "guard/open_connections.h"
+#include "node/listener.h"
 #include "node/part.h"
 #include "port/task.h"
 #include "postgres/cancel_keys.h"
@@ -18,9 +21,16 @@ namespace dlog::postgres {
 /// Holds the PostgreSQL connections of one core. Belongs to that core.
 class Gateway final : public node::Part {
   public:
-    /// `service` and `keys` must outlive the gateway; `keys` is shared by all cores. `rules` apply
-    /// to clients of the PostgreSQL listener.
-    Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys, StartupRules rules);
+    /// The state that the gateways of a node share.
+    struct Shared {
+        CancelKeys keys;
+        std::vector<node::Listener> listeners;  ///< One or none.
+    };
+
+    /// `service` must remain usable until the core has stopped. `rules` apply to clients of the
+    /// PostgreSQL listener.
+    Gateway(node::Core& core, supervisor::Service& service, std::shared_ptr<Shared> shared,
+            StartupRules rules);
 
     void close() override;
     void release() override { acceptor_.reset(); }
@@ -37,7 +47,7 @@ class Gateway final : public node::Part {
 
     guard::CoreGuard& guard_;
     supervisor::Service& service_;
-    CancelKeys& keys_;
+    const std::shared_ptr<Shared> shared_;
     std::optional<guard::Acceptor> acceptor_;
     guard::OpenConnections<ClientConnection> connections_;
 };

@@ -1,44 +1,42 @@
 /// Serves the PostgreSQL protocol on all cores of a node.
 #pragma once
 
+#include <memory>
 #include <optional>
-#include <vector>
 
 #include "node/listener.h"
 #include "port/net.h"
 #include "port/task.h"
-#include "postgres/cancel_keys.h"
 #include "postgres/gateway.h"
 #include "postgres/startup_phase.h"
 #include "supervisor/service.h"
 
 namespace dlog::postgres {
 
-/// The state that the gateways of a node share. Created and destroyed on core 0, like its node.
+/// Adds a gateway to each core of a node. Belongs to core 0, which is `home`.
 class Server {
   public:
-    /// `service` owns the sessions. It and this server must outlive the gateways. The security
+    /// `service` owns the sessions, and must remain usable until the node has stopped. The security
     /// protocol of `listener` determines whether clients must authenticate and use TLS. Without a
     /// listener, connections arrive only through the Kafka port.
     Server(supervisor::Service& service, std::optional<node::Listener> listener);
-    Server(const Server&) = delete;
-    Server& operator=(const Server&) = delete;
 
-    /// Called on each core: adds a gateway to its parts.
-    Gateway& join(node::Core& core) {
-        return core.parts.add<Gateway>(core, service_, keys_, rules_);
-    }
-    /// Binds the listener, and returns the address with the bound port. Call it once, on core 0, if
-    /// there is a listener and after all cores have joined.
-    [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> bind(node::Core* home);
-    /// Starts accepting connections, after `bind` has succeeded.
-    [[nodiscard]] port::Task<void> open(node::Core* home);
+    /// Returns the listener's address for the node's registration, or nothing if it is in use.
+    [[nodiscard]] port::Task<std::optional<port::Endpoint>> claim_port(node::Core* home);
+    /// Enables SQL on Kafka connections and on the listener, once the node serves clients. If the
+    /// address is in use, logs a warning; the node keeps running.
+    [[nodiscard]] port::Task<void> serve(node::Core* home);
+    /// Set once the listener is bound.
+    [[nodiscard]] const std::optional<port::Endpoint>& address() const { return address_; }
 
   private:
+    [[nodiscard]] port::Task<void> bind(node::Core* home);
+
     supervisor::Service& service_;
     StartupRules rules_;
-    std::vector<node::Listener> listeners_;  ///< one or none
-    CancelKeys keys_;
+    const std::shared_ptr<Gateway::Shared> shared_ = std::make_shared<Gateway::Shared>();
+    bool has_gateways_ = false;
+    std::optional<port::Endpoint> address_;
 };
 
 }  // namespace dlog::postgres

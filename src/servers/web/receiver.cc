@@ -1,4 +1,4 @@
-#include "alerts/receiver.h"
+#include "web/receiver.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,7 +14,7 @@
 #include "tls/secure_net.h"
 #include "web/origin_policy.h"
 
-namespace dlog::alerts {
+namespace dlog::web {
 
 namespace {
 
@@ -46,7 +46,7 @@ std::expected<Receiver, std::string> parse_receiver_url(Receiver::Kind kind, std
         place.remove_prefix(at + 1);
     }
     auto parsed = http::parse_url(std::string(url.substr(0, begin)).append(place));
-    const auto host = web::host_of(place);
+    const auto host = host_of(place);
     if (!parsed || !host) return wrong();
     // `parse_url` leaves an unparsable port in the host name.
     if (parsed->endpoint.host.contains(':') && !place.starts_with('[')) return wrong();
@@ -94,4 +94,4 @@ port::Task<std::expected<int, std::string>> post(port::Ports ports, const Receiv
     co_return reply->status;
 }
 
-}  // namespace dlog::alerts
+}  // namespace dlog::web

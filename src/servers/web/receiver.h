@@ -14,7 +14,7 @@
 #include "port/task.h"
 #include "tls/credentials.h"
 
-namespace dlog::alerts {
+namespace dlog::web {
 
 struct Receiver {
     enum class Kind : std::uint8_t { kAlertmanager, kWebhook };
@@ -43,4 +43,4 @@ struct Receiver {
     port::Ports ports, const Receiver* receiver, std::shared_ptr<const std::string> body,
     Duration timeout, port::StopSignal* stopping);
 
-}  // namespace dlog::alerts
+}  // namespace dlog::web

@@ -1,10 +1,10 @@
-#include "alerts/receiver.h"
+#include "web/receiver.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace dlog::alerts {
+namespace dlog::web {
 namespace {
 
 using Kind = Receiver::Kind;
@@ -36,4 +36,4 @@ TEST_CASE("a wrong URL is refused without repeating it") {
 }
 
 }  // namespace
-}  // namespace dlog::alerts
+}  // namespace dlog::web

@@ -6,13 +6,7 @@
 #include "node/cross_core.h"
 #include "node/health.h"
 #include "tenants/report.h"
-#include "web/api_route.h"
 #include "web/authentication.h"
-#include "web/iceberg_route.h"
-#include "web/import_route.h"
-#include "web/proof_route.h"
-#include "web/sparql_route.h"
-#include "web/sql_route.h"
 
 namespace dlog::web {
 
@@ -66,8 +60,7 @@ port::Task<http::Response> tell_readiness(node::Core* home, bool is_serving) {
 
 }  // namespace
 
-std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
-                          const std::string& iceberg_dir, Status status) {
+std::vector<Route> routes(node::Core& home, Status status) {
     return {metrics_route(home, status),
             {.method = "GET",
              .path = "/healthz",
@@ -80,20 +73,6 @@ std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
                            const auto&, const auto&) { return tell_readiness(&home, is_ready()); }},
             sign_in_route(home.part<guard::CoreGuard>()),
             sign_out_route(home.part<guard::CoreGuard>()),
-            sql_route(sql, home),
-            import_route(sql, home.ports),
-            subscribe_route(sql, home.ports),
-            sparql_route(sql, home, "GET"),
-            sparql_route(sql, home, "POST"),
-            cypher_route(sql, home),
-            api_route(sql, home, "GET", "/api/"),
-            api_route(sql, home, "POST", "/api/"),
-            api_route(sql, home, "GET", "/loki/api/v1/"),
-            api_route(sql, home, "POST", "/loki/api/v1/"),
-            proof_route(home),
-            iceberg_route(home, iceberg_dir, "GET"),
-            iceberg_route(home, iceberg_dir, "POST"),
-            iceberg_route(home, iceberg_dir, "DELETE"),
             {.method = "GET",
              .path = "/v1/whoami",
              .answer = [](const auto&, const access::Caller& caller) {

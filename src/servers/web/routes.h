@@ -1,4 +1,4 @@
-/// All routes of the HTTP port except the console's.
+/// The routes of the HTTP port for status and sign-in.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,6 @@
 
 #include "node/core.h"
 #include "port/task.h"
-#include "supervisor/service.h"
 #include "web/route.h"
 
 namespace dlog::web {
@@ -23,9 +22,7 @@ struct Status {
     std::function<port::Task<std::string>(access::Caller)> topic_metrics;
 };
 
-/// `home` is the core that serves HTTP; it outlives the routes, and so does `sql`.
-/// `iceberg_dir` is where the engine publishes Iceberg's tables.
-[[nodiscard]] std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
-                                        const std::string& iceberg_dir, Status status);
+/// `home` is the core that serves HTTP; it outlives the routes.
+[[nodiscard]] std::vector<Route> routes(node::Core& home, Status status);
 
 }  // namespace dlog::web

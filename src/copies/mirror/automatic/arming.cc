@@ -267,7 +267,8 @@ port::Task<Result<void>> fence_old_source(Sites& sites) {
             // A topic from the source's last moments has no counterpart.
             const client::TopicInfoPtr& copy = active.topics[name].info;
             const TopicId id = copy != nullptr ? copy->id : TopicId();
-            fences.push_back({name, Origin::of(active.cluster, id, Origin::Stage::kReturn)});
+            fences.push_back({name, client::MirrorOrigin::of(
+                                        active.cluster, id, client::MirrorOrigin::Stage::kReturn)});
         }
         DLOG_CO_TRY(co_await fence_topics(sites.source, std::move(fences)));
         DLOG_CO_TRY(co_await set_site_lease(&sites.source, std::nullopt));

@@ -70,7 +70,7 @@ port::Task<Result<void>> try_record_update(
 }  // namespace
 
 std::string RecordPlace::topic() const {
-    return std::string(transfer::kJournalPrefix) + "failover." + target_id;
+    return std::string(client::kJournalPrefix) + "failover." + target_id;
 }
 
 port::Task<Result<void>> create_record_topic(RecordPlace place) {

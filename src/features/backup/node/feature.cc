@@ -1,7 +1,10 @@
-#include "server/backup_settings.h"
+/// Registers scheduled backups with the node.
+#include "server/feature.h"
 
 #include <memory>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "backupplan/plan.h"
 #include "backuprunner/relay.h"
@@ -13,28 +16,78 @@
 #include "reactor/process.h"
 #include "reactor/wall_clock.h"
 #include "server/config_keys.h"
+#include "server/encryption.h"
 #include "server/executable.h"
 
-namespace dlog::server {
+namespace dlog::backup {
 
-ConfigResult<void> set_backups(const Config& config, node::NodeConfig& node) {
+namespace {
+
+std::vector<server::ConfigKey> feature_settings() {
+    using server::KeyType;
+    return {
+        {.name = "backup.url",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URL",
+         .documentation =
+             "Enables scheduled backups to this `s3://`, `gs://` or `az://` URL, or to "
+             "this directory, which all nodes must share. Give all nodes the same "
+             "`backup` settings."},
+        {.name = "backup.schedule",
+         .type = KeyType::kText,
+         .default_value = "6h",
+         .value_name = "WHEN",
+         .documentation = "The interval between backups, or a cron expression in UTC such as "
+                          "`30 2 * * *`."},
+        {.name = "backup.keep",
+         .type = KeyType::kInteger,
+         .default_value = "28",
+         .value_name = "N",
+         .documentation = "How many complete backups of this cluster are kept.",
+         .minimum = 1,
+         .maximum = INT32_MAX},
+        {.name = "backup.retention.ms",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "MS",
+         .documentation = "Backups younger than this are kept even if they exceed `backup.keep`.",
+         .maximum = kTokenMsMax},
+        {.name = "backup.overdue.ms",
+         .type = KeyType::kInteger,
+         .default_value = "3600000",
+         .value_name = "MS",
+         .documentation = "A backup is overdue if it is not complete this long after it was due.",
+         .minimum = 1,
+         .maximum = kTokenMsMax},
+        {.name = "backup.timeout.ms",
+         .type = KeyType::kInteger,
+         .default_value = "1800000",
+         .value_name = "MS",
+         .documentation = "A backup that makes no progress for this long is killed and retried.",
+         .minimum = 1,
+         .maximum = kTokenMsMax},
+    };
+}
+
+server::ConfigResult<void> set_backups(const server::Config& config, node::NodeConfig& node) {
     if (!config.is_set("backup.url")) {
-        for (const ConfigKey& key : config_keys()) {
+        for (const server::ConfigKey& key : server::config_keys()) {
             if (!key.name.starts_with("backup.") || config.text(key.name) == key.default_value)
                 continue;
-            return unexpected(ConfigError{std::string(key.name) +
-                                          " is set, but no backups are made without backup.url"});
+            return unexpected(server::ConfigError{
+                std::string(key.name) + " is set, but no backups are made without backup.url"});
         }
         return {};
     }
     if (const auto valid = objects::check_location(config.text("backup.url")); !valid) {
         return unexpected(
-            ConfigError{"backup.url: " + valid.error().text + "; " + valid.error().hint});
+            server::ConfigError{"backup.url: " + valid.error().text + "; " + valid.error().hint});
     }
     auto schedule = backupplan::Schedule::parse(config.text("backup.schedule"));
     if (!schedule) {
-        return unexpected(ConfigError{"backup.schedule is \"" + config.text("backup.schedule") +
-                                      "\": " + schedule.error()});
+        return unexpected(server::ConfigError{
+            "backup.schedule is \"" + config.text("backup.schedule") + "\": " + schedule.error()});
     }
     node.backups = std::make_shared<const backupplan::Settings>(
         backupplan::Settings{.url = config.text("backup.url"),
@@ -50,13 +103,12 @@ ConfigResult<void> set_backups(const Config& config, node::NodeConfig& node) {
 port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
                                                            std::string master_keys) {
     const node::NodeConfig& node = home->config;
-    if (node.backups == nullptr) co_return {};
     const std::string relay = "unix:" + node.data_dir + "/backup.sock";
     DLOG_CO_TRY(co_await backuprunner::open_relay(home, relay));
     // The credential chains of the object stores may need any environment variable.
     const reactor::Command command{
-        .program = own_program(),
-        .arguments = {std::string(kScheduledBackupArgument), relay, node.data_dir,
+        .program = server::own_program(),
+        .arguments = {std::string(backupplan::kScheduledBackupArgument), relay, node.data_dir,
                       node.backups->url, std::to_string(node.backups->keep),
                       std::to_string(node.backups->retention.ms()), std::move(master_keys)},
         .inherited = {""},
@@ -69,4 +121,33 @@ port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
     co_return {};
 }
 
-}  // namespace dlog::server
+class NodeService final : public server::Service {
+  public:
+    std::vector<web::Route> attach(const server::Host& host) override {
+        node_ = &host.node;
+        master_keys_ = server::master_keys_for(host.process.config, "backup");
+        return {};
+    }
+    Outcome serve() override { return start_backups(node_->cores()[0], master_keys_); }
+    [[nodiscard]] std::string metrics_text() const override {
+        return node_->is_ready() ? backuprunner::metrics_text(*node_->cores()[0]) : "";
+    }
+
+  private:
+    broker::Broker* node_ = nullptr;
+    std::string master_keys_;
+};
+
+server::ServiceResult configure(server::Setup& setup) {
+    DLOG_TRY(set_backups(setup.config, setup.node));
+    if (setup.node.backups == nullptr) return nullptr;
+    return std::make_unique<NodeService>();
+}
+
+}  // namespace
+
+server::Feature node_feature() {
+    return {.settings = feature_settings, .configure = configure};
+}
+
+}  // namespace dlog::backup

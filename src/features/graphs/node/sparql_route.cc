@@ -1,4 +1,4 @@
-#include "web/sparql_route.h"
+#include "graphs/node/sparql_route.h"
 
 #include <expected>
 #include <string>
@@ -14,11 +14,11 @@
 #include "kafka/compute_pool.h"
 #include "sparql/parser.h"
 #include "sparql/results.h"
+#include "sqlnode/response_stream.h"
 #include "web/large_text.h"
-#include "web/response_stream.h"
 #include "wire/frames.h"
 
-namespace dlog::web {
+namespace dlog::graphs {
 
 using http::Response;
 using http::say;
@@ -184,25 +184,26 @@ std::expected<Form, Response> form_of(const SparqlRequest& question,
 port::Task<Response> answer_query(supervisor::Service* service, node::Core* home,
                                   http::Request request, access::Caller caller,
                                   SparqlRequest question, std::string statement) {
-    auto record_time = parse_record_time(&question.record_time);
+    auto record_time = sqlnode::parse_record_time(&question.record_time);
     if (!record_time) co_return std::move(record_time).error();
     // Parsing a long query would stall the event loop.
     std::expected<Form, Response> form;
     co_await kafka::offload_for(*home, caller)([&] { form = form_of(question, request.head); });
     if (!form) co_return std::move(form).error();
-    auto rows = co_await run_statement(service, &home->ports.spawn, std::move(caller),
-                                       wire::HttpStatement{.text = std::move(statement),
-                                                           .format = std::move(form->format),
-                                                           .uses_record_time = *record_time},
-                                       std::move(request.gone));
+    auto rows =
+        co_await sqlnode::run_statement(service, &home->ports.spawn, std::move(caller),
+                                        wire::HttpStatement{.text = std::move(statement),
+                                                            .format = std::move(form->format),
+                                                            .uses_record_time = *record_time},
+                                        std::move(request.gone));
     if (!rows) co_return std::move(rows).error();
-    co_return ResponseStream::response_of(*std::move(rows), form->content_type);
+    co_return sqlnode::ResponseStream::response_of(*std::move(rows), form->content_type);
 }
 
 port::Task<Response> answer_update(supervisor::Service* service, port::Spawn* home,
                                    http::Request request, access::Caller caller,
                                    std::string statement) {
-    auto done = co_await run_statement(
+    auto done = co_await sqlnode::run_statement(
         service, home, std::move(caller),
         wire::HttpStatement{.text = std::move(statement), .format = wire::NoRows()},
         std::move(request.gone));
@@ -217,7 +218,7 @@ port::Task<Response> handle_sparql(supervisor::Service* service, node::Core* hom
                                    http::Request request, access::Caller caller) {
     std::expected<SparqlRequest, Response> question;
     std::string statement;
-    co_await offload_if_large(home, &caller, request.body.size(), [&] {
+    co_await web::offload_if_large(home, &caller, request.body.size(), [&] {
         question = read_question(request);
         if (question) statement = statement_for(*question);
     });
@@ -232,7 +233,7 @@ port::Task<Response> handle_sparql(supervisor::Service* service, node::Core* hom
 
 }  // namespace
 
-Route sparql_route(supervisor::Service& service, node::Core& home, std::string method) {
+web::Route sparql_route(supervisor::Service& service, node::Core& home, std::string method) {
     const bool has_body = method == "POST";
     return {.method = std::move(method),
             .path = std::string(kSparqlPath),
@@ -242,4 +243,4 @@ Route sparql_route(supervisor::Service& service, node::Core& home, std::string m
             }};
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::graphs

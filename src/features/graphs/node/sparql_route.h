@@ -7,10 +7,10 @@
 #include "supervisor/service.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::graphs {
 
 /// `method` is GET, which accepts only queries, or POST. `service` must outlive the route.
-[[nodiscard]] Route sparql_route(supervisor::Service& service, node::Core& home,
-                                 std::string method);
+[[nodiscard]] web::Route sparql_route(supervisor::Service& service, node::Core& home,
+                                      std::string method);
 
-}  // namespace dlog::web
+}  // namespace dlog::graphs

@@ -8,7 +8,6 @@
 
 #include "base/result.h"
 #include "kafka/authorization.h"
-#include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "ledger/ledgers.h"
@@ -16,6 +15,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
+#include "proofs/node/handlers.h"
 
 namespace dlog::kafka {
 

@@ -7,7 +7,6 @@
 
 #include "control/controller.h"
 #include "kafka/authorization.h"
-#include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
 #include "keyrings/keyrings.h"
 #include "ledger/key_transfer.h"
@@ -16,6 +15,7 @@
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
+#include "proofs/node/handlers.h"
 #include "protocol/messages/copy_keyring.h"
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/import_secrets.h"

@@ -1,23 +1,106 @@
-#include "server/proof_settings.h"
+/// Registers verified topics and per-key encryption with the node.
+#include "server/feature.h"
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/result.h"
 #include "http/client.h"
 #include "http/url.h"
+#include "kafka/gateway.h"
+#include "keyrings/keyrings.h"
 #include "kms/hsm_key.h"
+#include "ledger/ledgers.h"
+#include "node/core.h"
 #include "proof/keys.h"
+#include "proofs/node/handlers.h"
+#include "proofs/node/proof_route.h"
+#include "proofs/node/signing_hsm.h"
+#include "reactor/reactor.h"
 #include "server/lists.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"
 
-namespace dlog::server {
+namespace dlog::proofs {
 
 namespace {
+
+void add_parts(node::Core& core) {
+    core.parts.add_as<node::ValueKeys, keyrings::Keyrings>(core);
+    core.parts.add<ledger::Ledgers>(core);
+    kafka::Gateway& gateway = core.part<kafka::Gateway>();
+    using enum protocol::ApiKey;
+    gateway.set_feature_handler(kProveRecord, kafka::handle_prove_record);
+    gateway.set_feature_handler(kProveLeaves, kafka::handle_prove_leaves);
+    gateway.set_feature_handler(kRotateLogKey, kafka::handle_rotate_log_key);
+    gateway.set_feature_handler(kForgetKeys, kafka::handle_forget_keys);
+    gateway.set_feature_handler(kExportSecrets, kafka::handle_export_secrets);
+    gateway.set_feature_handler(kImportSecrets, kafka::handle_import_secrets);
+    gateway.set_feature_handler(kCopyKeyring, kafka::handle_copy_keyring);
+    gateway.set_feature_handler(kAppendLeaves, kafka::handle_append_leaves);
+}
+
+std::vector<server::ConfigKey> feature_settings() {
+    using server::KeyType;
+    return {
+        {.name = "proofs.witnesses",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "KEY@URL,...",
+         .documentation = "External witnesses (`dlog witness`) that cosign the checkpoints of "
+                          "verified topics. Must be the same on all nodes."},
+        {.name = "proofs.witnesses.required",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "N",
+         .documentation = "How many of `proofs.witnesses` must cosign. With fewer signatures, no "
+                          "checkpoint or receipt is issued.",
+         .maximum = 30},
+        {.name = "proofs.ml.dsa",
+         .type = KeyType::kBoolean,
+         .default_value = "false",
+         .value_name = "true|false",
+         .documentation =
+             "Adds a post-quantum ML-DSA-87 signature to the checkpoints that this node issues."},
+        {.name = "proofs.checkpoints.interval.ms",
+         .type = KeyType::kInteger,
+         .default_value = "10000",
+         .value_name = "MS",
+         .documentation = "How often each log's latest checkpoint is written to the "
+                          "`__checkpoints` topic, which other programs can verify. 0 disables it.",
+         .maximum = 86'400'000},
+        {.name = "proofs.checkpoints.witnesses",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "KEY@URL,...",
+         .documentation = "Witnesses that cosign the `__checkpoints` log. Any "
+                          "c2sp.org/tlog-witness server works."},
+        {.name = "proofs.checkpoints.witnesses.required",
+         .type = KeyType::kInteger,
+         .default_value = "0",
+         .value_name = "N",
+         .documentation = "How many witnesses must cosign a checkpoint of `__checkpoints` before "
+                          "it is published.",
+         .maximum = 30},
+        {.name = "proofs.signing.key",
+         .type = KeyType::kList,
+         .default_value = "",
+         .value_name = "URI",
+         .documentation = "PKCS#11 URIs of Ed25519 keys that sign verified topics. `dlog cluster "
+                          "rotate-key` switches the cluster to the first one."},
+        {.name = "proofs.node.key",
+         .type = KeyType::kText,
+         .default_value = "",
+         .value_name = "URI",
+         .documentation = "The PKCS#11 URI of the Ed25519 key with which this node countersigns "
+                          "checkpoints. Default: the file `witness.key` in the data directory."},
+    };
+}
 
 class Poster final : public node::HttpPoster {
   public:
@@ -45,12 +128,12 @@ class Poster final : public node::HttpPoster {
     const tls::CredentialsPtr credentials_;
 };
 
-std::unexpected<ConfigError> invalid_setting(std::string_view setting, std::string reason) {
-    return unexpected(ConfigError{std::string(setting) + ": " + std::move(reason)});
+std::unexpected<server::ConfigError> invalid_setting(std::string_view setting, std::string reason) {
+    return unexpected(server::ConfigError{std::string(setting) + ": " + std::move(reason)});
 }
 
-ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_view setting,
-                                                                   std::string_view part) {
+server::ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_view setting,
+                                                                           std::string_view part) {
     const std::size_t at = part.find("@http");
     if (at == std::string_view::npos) {
         return invalid_setting(setting,
@@ -70,8 +153,8 @@ ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_v
     return node::ExternalWitnesses::Place{.key = key->text(), .url = std::move(url)};
 }
 
-ConfigResult<node::ExternalWitnesses> parse_witnesses(const Config& config,
-                                                      const std::string& setting) {
+server::ConfigResult<node::ExternalWitnesses> parse_witnesses(const server::Config& config,
+                                                              const std::string& setting) {
     node::ExternalWitnesses witnesses;
     std::string_view list = config.text(setting);
     while (!list.empty()) {
@@ -102,9 +185,7 @@ bool is_secure(const node::ExternalWitnesses& witnesses) {
                                [](const auto& place) { return place.url.starts_with("https:"); });
 }
 
-}  // namespace
-
-ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
+server::ConfigResult<node::ProofConfig> make_proof_config(const server::Config& config) {
     node::ProofConfig proofs{.checkpoints_interval =
                                  milliseconds(config.integer("proofs.checkpoints.interval.ms"))};
     DLOG_TRY_ASSIGN(proofs.witnesses, parse_witnesses(config, "proofs.witnesses"));
@@ -112,7 +193,7 @@ ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
                     parse_witnesses(config, "proofs.checkpoints.witnesses"));
     proofs.signs_with_ml_dsa = config.boolean("proofs.ml.dsa");
     for (const char* const setting : {"proofs.signing.key", "proofs.node.key"}) {
-        for (const std::string& uri : parts_of(config.text(setting))) {
+        for (const std::string& uri : server::parts_of(config.text(setting))) {
             if (const auto valid = kms::check_pkcs11_uri(uri); !valid)
                 return invalid_setting(setting, valid.error());
         }
@@ -134,4 +215,32 @@ ConfigResult<node::ProofConfig> make_proof_config(const Config& config) {
     return proofs;
 }
 
-}  // namespace dlog::server
+class NodeService final : public server::Service {
+  public:
+    Outcome open(const server::Process* process, node::NodeConfig* node) override {
+        node->proofs.hsm = &hsm_.emplace(process->reactor.ports(CoreId{0}), process->config);
+        co_return {};
+    }
+    std::vector<web::Route> attach(const server::Host& host) override {
+        return {proof_route(host.home)};
+    }
+    port::Task<void> cancel() override {
+        if (hsm_) co_await hsm_->stop();
+    }
+
+  private:
+    std::optional<SigningHsm> hsm_;
+};
+
+server::ServiceResult configure(server::Setup& setup) {
+    DLOG_TRY_ASSIGN(setup.node.proofs, make_proof_config(setup.config));
+    return std::make_unique<NodeService>();
+}
+
+}  // namespace
+
+server::Feature node_feature() {
+    return {.settings = feature_settings, .add_parts = add_parts, .configure = configure};
+}
+
+}  // namespace dlog::proofs

@@ -1,4 +1,4 @@
-#include "web/proof_route.h"
+#include "proofs/node/proof_route.h"
 #include "snapshots/read_quorum.h"
 
 #include <algorithm>
@@ -28,7 +28,7 @@
 #include "web/json_response.h"
 #include "web/user_client.h"
 
-namespace dlog::web {
+namespace dlog::proofs {
 
 using http::Response;
 using http::say;
@@ -212,8 +212,8 @@ bool may_read(const node::Core& core, const access::Caller& caller, std::string_
     if (topic == metadata::kMetadataTopicName) {
         // Proofs of the metadata log reveal only hashes and signatures, so Describe on the cluster
         // is enough.
-        return may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
-                   access::kClusterName);
+        return web::may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
+                        access::kClusterName);
     }
     return node::may_use_topic(core.view->state(), core.config.access, caller,
                                access::Operation::kRead, topic);
@@ -235,7 +235,7 @@ Task<Response> ask_leader(client::Cluster& cluster, ProofRequest asked) {
         const auto later =
             co_await client::list_offsets(cluster, asked.topic, std::vector(1, asked.partition),
                                           Timestamp{asked.at->ms + 1}, deadline);
-        if (!later) co_return rejection_of(later.error());
+        if (!later) co_return web::rejection_of(later.error());
         const auto is_later = [&](const client::ListedOffset& one) {
             return one.offset != kNoOffset && one.offset <= asked.offset;
         };
@@ -246,7 +246,7 @@ Task<Response> ask_leader(client::Cluster& cluster, ProofRequest asked) {
     }
     auto receipt = co_await client::prove_record(cluster, asked.topic, asked.partition,
                                                  asked.offset, deadline);
-    co_return receipt ? Response{.body = *std::move(receipt)} : rejection_of(receipt.error());
+    co_return receipt ? Response{.body = *std::move(receipt)} : web::rejection_of(receipt.error());
 }
 
 Task<Response> handle_proof(node::Core* home, http::Request request, access::Caller caller) {
@@ -262,7 +262,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
         co_return say(404, "There is no such partition, or you may not read it. Use " +
                                std::string(kProofsPath) + "TOPIC/PARTITION/checkpoint.");
     }
-    auto at = time_asked(request.head, home->shard.wall_now());
+    auto at = web::time_asked(request.head, home->shard.wall_now());
     if (!at) co_return std::move(at).error();
     const PartitionId number(static_cast<std::int32_t>(*partition));
     const auto offset = rest_of(path, "receipt/").and_then(proof::number_in);
@@ -270,7 +270,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     // A browser talks to only one node, so that node fetches from the leader any receipt (inclusion
     // proof) that it cannot create itself.
     if (is_receipt && (*at || !topic->is_held(number.value))) {
-        UserClient client(*home, std::move(caller), *request.gone);
+        web::UserClient client(*home, std::move(caller), *request.gone);
         Response response = co_await ask_leader(
             client.cluster(),
             {std::string(name), number.value, Offset{static_cast<std::int64_t>(*offset)}, *at});
@@ -298,7 +298,7 @@ Task<Response> handle_proof_naming_cluster(node::Core* home, http::Request reque
 
 }  // namespace
 
-Route proof_route(node::Core& home) {
+web::Route proof_route(node::Core& home) {
     return {.method = "GET",
             .path = std::string(kProofsPath),
             .answer = [&home](http::Request request, access::Caller caller) {
@@ -306,4 +306,4 @@ Route proof_route(node::Core& home) {
             }};
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::proofs

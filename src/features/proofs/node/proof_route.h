@@ -5,9 +5,9 @@
 #include "node/core.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::proofs {
 
 /// `home` is the core that serves HTTP, and outlives the route.
-[[nodiscard]] Route proof_route(node::Core& home);
+[[nodiscard]] web::Route proof_route(node::Core& home);
 
-}  // namespace dlog::web
+}  // namespace dlog::proofs

@@ -9,7 +9,6 @@
 #include "kafka/authorization.h"
 #include "kafka/compute_pool.h"
 #include "kafka/forwarding.h"
-#include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "ledger/leaf_blocks.h"
@@ -20,6 +19,7 @@
 #include "node/cross_core.h"
 #include "port/clock.h"
 #include "proof/hashing.h"
+#include "proofs/node/handlers.h"
 #include "protocol/messages/prove_leaves.h"
 #include "replicas/partition_owner.h"
 

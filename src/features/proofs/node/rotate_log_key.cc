@@ -3,12 +3,12 @@
 
 #include "control/controller.h"
 #include "kafka/authorization.h"
-#include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "ledger/key_transfer.h"
 #include "ledger/signing_keys.h"
 #include "metadata/signing_keys.h"
 #include "node/core.h"
+#include "proofs/node/handlers.h"
 
 namespace dlog::kafka {
 

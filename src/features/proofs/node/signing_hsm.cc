@@ -1,4 +1,4 @@
-#include "server/signing_hsm.h"
+#include "proofs/node/signing_hsm.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,14 +8,14 @@
 #include "server/executable.h"
 #include "server/lists.h"
 
-namespace dlog::server {
+namespace dlog::proofs {
 
-SigningHsm::SigningHsm(const port::Ports& home, const Config& config) : home_(home.spawn) {
+SigningHsm::SigningHsm(const port::Ports& home, const server::Config& config) : home_(home.spawn) {
     for (const auto& [role, setting] : {std::pair(Role::kCluster, "proofs.signing.key"),
                                         std::pair(Role::kNode, "proofs.node.key")}) {
-        for (const std::string& uri : parts_of(config.text(setting)))
-            keys_.push_back(
-                {role, std::make_unique<kms::HsmKey>(home, find_program("dlog-pkcs11"), uri)});
+        for (const std::string& uri : server::parts_of(config.text(setting)))
+            keys_.push_back({role, std::make_unique<kms::HsmKey>(
+                                       home, server::find_program("dlog-pkcs11"), uri)});
     }
 }
 
@@ -62,4 +62,4 @@ port::Task<void> SigningHsm::stop() {
     for (Key& key : keys_) co_await key.hsm->stop();
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::proofs

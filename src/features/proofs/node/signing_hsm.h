@@ -9,12 +9,12 @@
 #include "node/proof_config.h"
 #include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::proofs {
 
 /// Create and stop it on core 0.
 class SigningHsm final : public node::Hsm {
   public:
-    SigningHsm(const port::Ports& home, const Config& config);
+    SigningHsm(const port::Ports& home, const server::Config& config);
 
     [[nodiscard]] bool has(Role role) const override;
     Output public_key(port::Spawn* caller, Role role) override;
@@ -35,4 +35,4 @@ class SigningHsm final : public node::Hsm {
     std::vector<Key> keys_;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::proofs

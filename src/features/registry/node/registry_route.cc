@@ -1,4 +1,4 @@
-#include "web/registry_route.h"
+#include "registry/node/registry_route.h"
 
 #include <functional>
 #include <memory>
@@ -17,7 +17,7 @@
 #include "registry/service.h"
 #include "web/large_text.h"
 
-namespace dlog::web {
+namespace dlog::registry {
 
 namespace {
 
@@ -59,7 +59,7 @@ struct Reservation {
 port::Task<confluent::Result<confluent::Decision>> decide_within_budget(
     node::Core* core, const confluent::Request* request, const access::Caller* caller,
     Reservation* memory) {
-    registry::Service& service = core->part<registry::Lookup>().service();
+    Service& service = core->part<Lookup>().service();
     const Instant deadline = service.deadline();
     const std::string user = guard::share_of(*caller);
     for (std::size_t reserved_bytes = kSmallResponseBytes;;) {
@@ -121,8 +121,8 @@ port::Task<confluent::Result<std::string>> run_registry_request(node::Core* core
                                                                 const access::Caller* caller,
                                                                 Reservation* memory) {
     confluent::Result<confluent::Request> request;
-    co_await offload_if_large(core, caller, given->body.size(),
-                              [&] { request = parse_registry_request(*given); });
+    co_await web::offload_if_large(core, caller, given->body.size(),
+                                   [&] { request = parse_registry_request(*given); });
     if (!request) co_return unexpected(request.error());
     auto decision = co_await decide_within_budget(core, &*request, caller, memory);
     const confluent::Code code = decision ? confluent::Code() : decision.error().code;
@@ -172,7 +172,7 @@ port::Task<http::Response> handle_registry(node::Core* core, BudgetPtr budget,
 
 }  // namespace
 
-std::vector<Route> registry_routes(node::Core& home) {
+std::vector<web::Route> registry_routes(node::Core& home) {
     constexpr std::pair<std::string_view, std::string_view> kMethodsByPath[] = {
         {"/subjects", "GET"},          {"/subjects/", "GET POST DELETE"},
         {"/schemas", "GET"},           {"/schemas/", "GET"},
@@ -180,7 +180,7 @@ std::vector<Route> registry_routes(node::Core& home) {
         {"/mode", "GET PUT DELETE"},   {"/mode/", "GET PUT DELETE"},
         {"/compatibility/", "POST"},   {"/contexts", "GET"}};
     const auto budget = std::make_shared<guard::MemoryBudget>(kRegistryResponsesBytesMax);
-    std::vector<Route> all;
+    std::vector<web::Route> all;
     for (const auto& [path, methods] : kMethodsByPath) {
         for (const std::string_view method : split_at(methods, ' ')) {
             all.push_back({.method = std::string(method),
@@ -193,4 +193,4 @@ std::vector<Route> registry_routes(node::Core& home) {
     return all;
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::registry

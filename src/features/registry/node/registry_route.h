@@ -6,9 +6,9 @@
 #include "node/core.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::registry {
 
 /// `home` is core 0, and outlives the routes.
-[[nodiscard]] std::vector<Route> registry_routes(node::Core& home);
+[[nodiscard]] std::vector<web::Route> registry_routes(node::Core& home);
 
-}  // namespace dlog::web
+}  // namespace dlog::registry

@@ -1,4 +1,4 @@
-#include "server/alert_settings.h"
+#include "telemetry/node/alert_settings.h"
 
 #include <algorithm>
 #include <string>
@@ -8,18 +8,18 @@
 #include "http/url.h"
 #include "server/lists.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 namespace {
 
-ConfigResult<void> add_receivers(const Config& config, const std::string& key,
-                                 alerts::Receiver::Kind kind, alerts::Settings& settings) {
-    for (const std::string& url : parts_of(config.text(key))) {
-        auto receiver = alerts::parse_receiver(kind, url);
-        if (!receiver) return unexpected(ConfigError{key + ": " + receiver.error()});
+server::ConfigResult<void> add_receivers(const server::Config& config, const std::string& key,
+                                         web::Receiver::Kind kind, alerts::Settings& settings) {
+    for (const std::string& url : server::parts_of(config.text(key))) {
+        auto receiver = web::parse_receiver(kind, url);
+        if (!receiver) return unexpected(server::ConfigError{key + ": " + receiver.error()});
         if (settings.files.empty()) {
-            return unexpected(
-                ConfigError{key + " requires alerting rules, such as --alerts-rules builtin"});
+            return unexpected(server::ConfigError{
+                key + " requires alerting rules, such as --alerts-rules builtin"});
         }
         settings.receivers.push_back(*std::move(receiver));
     }
@@ -28,20 +28,20 @@ ConfigResult<void> add_receivers(const Config& config, const std::string& key,
 
 }  // namespace
 
-ConfigResult<alerts::Settings> make_alert_settings(const Config& config) {
-    using Kind = alerts::Receiver::Kind;
+server::ConfigResult<alerts::Settings> make_alert_settings(const server::Config& config) {
+    using Kind = web::Receiver::Kind;
     alerts::Settings settings;
-    for (std::string& file : parts_of(config.text("alerts.rules"))) {
+    for (std::string& file : server::parts_of(config.text("alerts.rules"))) {
         if (std::ranges::count(settings.files, file) == 0)
             settings.files.push_back(std::move(file));
     }
     DLOG_TRY(add_receivers(config, "alerts.alertmanager", Kind::kAlertmanager, settings));
     DLOG_TRY(add_receivers(config, "alerts.webhook", Kind::kWebhook, settings));
-    for (const std::string& label : parts_of(config.text("alerts.external.labels"))) {
+    for (const std::string& label : server::parts_of(config.text("alerts.external.labels"))) {
         const std::size_t equals = label.find('=');
         if (equals == 0 || equals == std::string::npos) {
             return unexpected(
-                ConfigError{"alerts.external.labels: " + label + " is not NAME=VALUE"});
+                server::ConfigError{"alerts.external.labels: " + label + " is not NAME=VALUE"});
         }
         alerting::set_label(settings.externals.labels, label.substr(0, equals),
                             label.substr(equals + 1));
@@ -50,9 +50,9 @@ ConfigResult<alerts::Settings> make_alert_settings(const Config& config) {
     while (url.ends_with('/')) url.pop_back();
     // Alertmanager rejects alerts whose link is not a valid URL.
     if (const auto parsed = http::parse_url(url); !parsed && !url.empty()) {
-        return unexpected(ConfigError{"alerts.external.url: " + parsed.error()});
+        return unexpected(server::ConfigError{"alerts.external.url: " + parsed.error()});
     }
     return settings;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

@@ -4,9 +4,10 @@
 #include "alerts/settings.h"
 #include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 /// Does not read the rule files. Errors never include a URL, because it may contain a password.
-[[nodiscard]] ConfigResult<alerts::Settings> make_alert_settings(const Config& config);
+[[nodiscard]] server::ConfigResult<alerts::Settings> make_alert_settings(
+    const server::Config& config);
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

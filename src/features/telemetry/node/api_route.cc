@@ -1,4 +1,4 @@
-#include "web/api_route.h"
+#include "telemetry/node/api_route.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,12 +12,12 @@
 #include "base/bytes.h"
 #include "http/request_head.h"
 #include "port/clock.h"
+#include "sqlnode/response_stream.h"
 #include "supervisor/erasure_restart.h"
 #include "web/json_response.h"
-#include "web/response_stream.h"
 #include "wire/frames.h"
 
-namespace dlog::web {
+namespace dlog::telemetry {
 
 namespace {
 
@@ -28,7 +28,7 @@ constexpr int kApiAttemptsMax = 3;
 
 /// Runs the request until its response starts. If the engine produces none, the error is the
 /// response to send.
-port::Task<std::expected<std::unique_ptr<ResponseStream>, api::Response>> run_request(
+port::Task<std::expected<std::unique_ptr<sqlnode::ResponseStream>, api::Response>> run_request(
     supervisor::Service* service, port::Spawn* home, access::Caller caller, api::Request request,
     std::shared_ptr<port::StopSignal> gone) {
     const std::string path = request.path;
@@ -38,8 +38,8 @@ port::Task<std::expected<std::unique_ptr<ResponseStream>, api::Response>> run_re
     for (int attempt = 1;; ++attempt) {
         auto session = co_await service->connect(*home, caller, kind);
         if (!session) co_return std::unexpected(api::failure(path, session.error()));
-        auto stream =
-            std::make_unique<ResponseStream>(*home, *std::move(session), gone, std::nullopt);
+        auto stream = std::make_unique<sqlnode::ResponseStream>(*home, *std::move(session), gone,
+                                                                std::nullopt);
         const auto begun = co_await stream->begin();
         if (begun) co_return stream;
         // The APIs only read, so a request can run again. After a crash it does not, because it
@@ -52,7 +52,7 @@ port::Task<std::expected<std::unique_ptr<ResponseStream>, api::Response>> run_re
 http::Response response_of(std::string_view path, api::Response made) {
     const bool is_text = made.status >= 400 && api::product_of(path) == api::Product::kLoki;
     if (is_text) return {.status = made.status, .body = std::move(made.body)};
-    return json_response(std::move(made.body), made.status);
+    return web::json_response(std::move(made.body), made.status);
 }
 
 port::Task<http::Response> handle_api(supervisor::Service* service, node::Core* home,
@@ -82,8 +82,8 @@ port::Task<http::Response> handle_api(supervisor::Service* service, node::Core* 
 
 }  // namespace
 
-Route api_route(supervisor::Service& service, node::Core& home, std::string method,
-                std::string path) {
+web::Route api_route(supervisor::Service& service, node::Core& home, std::string method,
+                     std::string path) {
     const std::size_t body_bytes_max = method == "POST" ? kFormBytesMax : 0;
     return {.method = std::move(method),
             .path = std::move(path),
@@ -111,4 +111,4 @@ port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* hom
     co_return response;
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::telemetry

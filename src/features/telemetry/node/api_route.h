@@ -15,12 +15,12 @@
 #include "supervisor/service.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::telemetry {
 
 /// Handles all paths under `path`, unless a route with a longer path matches. `service` and `home`
 /// must outlive the route.
-[[nodiscard]] Route api_route(supervisor::Service& service, node::Core& home, std::string method,
-                              std::string path);
+[[nodiscard]] web::Route api_route(supervisor::Service& service, node::Core& home,
+                                   std::string method, std::string path);
 
 /// Returns the complete response, including error responses. `home` belongs to the calling core.
 /// `gone` cancels the request and may be null. The timeout is two minutes, or the parameter
@@ -29,4 +29,4 @@ namespace dlog::web {
                                                 access::Caller caller, api::Request request,
                                                 std::shared_ptr<port::StopSignal> gone);
 
-}  // namespace dlog::web
+}  // namespace dlog::telemetry

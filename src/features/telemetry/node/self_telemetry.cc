@@ -1,4 +1,4 @@
-#include "server/self_telemetry.h"
+#include "telemetry/node/self_telemetry.h"
 
 #include <utility>
 #include <vector>
@@ -6,11 +6,9 @@
 #include "node/core.h"
 #include "reactor/wall_clock.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 namespace {
-
-using telemetry::Table;
 
 port::Task<client::Result<void>> write_own(otlp::Store* store, bool is_verified, Table table,
                                            std::vector<Buffer> batches) {
@@ -25,12 +23,12 @@ port::Task<client::Result<void>> write_own(otlp::Store* store, bool is_verified,
 
 }  // namespace
 
-std::shared_ptr<observe::LogTap> make_log_tap(const Config& config) {
+std::shared_ptr<observe::LogTap> make_log_tap(const server::Config& config) {
     return config.boolean("observe") ? std::make_shared<observe::LogTap>(reactor::unix_ns_now)
                                      : nullptr;
 }
 
-std::unique_ptr<observe::Observer> make_observer(const Config& config,
+std::unique_ptr<observe::Observer> make_observer(const server::Config& config,
                                                  std::shared_ptr<observe::LogTap> log,
                                                  node::Core& home, otlp::Store& store,
                                                  std::function<port::Task<std::string>()> metrics) {
@@ -47,4 +45,4 @@ std::unique_ptr<observe::Observer> make_observer(const Config& config,
             .write = std::bind_front(write_own, &store, config.boolean("observe.verification"))});
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

@@ -11,14 +11,14 @@
 #include "port/task.h"
 #include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 /// Returns null unless `observe` is enabled.
-[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const Config& config);
+[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const server::Config& config);
 
 /// Returns null if `log` is null. `home` and `store` must outlive the observer.
 [[nodiscard]] std::unique_ptr<observe::Observer> make_observer(
-    const Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
+    const server::Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
     otlp::Store& store, std::function<port::Task<std::string>()> metrics);
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

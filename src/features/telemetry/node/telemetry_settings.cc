@@ -1,4 +1,4 @@
-#include "server/telemetry_settings.h"
+#include "telemetry/node/telemetry_settings.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -9,25 +9,26 @@
 #include "server/config_keys.h"
 #include "server/listener_security.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 namespace {
 
 constexpr std::string_view kPortKeys[] = {"otlp.grpc", "otlp.http"};
 
-bool is_open(const Config& config, std::string_view key) {
-    const bool is_wanted = config.boolean("otlp") || config.source(key) > ConfigSource::kCluster;
+bool is_open(const server::Config& config, std::string_view key) {
+    const bool is_wanted =
+        config.boolean("otlp") || config.source(key) > server::ConfigSource::kCluster;
     return is_wanted && config.text(key) != "off";
 }
 
 }  // namespace
 
-bool opens_otlp(const Config& config) {
+bool opens_otlp(const server::Config& config) {
     return std::ranges::any_of(kPortKeys,
                                [&](std::string_view key) { return is_open(config, key); });
 }
 
-otlp::Config make_otlp_config(const Config& config) {
+otlp::Config make_otlp_config(const server::Config& config) {
     const auto count_of = [&config](std::string_view key) {
         return static_cast<std::size_t>(config.integer(key));
     };
@@ -40,15 +41,15 @@ otlp::Config make_otlp_config(const Config& config) {
             .client_bytes_per_second = count_of("telemetry.clients.bytes.per.second")};
 }
 
-ConfigResult<std::vector<otlp::Port>> make_otlp_ports(const Config& config,
-                                                      std::span<const node::Listener> listeners) {
+server::ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
+    const server::Config& config, std::span<const node::Listener> listeners) {
     std::vector<otlp::Port> ports;
     for (const std::string_view key : kPortKeys) {
-        ports.push_back({.flag = "--" + flag_name(key)});
+        ports.push_back({.flag = "--" + server::flag_name(key)});
         if (!is_open(config, key)) continue;
-        DLOG_TRY_ASSIGN(ports.back().config, make_http_config(config, listeners, key));
+        DLOG_TRY_ASSIGN(ports.back().config, server::make_http_config(config, listeners, key));
     }
     return ports;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

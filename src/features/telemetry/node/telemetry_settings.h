@@ -9,16 +9,16 @@
 #include "otlp/service.h"
 #include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::telemetry {
 
 /// Reads the `telemetry.*` settings.
-[[nodiscard]] otlp::Config make_otlp_config(const Config& config);
+[[nodiscard]] otlp::Config make_otlp_config(const server::Config& config);
 
 /// Returns true if at least one OTLP listener is enabled.
-[[nodiscard]] bool opens_otlp(const Config& config);
+[[nodiscard]] bool opens_otlp(const server::Config& config);
 
 /// Returns the gRPC and HTTP listeners, in that order. `listeners` are the Kafka listeners.
-[[nodiscard]] ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
-    const Config& config, std::span<const node::Listener> listeners);
+[[nodiscard]] server::ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
+    const server::Config& config, std::span<const node::Listener> listeners);
 
-}  // namespace dlog::server
+}  // namespace dlog::telemetry

@@ -1,4 +1,4 @@
-#include "web/iceberg_route.h"
+#include "tiers/node/iceberg_route.h"
 
 #include <optional>
 #include <string_view>
@@ -18,7 +18,7 @@
 #include "supervisor/column_policy.h"
 #include "supervisor/requests/topic_identity.h"
 
-namespace dlog::web {
+namespace dlog::tiers {
 namespace {
 
 using access::Operation;
@@ -178,7 +178,7 @@ Task<Response> handle_iceberg(node::Core* core, std::string dir, http::Request r
 
 }  // namespace
 
-Route iceberg_route(node::Core& home, std::string dir, std::string method) {
+web::Route iceberg_route(node::Core& home, std::string dir, std::string method) {
     return {.method = std::move(method),
             .path = std::string(kIcebergPath),
             .body_bytes_max = kIcebergBodyBytesMax,
@@ -189,4 +189,4 @@ Route iceberg_route(node::Core& home, std::string dir, std::string method) {
             .reword = reword};
 }
 
-}  // namespace dlog::web
+}  // namespace dlog::tiers

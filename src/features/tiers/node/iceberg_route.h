@@ -6,9 +6,9 @@
 #include "node/core.h"
 #include "web/route.h"
 
-namespace dlog::web {
+namespace dlog::tiers {
 
 /// `dir` is where the engine publishes the tables. `home` outlives the route.
-[[nodiscard]] Route iceberg_route(node::Core& home, std::string dir, std::string method);
+[[nodiscard]] web::Route iceberg_route(node::Core& home, std::string dir, std::string method);
 
-}  // namespace dlog::web
+}  // namespace dlog::tiers

@@ -15,7 +15,7 @@ int backup_restore(const Invocation& invocation);
 int backup_prune(const Invocation& invocation);
 int backup_status(const Invocation& invocation);
 
-/// Runs as a node's backup process. `words` follow `server::kScheduledBackupArgument`.
+/// Runs as a node's backup process. `words` follow `backupplan::kScheduledBackupArgument`.
 int scheduled_backup(std::span<const std::string> words);
 
 /// Runs `encryption status` and `encryption rotate`.

@@ -31,7 +31,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// The arguments of `server::kScheduledBackupArgument`.
+/// The arguments of `backupplan::kScheduledBackupArgument`.
 struct ScheduledBackup {
     std::string relay;
     std::string data_dir;

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "backupplan/plan.h"
 #include "base/text.h"
 #include "cli/actors/commands.h"
 #include "cli/administration/acl.h"
@@ -73,7 +74,6 @@
 #include "cli/tier/status.h"
 #include "cli/tier/tier.h"
 #include "cli/top/top.h"
-#include "server/backup_settings.h"
 #include "server/config.h"
 #include "server/executable.h"
 #include "server/serve.h"
@@ -365,7 +365,7 @@ constexpr CommandHandler kHandlers[] = {
 
 int run(std::span<const std::string> words, std::string_view commit) {
     if (!words.empty() && words.front() == "tunnel") return exec_tunnel(words.subspan(1));
-    if (!words.empty() && words.front() == server::kScheduledBackupArgument)
+    if (!words.empty() && words.front() == backupplan::kScheduledBackupArgument)
         return scheduled_backup(words.subspan(1));
     const auto invocation = parse(words);
     if (!invocation) {

@@ -9,11 +9,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/mirror_journal.h"
+#include "client/mirror_origin.h"
 #include "metadata/mirror_source.h"
-#include "mirror/journal.h"
-#include "mirror/journal_entries.h"
-#include "mirror/origin.h"
-#include "mirror/served_cuts.h"
 #include "node/core.h"
 #include "record/batch.h"
 
@@ -35,7 +33,7 @@ std::unexpected<snapshots::Error> mirror_error(protocol::ErrorCode code, const s
 }
 
 /// Returns the served cuts at the request's snapshot, or at a new one. `table` is for errors.
-port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* core,
+port::Task<snapshots::Result<client::RoundCommit>> read_served_cuts(node::Core* core,
                                                                     snapshots::CutsRequest request,
                                                                     std::string table) {
     const auto time = request.snapshot.transform([](const auto& one) { return one.time; });
@@ -48,13 +46,13 @@ port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* 
         co_return mirror_error(snapshots::kNotCovered, table, "depends on a node that has failed");
     }
     const snapshots::Cut& cut = found->cuts.front();
-    if (cut.range.end == Offset{0}) co_return mirror::RoundCommit();
+    if (cut.range.end == Offset{0}) co_return client::RoundCommit();
     if (cut.last_batch.empty()) {
         co_return mirror_error(kMirrorTooOld, table, "no longer has its state of that time");
     }
     const auto batch = record::BatchSplitter(as_bytes(cut.last_batch)).next();
     if (batch && *batch) {
-        if (auto round = mirror::decode_round((*batch)->bytes); round && *round) {
+        if (auto round = client::decode_round((*batch)->bytes); round && *round) {
             co_return **std::move(round);
         }
     }
@@ -62,17 +60,17 @@ port::Task<snapshots::Result<mirror::RoundCommit>> read_served_cuts(node::Core* 
 }
 
 /// A partition that was added after the round is empty.
-const mirror::PartitionCut& served_partition(const mirror::TopicCut& topic, PartitionId number) {
-    static const mirror::PartitionCut empty;
+const client::PartitionCut& served_partition(const client::TopicCut& topic, PartitionId number) {
+    static const client::PartitionCut empty;
     const auto index = static_cast<std::size_t>(number.value);
     return index < topic.partitions.size() ? topic.partitions[index] : empty;
 }
 
 /// Returns nothing unless the topic is a mirror topic.
-std::optional<mirror::Origin> followed_origin(const node::TopicView* topic) {
+std::optional<client::MirrorOrigin> followed_origin(const node::TopicView* topic) {
     if (topic == nullptr || !topic->config.is_copy) return std::nullopt;
-    auto origin = mirror::Origin::parse(metadata::mirror_source_of(topic->topic->configs));
-    return origin && origin->stage == mirror::Origin::Stage::kFollows ? origin : std::nullopt;
+    auto origin = client::MirrorOrigin::parse(metadata::mirror_source_of(topic->topic->configs));
+    return origin && origin->stage == client::MirrorOrigin::Stage::kFollows ? origin : std::nullopt;
 }
 
 /// True if no journal of the source holds a round that is still being applied.
@@ -80,7 +78,7 @@ port::Task<bool> are_journals_idle(node::Core* core, std::string source_cluster)
     snapshots::CutsRequest request{.partitions = {},
                                    .deadline = core->ports.clock.now() + kJournalWaitMax};
     for (const auto& [name, topic] : core->view->state().topics()) {
-        if (!mirror::is_journal_of(name, source_cluster)) continue;
+        if (!client::is_journal_of(name, source_cluster)) continue;
         request.partitions.push_back({topic->id, PartitionId(0)});
     }
     const auto found = co_await snapshots::find_cuts(core, std::move(request));
@@ -107,7 +105,7 @@ port::Task<bool> is_outside_rounds(node::Core* core, snapshots::CutsRequest serv
     if (!co_await are_journals_idle(core, origin->cluster)) co_return false;
     served_cuts.snapshot.reset();
     const auto latest = co_await read_served_cuts(core, std::move(served_cuts), {});
-    const mirror::TopicCut* const cut = latest ? mirror::find_cut(*latest, id) : nullptr;
+    const client::TopicCut* const cut = latest ? client::find_cut(*latest, id) : nullptr;
     co_return cut != nullptr && !cut->partitions.empty() &&
         served_partition(*cut, record.partition.partition).end <= record.offset.value;
 }
@@ -119,13 +117,13 @@ port::Task<snapshots::Result<void>> check_never_served(node::Core* core,
                                                        snapshots::CutsRequest served_cuts,
                                                        TopicId id, std::string table) {
     served_cuts.snapshot.reset();
-    DLOG_CO_TRY_ASSIGN(const mirror::RoundCommit latest,
+    DLOG_CO_TRY_ASSIGN(const client::RoundCommit latest,
                        co_await read_served_cuts(core, std::move(served_cuts), table));
-    if (mirror::find_cut(latest, id) == nullptr) co_return snapshots::Result<void>();
+    if (client::find_cut(latest, id) == nullptr) co_return snapshots::Result<void>();
     co_return mirror_error(kMirrorUnavailable, table, "is not at a snapshot of its source");
 }
 
-void replace_with_served(snapshots::Cut& cut, const mirror::PartitionCut& served) {
+void replace_with_served(snapshots::Cut& cut, const client::PartitionCut& served) {
     std::vector<storage::TransactionStart> excluded;
     const std::size_t count =
         std::min(served.excluded_offsets.size(), served.excluded_producers.size());
@@ -146,7 +144,7 @@ void replace_with_served(snapshots::Cut& cut, const mirror::PartitionCut& served
 std::optional<TopicId> find_served_cuts(const node::MetadataSnapshot& view, TopicId id) {
     const auto origin = followed_origin(view.find(id));
     if (!origin) return std::nullopt;
-    const std::string name = mirror::served_cuts_topic(origin->cluster);
+    const std::string name = client::served_cuts_topic(origin->cluster);
     const node::TopicView* const served = view.find(std::string_view(name));
     if (served == nullptr || !served->config.is_copy) return std::nullopt;
     return served->topic->id;
@@ -190,7 +188,7 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
     const HybridTime time = found->snapshot.time;
     const node::MetadataPtr earlier =
         request->snapshot && time == lasting_time_ ? lasting_view_ : nullptr;
-    std::map<TopicId, mirror::RoundCommit> rounds;
+    std::map<TopicId, client::RoundCommit> rounds;
     for (std::size_t i = 0, next = 0; i < found->cuts.size(); i = next) {
         const TopicId id = request->partitions[i].topic;
         while (next < found->cuts.size() && request->partitions[next].topic == id) ++next;
@@ -210,7 +208,7 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
             DLOG_CO_TRY_ASSIGN(auto round, co_await read_served_cuts(core, wanted, name));
             rounds.emplace(*served, std::move(round));
         }
-        const mirror::TopicCut* const cut = mirror::find_cut(rounds.at(*served), id);
+        const client::TopicCut* const cut = client::find_cut(rounds.at(*served), id);
         if (cut == nullptr) {
             const auto has_records = [](const auto& one) { return one.range.end > Offset{0}; };
             if (std::ranges::any_of(std::span(found->cuts).subspan(i, next - i), has_records))
@@ -223,7 +221,7 @@ port::Task<snapshots::Result<void>> MirrorCuts::replace_cuts(node::Core* core,
         std::optional<UnservedRecord> unserved;
         for (; i < next; ++i) {
             const snapshots::PartitionRef& place = request->partitions[i];
-            const mirror::PartitionCut& part = served_partition(*cut, place.partition);
+            const client::PartitionCut& part = served_partition(*cut, place.partition);
             const Offset end = found->cuts[i].range.end;
             if (end.value > part.end) unserved = UnservedRecord{place, end - 1};
             replace_with_served(found->cuts[i], part);

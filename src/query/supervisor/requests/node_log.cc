@@ -26,7 +26,6 @@
 #include "control/metadata_leases.h"
 #include "definitions/leader_checks.h"
 #include "grants/roles.h"
-#include "keyrings/keyrings.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"
@@ -38,6 +37,7 @@
 #include "metadata/topic_name.h"
 #include "node/health.h"
 #include "node/topic_access.h"
+#include "node/value_keys.h"
 #include "port/clock.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -279,7 +279,7 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.decimals = formats.decimals;
     describe_subjects(core_, view.topic->id, topic);
     if (view.config.encrypts_values) {
-        const auto erasures = core_.part<keyrings::Keyrings>().erasure_count(view.topic->id);
+        const auto erasures = core_.part<node::ValueKeys>().erasure_count(view.topic->id);
         topic.secrecy = std::to_string(erasures.value_or(0));
     }
     return topic;

@@ -21,12 +21,12 @@ using subjects::TopicSubjects;
 
 template <class T>
 port::Task<contract::Result<T>> await_lookup(NodeLog* log,
-                                             port::Task<registry::LookupResult<T>> lookup) {
+                                             port::Task<subjects::LookupResult<T>> lookup) {
     auto found = co_await await_detached(&log->core(), std::move(lookup),
                                          [log] { return log->is_interrupted(); });
     if (!found) co_return std::unexpected(statement_cancelled());
     if (!*found) {
-        const registry::LookupError& error = found->error();
+        const subjects::LookupError& error = found->error();
         if (!error.is_retriable) {
             co_return contract::fail(sqlstate::kObjectNotInPrerequisiteState, error.message);
         }
@@ -41,11 +41,11 @@ port::Task<contract::Result<T>> await_lookup(NodeLog* log,
 }
 
 /// The first registration creates `_schemas`, and this node may not have learned of that yet.
-port::Task<registry::LookupResult<void>> confirm_no_registry(node::Core* core) {
+port::Task<subjects::LookupResult<void>> confirm_no_registry(node::Core* core) {
     constexpr Duration kControllerWait = seconds(10);
     if (co_await control::catch_up_with_controller(core, core->ports.clock.now() + kControllerWait))
         co_return {};
-    co_return std::unexpected(registry::LookupError{
+    co_return std::unexpected(subjects::LookupError{
         .is_retriable = true,
         .message = "cannot look for the schema registry: the controller is unavailable"});
 }

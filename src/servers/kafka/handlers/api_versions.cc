@@ -83,7 +83,8 @@ port::Task<Response> handle_api_versions(Request request) {
     }
     if (body.error_code != ErrorCode::kInvalidRequest) {
         for (const ApiEntry& api : api_table()) {
-            if (api.key >= kFirstOwnKey && !is_own_client) continue;
+            if (api.key >= kFirstOwnKey && !(is_own_client && is_served(api, *request.gateway)))
+                continue;
             // With a full list, franz-go would not retry, and so never name its software.
             if (body.error_code != ErrorCode::kNone && api.key != kApiVersionsKey) continue;
             body.api_keys.push_back({.api_key = api.key,

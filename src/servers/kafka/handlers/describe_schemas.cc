@@ -28,11 +28,12 @@ port::Task<Response> handle_describe_schemas(Request request) {
     const NamedTopic named = find_topic(request, *core.view, body->topic);
     response.error_code = named.error;
     if (named.topic == nullptr) co_return respond(request, response);
-    registry::LookupResult<decoding::TopicSchemasPtr> found;
+    subjects::LookupResult<decoding::TopicSchemasPtr> found;
     if (body->topic != metadata::kSchemasTopicName) {
         found = co_await core.part<subjects::TopicSubjects>().find(
             std::string(subjects::subject_stem(*named.topic)), subjects::Freshness::kCurrent);
-    } else if (auto done = co_await core.part<registry::Lookup>().catch_up_all_cores(); !done) {
+    } else if (auto done = co_await core.part<subjects::SchemaSource>().catch_up_all_cores();
+               !done) {
         found = std::unexpected(std::move(done).error());
     }
     if (!found) {

@@ -36,7 +36,9 @@
 #include "node/errors.h"
 #include "node/log_start.h"
 #include "node/site_lease.h"
+#include "node/tier_status.h"
 #include "node/topic_access.h"
+#include "node/value_keys.h"
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
 #include "port/turn.h"
@@ -48,7 +50,6 @@
 #include "schema/object.h"
 #include "splits/write_check.h"
 #include "tenants/accounts.h"
-#include "tiermanager/status.h"
 
 namespace dlog::kafka {
 
@@ -87,7 +88,7 @@ void reject_append(ProduceResult& answer, partition::Error error) {
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
 }
 
-/// Adds the new site to the error of a topic that a failover has fenced (mirror/origin.h).
+/// Adds the new site to the error of a topic that a failover has fenced (client/mirror_origin.h).
 void name_active_cluster(const ProducePart& part) {
     const std::string_view source = metadata::mirror_source_of(part.topic->topic->configs);
     if (!source.starts_with("return:") || !part.answer->error_message) return;
@@ -470,7 +471,13 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for the controller.");
     }
-    if (tiermanager::awaits_list(owner, *partition)) {
+    const metadata::TopicConfig& config = part.topic->config;
+    if ((config.verification || config.encrypts_values) &&
+        !owner.part<node::ValueKeys>().is_available()) {
+        return reject_produce(answer, ErrorCode::kPolicyViolation,
+                              "The topic needs the feature proofs, which this build lacks.");
+    }
+    if (owner.part<node::Tiering>().awaits_list(*partition)) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for tiered storage.");
     }

@@ -8,8 +8,8 @@
 #include "kafka/audit_events.h"
 #include "metadata/internal_topics.h"
 #include "metadata/tenants/changes.h"
-#include "registry/lookup.h"
-#include "registry/service.h"
+#include "node/core.h"
+#include "subjects/schema_source.h"
 
 namespace dlog::kafka {
 
@@ -35,20 +35,12 @@ void note_tenant_access(const Request& request, const std::string& tenant) {
 
 port::Task<metadata::Rejection> delete_tenant_subjects(node::Core* core, std::string tenant) {
     if (core->view->find(metadata::kSchemasTopicName) == nullptr) co_return {};
-    const auto delete_some = [&](node::Core& home) {
-        return home.part<registry::Lookup>().service().handle(
-            {.action = confluent::Action::kDeleteNamespace, .subject = access::in_tenant(tenant)},
-            {.is_owner = true});
-    };
-    for (;;) {
-        const auto deleted =
-            co_await node::on(core, &core->other(node::kControllerCore), delete_some);
-        if (!deleted)
-            co_return metadata::Rejection{
-                protocol::ErrorCode::kPolicyViolation,
-                "The tenant's schemas cannot be deleted: " + deleted.error().message};
-        if (deleted->records.empty()) co_return {};
-    }
+    const auto deleted =
+        co_await core->part<subjects::SchemaSource>().delete_subjects(std::move(tenant));
+    if (deleted) co_return {};
+    co_return metadata::Rejection{
+        protocol::ErrorCode::kPolicyViolation,
+        "The tenant's schemas cannot be deleted: " + deleted.error().message};
 }
 
 }  // namespace

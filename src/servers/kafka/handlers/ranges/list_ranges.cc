@@ -4,17 +4,17 @@
 #include <vector>
 
 #include "kafka/authorization.h"
+#include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/partition_routing.h"
-#include "kafka/handlers/ranges/column_files.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
 #include "node/log_start.h"
+#include "node/tier_status.h"
 #include "partition/committed_range.h"
 #include "protocol/messages/list_ranges.h"
 #include "snapshots/cuts.h"
-#include "tiermanager/status.h"
 
 namespace dlog::kafka {
 
@@ -51,7 +51,7 @@ void compare(const std::vector<partition::ProducerStatus>& producers, Offset end
 }
 
 void put_tier(const node::Core& owner, const partition::Partition& log, RangesResult& result) {
-    auto status = tiermanager::status_of(owner, log);
+    auto status = owner.part<node::Tiering>().status_of(log);
     if (!status) return;
     result.tier = {.local_start = std::max(log.local_log_start_offset().value, result.first),
                    .local_bytes = static_cast<std::int64_t>(log.status().size_bytes),
@@ -172,7 +172,8 @@ port::Task<Response> handle_list_ranges(Request request) {
         body->wants_tier && !may(request, access::Operation::kDescribe,
                                  access::ResourceType::kCluster, access::kClusterName);
     if (hides_errors) redact_tier_errors(parts);
-    if (body->wants_columns) co_await count_column_files(&core, &response);
+    if (body->wants_columns && request.gateway->count_column_files != nullptr)
+        co_await request.gateway->count_column_files(&core, &response);
     co_return respond(request, response);
 }
 

@@ -1,0 +1,48 @@
+/// Registers the schema registry with the node.
+#include "server/feature.h"
+
+#include <memory>
+#include <vector>
+
+#include "kafka/gateway.h"
+#include "kafka/internal_net.h"
+#include "node/core.h"
+#include "registry/lookup.h"
+#include "registry/node/registry_route.h"
+#include "registry/schema_log.h"
+#include "registry/service.h"
+#include "server/subprocess_launcher.h"
+
+namespace dlog::registry {
+
+namespace {
+
+void add_parts(node::Core& core) {
+    const auto make_net = [&core] {
+        return std::make_unique<kafka::InternalNet>(core.part<kafka::Gateway>(),
+                                                    access::Caller{.is_owner = true});
+    };
+    core.parts.add_as<subjects::SchemaSource, Lookup>(
+        core,
+        KafkaAccess{.make_net = make_net, .address = kafka::inner_address(core.config.node_id)});
+}
+
+class NodeService final : public server::Service {
+    std::vector<web::Route> attach(const server::Host& host) override {
+        host.home.part<Lookup>().service().compiler().set_launcher(
+            server::subprocess_launcher(host.process.reactor));
+        return registry_routes(host.home);
+    }
+};
+
+server::ServiceResult configure(server::Setup& /*setup*/) {
+    return std::make_unique<NodeService>();
+}
+
+}  // namespace
+
+server::Feature node_feature() {
+    return {.add_parts = add_parts, .configure = configure};
+}
+
+}  // namespace dlog::registry
