@@ -86,7 +86,7 @@ std::expected<std::int64_t, std::string> check_value(const ConfigKey& key, std::
     return number;
 }
 
-std::string quoted(std::string_view text) {
+std::string toml_string(std::string_view text) {
     std::string out = "\"";
     for (const char c : text) {
         if (c == '"' || c == '\\') out += '\\';
@@ -300,7 +300,7 @@ namespace {
 /// the table that contains per.ip.
 std::string toml_key(std::string_view name) {
     for (const ConfigKey& other : config_keys()) {
-        if (name.starts_with(std::string(other.name) + ".")) return quoted(std::string(name));
+        if (name.starts_with(std::string(other.name) + ".")) return toml_string(std::string(name));
     }
     return std::string(name);
 }
@@ -322,7 +322,7 @@ std::string Config::as_toml() const {
         } else if (key.type == KeyType::kBoolean) {
             line += value.number != 0 ? "true" : "false";
         } else {
-            line += quoted(value.text);
+            line += toml_string(value.text);
         }
         line += "  # ";
         line += is_unset ? "not set" : source_name(value.source);

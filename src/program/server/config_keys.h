@@ -20,6 +20,9 @@ enum class KeyType : std::uint8_t {
     kList,      ///< Comma-separated values; a repeated flag appends to the list.
 };
 
+/// Ten years: the limit of settings that are added to a timestamp.
+inline constexpr std::int64_t kPeriodMsMax = std::int64_t{3'650} * 86'400'000;
+
 /// A configuration key. It has Kafka's name if Kafka has the same setting. The flag replaces '.'
 /// with '-'. The environment variable is DLOG_ plus the uppercase name, with '_' for '.'.
 struct ConfigKey {

@@ -69,14 +69,14 @@ std::vector<ConfigKey> authentication_keys() {
          .value_name = "MS",
          .documentation = "The maximum lifetime of a delegation token, including renewals.",
          .minimum = 1,
-         .maximum = kTokenMsMax},
+         .maximum = kPeriodMsMax},
         {.name = "delegation.token.expiry.time.ms",
          .type = KeyType::kInteger,
          .default_value = "86400000",
          .value_name = "MS",
          .documentation = "How long a delegation token is valid without renewal.",
          .minimum = 1,
-         .maximum = kTokenMsMax},
+         .maximum = kPeriodMsMax},
     };
 }
 

@@ -8,9 +8,6 @@
 
 namespace dlog::server {
 
-/// Ten years.
-inline constexpr std::int64_t kTokenMsMax = std::int64_t{3'650} * 86'400'000;
-
 [[nodiscard]] std::vector<ConfigKey> authentication_keys();
 [[nodiscard]] std::vector<ConfigKey> ldap_keys();
 [[nodiscard]] std::vector<ConfigKey> key_management_keys();
