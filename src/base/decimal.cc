@@ -1,4 +1,4 @@
-#include "cel/decimal.h"
+#include "base/decimal.h"
 
 #include <algorithm>
 #include <array>
@@ -8,7 +8,7 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 
-namespace dlog::cel {
+namespace dlog {
 
 namespace {
 
@@ -19,7 +19,8 @@ constexpr auto kPowersOfTen = [] {
 }();
 
 __int128 power_of_ten(std::int64_t exponent) {
-    return kPowersOfTen.at(static_cast<std::size_t>(exponent));
+    DLOG_ASSERT(exponent >= 0 && exponent <= kDecimalDigitsMax, exponent);
+    return kPowersOfTen[static_cast<std::size_t>(exponent)];
 }
 
 bool has_digits(__int128 units, std::int64_t digits) {
@@ -48,6 +49,47 @@ std::optional<std::int16_t> parse_exponent(std::string_view text) {
     if (lower_ascii(text[0]) != 'e') return std::nullopt;
     const bool has_plus = text.size() > 2 && text[1] == '+' && is_digit(text[2]);
     return parse_as<std::int16_t>(text.substr(has_plus ? 2 : 1));
+}
+
+using Magnitude = unsigned __int128;
+/// Holds the product of three magnitudes.
+using WideMagnitude = unsigned _BitInt(384);
+
+Magnitude magnitude_of(Decimal number) {
+    const auto bits = static_cast<Magnitude>(number.units);
+    return number.units < 0 ? -bits : bits;
+}
+
+Magnitude ten_to(int exponent) {
+    return static_cast<Magnitude>(power_of_ten(exponent));
+}
+
+template <class T>
+std::optional<Decimal::Units> signed_units(T magnitude, bool is_negative) {
+    if (magnitude >> 127 != 0) return std::nullopt;
+    const auto units = static_cast<Decimal::Units>(magnitude);
+    return is_negative ? -units : units;
+}
+
+template <class T>
+T divide_rounded(T dividend, T divisor) {
+    const T quotient = dividend / divisor;
+    const T remainder = dividend - quotient * divisor;
+    return remainder >= divisor - remainder ? quotient + 1 : quotient;
+}
+
+/// Computes (a × b × c) / (d × e), in 128 bits where possible: wide division is much slower.
+std::optional<Decimal::Units> rounded_ratio(std::array<Magnitude, 3> factors,
+                                            std::array<Magnitude, 2> divisors, bool is_negative) {
+    const auto [a, b, c] = factors;
+    const auto [d, e] = divisors;
+    Magnitude dividend = 0;
+    Magnitude divisor = 0;
+    if (__builtin_mul_overflow(a, b, &dividend) || __builtin_mul_overflow(dividend, c, &dividend) ||
+        __builtin_mul_overflow(d, e, &divisor))
+        return signed_units(divide_rounded(WideMagnitude{a} * b * c, WideMagnitude{d} * e),
+                            is_negative);
+    return signed_units(divide_rounded(dividend, divisor), is_negative);
 }
 
 }  // namespace
@@ -148,4 +190,27 @@ std::optional<Decimal> multiply_decimals(const Decimal& a, const Decimal& b) {
     return fits ? std::optional(product) : std::nullopt;
 }
 
-}  // namespace dlog::cel
+std::optional<Decimal::Units> product_of(Decimal a, Decimal b, int scale) {
+    const int excess = a.scale + b.scale - scale;
+    return rounded_ratio({magnitude_of(a), magnitude_of(b), ten_to(std::max(-excess, 0))},
+                         {ten_to(std::clamp(excess, 0, kDecimalDigitsMax)),
+                          ten_to(std::max(excess - kDecimalDigitsMax, 0))},
+                         (a.units < 0) != (b.units < 0));
+}
+
+std::optional<Decimal::Units> quotient_of(Decimal dividend, Decimal divisor, int scale) {
+    DLOG_ASSERT(divisor.units != 0);
+    return rounded_ratio(
+        {magnitude_of(dividend), ten_to(scale - dividend.scale), ten_to(divisor.scale)},
+        {magnitude_of(divisor), 1}, (dividend.units < 0) != (divisor.units < 0));
+}
+
+std::optional<Decimal::Units> remainder_of(Decimal dividend, Decimal divisor, int scale) {
+    DLOG_ASSERT(divisor.units != 0);
+    const auto rescaled = [&](Decimal number) {
+        return WideMagnitude{magnitude_of(number)} * ten_to(scale - number.scale);
+    };
+    return signed_units(rescaled(dividend) % rescaled(divisor), dividend.units < 0);
+}
+
+}  // namespace dlog

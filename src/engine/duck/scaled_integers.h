@@ -1,14 +1,14 @@
-/// Converts between the 128-bit scaled integers of DuckDB and of the `sparql` module.
+/// Converts between the 128-bit scaled integers of DuckDB and of `base/decimal.h`.
 #pragma once
 
 #include <cstdint>
 
+#include "base/decimal.h"
 #include "duck/duckdb.h"
-#include "sparql/decimal.h"
 
 namespace dlog::duck {
 
-using Units = sparql::Decimal::Units;
+using Units = Decimal::Units;
 
 inline Units units_of(duckdb::hugeint_t number) {
     return (Units{number.upper} << 64) | Units{number.lower};

@@ -8,8 +8,8 @@
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/sqlstate.h"
-#include "builtins/decimal.h"
 #include "builtins/number_template.h"
+#include "builtins/numeral.h"
 #include "builtins/texts.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
@@ -21,13 +21,13 @@
 namespace dlog::duck {
 namespace {
 
-using builtins::Decimal;
+using builtins::Numeral;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
 
-Decimal decimal_at(const Call& call, std::size_t i) {
-    const auto number = Decimal::parse(*call.printed(i));
+Numeral decimal_at(const Call& call, std::size_t i) {
+    const auto number = Numeral::parse(*call.printed(i));
     if (!number) raise(sqlstate::kNumericValueOutOfRange, "the number is not finite");
     return *number;
 }
@@ -46,11 +46,11 @@ Value to_number(Call& call) {
 }
 
 Value whole_quotient(Call& call) {
-    std::array<Decimal, 2> operands = {decimal_at(call, 0), decimal_at(call, 1)};
+    std::array<Numeral, 2> operands = {decimal_at(call, 0), decimal_at(call, 1)};
     if (operands[1].is_zero()) raise_division_by_zero();
     const std::int64_t places =
         std::max(std::ssize(operands[0].fraction), std::ssize(operands[1].fraction));
-    const auto units = [&](Decimal& number) {
+    const auto units = [&](Numeral& number) {
         number.shift(places);
         return Value(number.text())
             .DefaultCastAs(LogicalType::HUGEINT)
@@ -61,7 +61,7 @@ Value whole_quotient(Call& call) {
 
 template <bool is_least>
 Value scale(Call& call) {
-    Decimal number = decimal_at(call, 0);
+    Numeral number = decimal_at(call, 0);
     if (is_least) number.trim_zeros();
     return Value::INTEGER(static_cast<std::int32_t>(number.fraction.size()));
 }
@@ -134,7 +134,7 @@ bool prepare_rounding_to_places(BoundArguments& arguments) {
 
 template <bool truncates>
 Value round_to_places(Call& call) {
-    Decimal number = decimal_at(call, 0);
+    Numeral number = decimal_at(call, 0);
     const auto places = std::clamp<std::int64_t>(call.integer(1), -40, 40);
     number.shift(places);
     if (truncates) number.fraction.clear();

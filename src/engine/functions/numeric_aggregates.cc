@@ -5,8 +5,8 @@
 
 #include <duckdb/catalog/catalog_entry/aggregate_function_catalog_entry.hpp>
 
+#include "base/decimal.h"
 #include "functions/numeric_operators.h"
-#include "sparql/decimal_arithmetic.h"
 
 namespace dlog::duck {
 namespace {
@@ -114,9 +114,8 @@ struct AverageOperation : SumOperation {
             average = state.sum / static_cast<double>(state.count);
         } else {
             const LogicalType& type = data.result.GetType();
-            const sparql::Scaled sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
-            average =
-                checked_decimal(sparql::quotient_of(sum, {state.count}, decimal_scale(type)), type);
+            const Decimal sum{state.sum, data.input.bind_data->Cast<InputScale>().scale};
+            average = checked_decimal(quotient_of(sum, {state.count}, decimal_scale(type)), type);
         }
     }
 };

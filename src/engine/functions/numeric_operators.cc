@@ -6,10 +6,10 @@
 #include <duckdb/common/vector_operations/binary_executor.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
+#include "base/decimal.h"
 #include "base/sqlstate.h"
 #include "duck/replaced_bind.h"
 #include "functions/builtin_operators.h"
-#include "sparql/decimal_arithmetic.h"
 #include "types/numeric.h"
 
 namespace dlog::duck {
@@ -20,7 +20,7 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::ScalarFunction;
 
-using DecimalOperation = std::optional<Units> (*)(sparql::Scaled, sparql::Scaled, int);
+using DecimalOperation = std::optional<Units> (*)(Decimal, Decimal, int);
 
 /// Widens both operands to 128 bits. A parameter or a quoted literal becomes NUMERIC.
 void bind_decimal_operation(DecimalOperation operation, ScalarFunction& function,
@@ -39,8 +39,7 @@ void bind_decimal_operation(DecimalOperation operation, ScalarFunction& function
         duckdb::BinaryExecutor::Execute<hugeint_t, hugeint_t, hugeint_t>(
             input.data[0], input.data[1], result, input.size(),
             [&](hugeint_t left, hugeint_t right) {
-                if (units_of(right) == 0 && operation != sparql::product_of)
-                    raise_division_by_zero();
+                if (units_of(right) == 0 && operation != product_of) raise_division_by_zero();
                 return checked_decimal(
                     operation({units_of(left), left_scale}, {units_of(right), right_scale}, scale),
                     result.GetType());
@@ -61,7 +60,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_product(duckdb::ClientContext& con
                                                                     widest_decimal(first_scale));
         return bind_as_duckdb(context, product, factors);
     }
-    bind_decimal_operation(sparql::product_of, product, factors);
+    bind_decimal_operation(product_of, product, factors);
     product.SetReturnType(numeric_type());
     // DuckDB's serialization callbacks expect the data from its own bind.
     product.SetSerializeCallback(nullptr);
@@ -148,8 +147,7 @@ bool bind_decimal_division(std::string_view name, ScalarFunction& function,
     }
     if (!is_decimal) return false;
     const bool is_remainder = name == "%";
-    bind_decimal_operation(is_remainder ? sparql::remainder_of : sparql::quotient_of, function,
-                           operands);
+    bind_decimal_operation(is_remainder ? remainder_of : quotient_of, function, operands);
     const auto& types = function.arguments;
     function.SetReturnType(is_remainder ? std::ranges::max(types, {}, decimal_scale)
                                         : quotient_type(types[0]));

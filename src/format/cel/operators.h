@@ -7,7 +7,7 @@
 #include <span>
 #include <string_view>
 
-#include "cel/decimal.h"
+#include "base/decimal.h"
 #include "cel/value.h"
 
 namespace dlog::cel {

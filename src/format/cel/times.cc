@@ -6,8 +6,8 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/time_text.h"
-#include "cel/decimal.h"
 
 namespace dlog::cel {
 

@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/decimal.h"
+
 namespace dlog::cel {
 
 enum class Type : std::uint8_t {
@@ -34,7 +36,6 @@ enum class Type : std::uint8_t {
 
 class Evaluation;
 class Object;
-struct Decimal;
 
 /// A view, like `std::string_view`: it owns nothing, and what it refers to must outlive the
 /// evaluation. Use `Evaluation::allocate` and `Evaluation::join` for temporary data.

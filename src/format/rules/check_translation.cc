@@ -17,13 +17,13 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/decimal.h"
 #include "base/hex.h"
 #include "base/joined.h"
 #include "base/json_text.h"
 #include "base/parse_number.h"
 #include "base/sql_reader.h"
 #include "base/text.h"
-#include "cel/decimal.h"
 #include "cel/times.h"
 #include "schema/sql_parts.h"
 
@@ -77,7 +77,7 @@ struct Term {
         return sort == Sort::kInteger ? digits != kOtherIntegerDigits : sort == Sort::kDecimal;
     }
     [[nodiscard]] bool is_numeric() const {
-        return digits == cel::kDecimalDigitsMax && scale == kNumericScale;
+        return digits == kDecimalDigitsMax && scale == kNumericScale;
     }
     [[nodiscard]] int whole_digits() const { return digits - scale; }
 };
@@ -148,8 +148,8 @@ std::optional<Term> number_term(const std::string& text) {
     }
     const auto digits = static_cast<int>(std::ranges::count_if(text, is_digit));
     // SQL may read a number with an exponent, or with too many digits, as a double.
-    if (text.find_first_of("eE") != text.npos || digits > cel::kDecimalDigitsMax ||
-        !cel::parse_exact_decimal(text))
+    if (text.find_first_of("eE") != text.npos || digits > kDecimalDigitsMax ||
+        !parse_exact_decimal(text))
         return std::nullopt;
     const std::size_t point = text.find('.');
     return Term{.sort = Sort::kDecimal,
@@ -281,7 +281,7 @@ class CheckTranslator {
               kDecimalOverflow);
     }
     /// SQL casts both operands to the larger scale.
-    void guard_common_type(const Term& a, const Term& b, int digits = cel::kDecimalDigitsMax) {
+    void guard_common_type(const Term& a, const Term& b, int digits = kDecimalDigitsMax) {
         for (const Term* term : {&a, &b})
             guard_whole_digits(*term, digits - std::max(a.scale, b.scale));
     }
@@ -462,7 +462,7 @@ class CheckTranslator {
     /// Gives the sum, difference or product of `a` and `b` the type that the engine gives it.
     std::optional<Term> typed_decimal(Term result, const Term& a, bool is_product, const Term& b) {
         const bool is_short = std::max(a.digits, b.digits) <= kShortDecimalDigits;
-        const int digits_max = is_short ? kShortDecimalDigits : cel::kDecimalDigitsMax;
+        const int digits_max = is_short ? kShortDecimalDigits : kDecimalDigitsMax;
         const bool rounds = is_product && (a.is_numeric() || b.is_numeric());
         result.scale = is_product && !rounds ? a.scale + b.scale : std::max(a.scale, b.scale);
         if (result.scale >= digits_max || (rounds && result.scale > kNumericScale))

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/decimal.h"
 #include "base/parse_number.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "cel/decimal.h"
 #include "cel/json.h"
 #include "cel/times.h"
 
@@ -92,7 +92,7 @@ std::optional<Value> read_integer(std::string_view text, bool may_have_exponent,
                                   const schema::ColumnType& type) {
     std::optional<__int128> number = parse_as<std::int64_t>(text);
     if (!number && (may_have_exponent || std::ranges::all_of(text, is_digit))) {
-        const auto parsed = cel::parse_decimal(text, 0);
+        const auto parsed = parse_decimal(text, 0);
         if (parsed && !parsed->is_rounded) number = parsed->number.units;
     }
     if (!number || *number < type.least || *number > type.greatest) return std::nullopt;
@@ -111,10 +111,10 @@ std::optional<Value> read_float(std::string_view text, const schema::ColumnType&
 
 std::optional<Value> read_decimal(std::string_view text, const schema::ColumnType& type,
                                   Evaluation& evaluation) {
-    const auto parsed = cel::parse_decimal(text, type.scale);
+    const auto parsed = parse_decimal(text, type.scale);
     const bool is_numeric = type.width == 38 && type.scale == 18;  // which SQL never rounds
     if (!parsed || (is_numeric && parsed->is_rounded) ||
-        !cel::has_whole_digits(parsed->number, type.width - type.scale))
+        !has_whole_digits(parsed->number, type.width - type.scale))
         return std::nullopt;
     return Value::decimal(evaluation.keep(parsed->number));
 }

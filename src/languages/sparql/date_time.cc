@@ -42,10 +42,10 @@ class Fields {
         if (!value || *value > most) return std::nullopt;
         return static_cast<int>(*value);
     }
-    std::optional<Decimal> seconds() {
+    std::optional<XsdDecimal> seconds() {
         const std::size_t size = std::min(text_.find_first_not_of("0123456789."), text_.size());
-        const auto value = Decimal::parse(text_.substr(0, size));
-        if (!value || size < 2 || *value >= Decimal(60)) return std::nullopt;
+        const auto value = XsdDecimal::parse(text_.substr(0, size));
+        if (!value || size < 2 || *value >= XsdDecimal(60)) return std::nullopt;
         text_.remove_prefix(size);
         return value;
     }
@@ -102,22 +102,22 @@ std::optional<Moment> parse_moment(std::string_view text, bool is_date) {
     return moment;
 }
 
-Decimal seconds_of(const Moment& moment) {
+XsdDecimal seconds_of(const Moment& moment) {
     const std::int64_t minutes =
         std::int64_t{moment.hour} * 60 + moment.minute - moment.zone_minutes.value_or(0);
     const std::int64_t days =
         days_of({.year = moment.year, .month = moment.month, .day = moment.day});
-    return Decimal(days * 86400 + minutes * 60).plus(moment.second).value_or(Decimal());
+    return XsdDecimal(days * 86400 + minutes * 60).plus(moment.second).value_or(XsdDecimal());
 }
 
 std::optional<std::strong_ordering> compare(const Moment& a, const Moment& b) {
-    const Decimal first = seconds_of(a);
-    const Decimal second = seconds_of(b);
+    const XsdDecimal first = seconds_of(a);
+    const XsdDecimal second = seconds_of(b);
     const std::strong_ordering order = first <=> second;
     if (a.zone_minutes.has_value() == b.zone_minutes.has_value()) return order;
-    const Decimal distance = first.minus(second).value_or(Decimal());
-    const Decimal most(kZoneMax * 60);
-    const bool is_clear = distance > most || distance < Decimal(-kZoneMax * 60);
+    const XsdDecimal distance = first.minus(second).value_or(XsdDecimal());
+    const XsdDecimal most(kZoneMax * 60);
+    const bool is_clear = distance > most || distance < XsdDecimal(-kZoneMax * 60);
     return is_clear ? std::optional(order) : std::nullopt;
 }
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/decimal.h"
+#include "sparql/xsd_decimal.h"
 
 namespace dlog::sparql {
 
@@ -17,7 +17,7 @@ struct Moment {
     int day = 1;
     int hour = 0;
     int minute = 0;
-    Decimal second;
+    XsdDecimal second;
     /// The offset from UTC, positive to the east. nullopt if the value has no time zone.
     std::optional<int> zone_minutes;
 };
@@ -29,7 +29,7 @@ struct Moment {
 /// §3.2.7.4).
 [[nodiscard]] std::optional<std::strong_ordering> compare(const Moment& a, const Moment& b);
 /// Returns the Unix time in seconds. A value without a time zone is treated as UTC.
-[[nodiscard]] Decimal seconds_of(const Moment& moment);
+[[nodiscard]] XsdDecimal seconds_of(const Moment& moment);
 
 /// Returns "Z", an offset such as "-08:00", or an empty string if there is no time zone.
 [[nodiscard]] std::string zone_text(const Moment& moment);

@@ -144,17 +144,17 @@ Value round_number(Function function, const Value& value) {
         return calculate(Operator::kSubtract, integer_value(0), value);
     }
     if (value.kind == ValueKind::kDecimal) {
-        const Decimal number = value.decimal;
-        const Decimal negative = Decimal().minus(number).value_or(number);
+        const XsdDecimal number = value.decimal;
+        const XsdDecimal negative = XsdDecimal().minus(number).value_or(number);
         switch (function) {
             case Function::kAbs:
                 return decimal_value(number.is_negative() ? negative : number);
             case Function::kCeil:
-                return decimal_value(Decimal().minus(negative.floor()).value_or(number));
+                return decimal_value(XsdDecimal().minus(negative.floor()).value_or(number));
             case Function::kFloor:
                 return decimal_value(number.floor());
             default: {
-                const auto half = Decimal::parse("0.5");
+                const auto half = XsdDecimal::parse("0.5");
                 return decimal_value(number.plus(*half).value_or(number).floor());
             }
         }
@@ -269,7 +269,7 @@ Value tag_text(Function function, const Value& text, const Value& tag) {
     return typed_value(lexical_text(text), lexical_text(tag));
 }
 
-Value calculate_exactly(Operator op, Decimal a, Decimal b) {
+Value calculate_exactly(Operator op, XsdDecimal a, XsdDecimal b) {
     const auto result = op == Operator::kAdd        ? a.plus(b)
                         : op == Operator::kSubtract ? a.minus(b)
                         : op == Operator::kMultiply ? a.times(b)
@@ -288,7 +288,7 @@ Value calculate_whole(Operator op, std::int64_t a, std::int64_t b) {
 Value cast_to_integer(const Value& value) {
     if (value.kind == ValueKind::kDecimal || value.kind >= ValueKind::kFloat) {
         const auto decimal =
-            value.kind == ValueKind::kDecimal ? value.decimal : Decimal::from(value.number);
+            value.kind == ValueKind::kDecimal ? value.decimal : XsdDecimal::from(value.number);
         const auto whole = decimal ? decimal->whole() : std::nullopt;
         return whole ? integer_value(*whole) : Value();
     }
@@ -301,9 +301,9 @@ Value cast_number(const Value& value, std::string_view name) {
     if (name == "decimal") {
         if (value.kind <= ValueKind::kDecimal) {
             return decimal_value(value.kind == ValueKind::kDecimal ? value.decimal
-                                                                   : Decimal(value.integer));
+                                                                   : XsdDecimal(value.integer));
         }
-        const auto decimal = Decimal::from(value.number);
+        const auto decimal = XsdDecimal::from(value.number);
         return decimal ? decimal_value(*decimal) : Value();
     }
     const double number =

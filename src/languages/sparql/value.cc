@@ -60,8 +60,8 @@ bool read_integer(std::string_view text, const KnownType& type, Value& value) {
     if (read.ec == std::errc()) {
         return read.ptr == end && value.integer >= type.least && value.integer <= type.most;
     }
-    // Integers beyond 64 bits are stored as decimals, within the range of `Decimal`.
-    const auto decimal = text.contains('.') ? std::nullopt : Decimal::parse(text);
+    // Integers beyond 64 bits are stored as decimals, within the range of `XsdDecimal`.
+    const auto decimal = text.contains('.') ? std::nullopt : XsdDecimal::parse(text);
     if (!decimal) return false;
     value.kind = ValueKind::kDecimal;
     value.decimal = *decimal;
@@ -104,7 +104,7 @@ bool understand(std::string_view text, const KnownType& type, Value& value) {
         case ValueKind::kInteger:
             return read_integer(text, type, value);
         case ValueKind::kDecimal:
-            if (const auto decimal = Decimal::parse(text)) {
+            if (const auto decimal = XsdDecimal::parse(text)) {
                 value.decimal = *decimal;
                 return true;
             }
@@ -164,7 +164,7 @@ Value boolean_value(bool value) {
 Value integer_value(std::int64_t value) {
     return {.kind = ValueKind::kInteger, .integer = value};
 }
-Value decimal_value(Decimal value) {
+Value decimal_value(XsdDecimal value) {
     return {.kind = ValueKind::kDecimal, .decimal = value};
 }
 Value double_value(double value, ValueKind kind) {
@@ -255,8 +255,8 @@ double number_of(const Value& value) {
     return value.kind == ValueKind::kDecimal ? value.decimal.number() : value.number;
 }
 
-Decimal decimal_of(const Value& value) {
-    return value.kind == ValueKind::kInteger ? Decimal(value.integer) : value.decimal;
+XsdDecimal decimal_of(const Value& value) {
+    return value.kind == ValueKind::kInteger ? XsdDecimal(value.integer) : value.decimal;
 }
 
 std::optional<bool> truth_of(const Value& value) {

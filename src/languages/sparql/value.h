@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/decimal.h"
+#include "sparql/xsd_decimal.h"
 
 namespace dlog::sparql {
 
@@ -37,7 +37,7 @@ struct Value {
     /// The language tag, or the datatype for kOther.
     std::string tag = {};
     std::int64_t integer = 0;  ///< also used for kBoolean
-    Decimal decimal = {};
+    XsdDecimal decimal = {};
     double number = 0;  ///< for kFloat and kDouble
 
     [[nodiscard]] bool is_error() const { return kind == ValueKind::kError; }
@@ -60,7 +60,7 @@ struct Value {
 [[nodiscard]] Value iri_value(std::string iri);
 [[nodiscard]] Value boolean_value(bool value);
 [[nodiscard]] Value integer_value(std::int64_t value);
-[[nodiscard]] Value decimal_value(Decimal value);
+[[nodiscard]] Value decimal_value(XsdDecimal value);
 [[nodiscard]] Value double_value(double value, ValueKind kind = ValueKind::kDouble);
 
 /// Returns the string that STR() yields.
@@ -74,7 +74,7 @@ struct Value {
 /// Converts any numeric value to double.
 [[nodiscard]] double number_of(const Value& value);
 /// The value must be an integer or a decimal.
-[[nodiscard]] Decimal decimal_of(const Value& value);
+[[nodiscard]] XsdDecimal decimal_of(const Value& value);
 /// Formats a double as XPath casts it to a string: "1.5", "1.0E10", "INF".
 [[nodiscard]] std::string double_text(double value);
 

@@ -1,16 +1,15 @@
-#include "sparql/decimal.h"
+#include "sparql/xsd_decimal.h"
 
 #include <algorithm>
 #include <cmath>
 
 #include "base/ascii.h"
-#include "sparql/decimal_arithmetic.h"
 
 namespace dlog::sparql {
 
 namespace {
 
-using Units = Decimal::Units;
+using Units = XsdDecimal::Units;
 
 bool multiply(Units a, Units b, Units& product) {
     return !__builtin_mul_overflow(a, b, &product);
@@ -18,7 +17,7 @@ bool multiply(Units a, Units b, Units& product) {
 
 }  // namespace
 
-std::optional<Decimal> Decimal::parse(std::string_view text) {
+std::optional<XsdDecimal> XsdDecimal::parse(std::string_view text) {
     const bool is_negative = text.starts_with('-');
     if (is_negative || text.starts_with('+')) text.remove_prefix(1);
     const std::size_t point = std::min(text.find('.'), text.size());
@@ -39,7 +38,7 @@ std::optional<Decimal> Decimal::parse(std::string_view text) {
     return of_units(is_negative ? -units : units);
 }
 
-std::optional<Decimal> Decimal::from(double number) {
+std::optional<XsdDecimal> XsdDecimal::from(double number) {
     // The negated comparison also rejects NaN.
     if (!(std::abs(number) < 1e20)) return std::nullopt;
     const double whole = std::trunc(number);
@@ -47,52 +46,41 @@ std::optional<Decimal> Decimal::from(double number) {
     return of_units(static_cast<Units>(whole) * kOne + Units{fraction} * 1000);
 }
 
-std::string Decimal::text() const {
-    Units left = units_ < 0 ? -units_ : units_;
-    std::string digits;
-    for (int i = 0; i < kDigits || left > 0; ++i) {
-        if (i == kDigits) digits += '.';
-        const char digit = static_cast<char>('0' + static_cast<int>(left % 10));
-        left /= 10;
-        // Omit trailing zeros of the fraction.
-        if (i >= kDigits || digit != '0' || !digits.empty()) digits += digit;
-    }
-    if (digits.size() <= static_cast<std::size_t>(kDigits) && !digits.contains('.')) {
-        digits += digits.empty() ? "0" : ".0";
-    }
-    if (digits.starts_with('.')) digits.erase(0, 1);
-    if (units_ < 0) digits += '-';
-    return {digits.rbegin(), digits.rend()};
+std::string XsdDecimal::text() const {
+    std::string digits = decimal_text({units_, kDigits});
+    digits.resize(digits.find_last_not_of('0') + 1);
+    if (digits.ends_with('.')) digits.pop_back();
+    return digits;
 }
 
-double Decimal::number() const {
+double XsdDecimal::number() const {
     return static_cast<double>(units_) / static_cast<double>(kOne);
 }
 
-std::optional<std::int64_t> Decimal::whole() const {
+std::optional<std::int64_t> XsdDecimal::whole() const {
     const Units whole = units_ / kOne;
     if (whole < INT64_MIN || whole > INT64_MAX) return std::nullopt;
     return static_cast<std::int64_t>(whole);
 }
 
-std::optional<Decimal> Decimal::plus(Decimal other) const {
+std::optional<XsdDecimal> XsdDecimal::plus(XsdDecimal other) const {
     Units sum = 0;
     if (__builtin_add_overflow(units_, other.units_, &sum)) return std::nullopt;
     return of_units(sum);
 }
 
-std::optional<Decimal> Decimal::minus(Decimal other) const {
+std::optional<XsdDecimal> XsdDecimal::minus(XsdDecimal other) const {
     Units difference = 0;
     if (__builtin_sub_overflow(units_, other.units_, &difference)) return std::nullopt;
     return of_units(difference);
 }
 
-std::optional<Decimal> Decimal::times(Decimal other) const {
+std::optional<XsdDecimal> XsdDecimal::times(XsdDecimal other) const {
     const auto product = product_of({units_, kDigits}, {other.units_, kDigits}, kDigits);
     return product ? of_units(*product) : std::nullopt;
 }
 
-std::optional<Decimal> Decimal::divided_by(Decimal other) const {
+std::optional<XsdDecimal> XsdDecimal::divided_by(XsdDecimal other) const {
     if (other.is_zero()) return std::nullopt;
     Units quotient = units_ / other.units_;
     Units rest = units_ % other.units_;
@@ -104,9 +92,9 @@ std::optional<Decimal> Decimal::divided_by(Decimal other) const {
     return of_units(quotient);
 }
 
-Decimal Decimal::floor() const {
+XsdDecimal XsdDecimal::floor() const {
     const Units rest = units_ % kOne;
-    Decimal whole;
+    XsdDecimal whole;
     whole.units_ = units_ - rest - (rest < 0 ? kOne : 0);
     return whole;
 }

@@ -1,4 +1,5 @@
-/// Fixed-point numbers with 18 fractional digits (xsd:decimal), exact up to 10^20.
+/// Fixed-point numbers with 18 fractional digits (xsd:decimal), exact up to 10^20. Unlike
+/// SQL, parsing and division truncate.
 #pragma once
 
 #include <compare>
@@ -7,19 +8,21 @@
 #include <string>
 #include <string_view>
 
+#include "base/decimal.h"
+
 namespace dlog::sparql {
 
-class Decimal {
+class XsdDecimal {
   public:
-    __extension__ using Units = __int128;
+    using Units = Decimal::Units;
 
-    Decimal() = default;
-    explicit Decimal(std::int64_t whole) : units_(Units{whole} * kOne) {}
+    XsdDecimal() = default;
+    explicit XsdDecimal(std::int64_t whole) : units_(Units{whole} * kOne) {}
 
     /// Parses digits with an optional sign and decimal point, truncating the fraction to 18 digits.
     /// Returns nullopt for invalid syntax or on overflow.
-    [[nodiscard]] static std::optional<Decimal> parse(std::string_view text);
-    [[nodiscard]] static std::optional<Decimal> from(double number);
+    [[nodiscard]] static std::optional<XsdDecimal> parse(std::string_view text);
+    [[nodiscard]] static std::optional<XsdDecimal> from(double number);
     /// Formats as "12.5", or as "3" for an integer.
     [[nodiscard]] std::string text() const;
     [[nodiscard]] double number() const;
@@ -27,15 +30,15 @@ class Decimal {
     [[nodiscard]] std::optional<std::int64_t> whole() const;
 
     // These return nullopt on overflow or division by zero.
-    [[nodiscard]] std::optional<Decimal> plus(Decimal other) const;
-    [[nodiscard]] std::optional<Decimal> minus(Decimal other) const;
-    [[nodiscard]] std::optional<Decimal> times(Decimal other) const;
-    [[nodiscard]] std::optional<Decimal> divided_by(Decimal other) const;
+    [[nodiscard]] std::optional<XsdDecimal> plus(XsdDecimal other) const;
+    [[nodiscard]] std::optional<XsdDecimal> minus(XsdDecimal other) const;
+    [[nodiscard]] std::optional<XsdDecimal> times(XsdDecimal other) const;
+    [[nodiscard]] std::optional<XsdDecimal> divided_by(XsdDecimal other) const;
 
-    [[nodiscard]] Decimal floor() const;
+    [[nodiscard]] XsdDecimal floor() const;
     [[nodiscard]] bool is_zero() const { return units_ == 0; }
     [[nodiscard]] bool is_negative() const { return units_ < 0; }
-    auto operator<=>(const Decimal&) const = default;
+    auto operator<=>(const XsdDecimal&) const = default;
 
   private:
     static constexpr int kDigits = 18;
@@ -45,9 +48,9 @@ class Decimal {
     static constexpr Units kMax = Units{kOne} * kOne * 100;
 
     /// Returns nothing if the number is too large.
-    static std::optional<Decimal> of_units(Units units) {
+    static std::optional<XsdDecimal> of_units(Units units) {
         if (units > kMax || units < -kMax) return std::nullopt;
-        Decimal decimal;
+        XsdDecimal decimal;
         decimal.units_ = units;
         return decimal;
     }

@@ -8,7 +8,7 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/sqlstate.h"
-#include "builtins/decimal.h"
+#include "builtins/numeral.h"
 #include "builtins/result.h"
 
 namespace dlog::builtins {
@@ -196,7 +196,7 @@ class Parser {
             rest_.remove_prefix(end);
             return {};
         }
-        const auto number = Decimal::parse(rest_.substr(0, end));
+        const auto number = Numeral::parse(rest_.substr(0, end));
         const std::string text = number ? number->text() : "";
         added_digits_ += std::max(text.size(), end) - end;
         if (!number || added_digits_ > kAddedDigitsMax)
@@ -229,7 +229,7 @@ void append_text_key(std::string& key, std::string_view quoted) {
 }
 
 void append_number_key(std::string& key, std::string_view text) {
-    Decimal number = Decimal::parse(text).value_or(Decimal{});
+    Numeral number = Numeral::parse(text).value_or(Numeral{});
     number.trim_zeros();
     key += number.is_negative ? '\0' : '\1';
     const std::size_t start = key.size();

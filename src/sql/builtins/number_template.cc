@@ -10,7 +10,7 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "builtins/decimal.h"
+#include "builtins/numeral.h"
 #include "builtins/result.h"
 #include "builtins/time_fields.h"
 
@@ -129,7 +129,7 @@ std::size_t count_of(int number) {
     return static_cast<std::size_t>(number);
 }
 
-std::string roman(std::optional<Decimal> number) {
+std::string roman(std::optional<Numeral> number) {
     constexpr std::pair<int, std::string_view> kNumerals[] = {
         {1000, "M"}, {900, "CM"}, {500, "D"}, {400, "CD"}, {100, "C"}, {90, "XC"}, {50, "L"},
         {40, "XL"},  {10, "X"},   {9, "IX"},  {5, "V"},    {4, "IV"},  {1, "I"}};
@@ -146,7 +146,7 @@ std::string roman(std::optional<Decimal> number) {
     return text;
 }
 
-std::string scientific(std::optional<Decimal> number, const Template& shape) {
+std::string scientific(std::optional<Numeral> number, const Template& shape) {
     if (!number)
         return ' ' + std::string(count_of(shape.whole), '#') + '.' +
                std::string(count_of(shape.fraction) + 4, '#');
@@ -322,7 +322,7 @@ class NumberReader {
             if (rest_.empty()) break;
             read_part(part.mark);
         }
-        auto number = Decimal::parse((sign_ == '-' ? "-" : "") + digits_);
+        auto number = Numeral::parse((sign_ == '-' ? "-" : "") + digits_);
         if (!number)
             return fail(sqlstate::kInvalidTextRepresentation,
                         "invalid input syntax for type numeric: \" \"");
@@ -391,7 +391,7 @@ class NumberReader {
 };
 
 /// PostgreSQL rounds the binary value of a float, with ties to even. `digits` identifies its type.
-Decimal round_float(const Decimal& number, std::size_t digits, int places) {
+Numeral round_float(const Numeral& number, std::size_t digits, int places) {
     const std::string shortest = number.text();
     const double binary = digits == std::numeric_limits<float>::digits10
                               ? static_cast<double>(std::strtof(shortest.c_str(), nullptr))
@@ -399,7 +399,7 @@ Decimal round_float(const Decimal& number, std::size_t digits, int places) {
     char text[std::numeric_limits<double>::max_exponent10 + 32];
     const char* const end =
         std::to_chars(text, std::end(text), binary, std::chars_format::fixed, places).ptr;
-    return Decimal::parse({text, end}).value_or(number);
+    return Numeral::parse({text, end}).value_or(number);
 }
 
 }  // namespace
@@ -407,7 +407,7 @@ Decimal round_float(const Decimal& number, std::size_t digits, int places) {
 Result<std::string> format_number(std::string_view number, std::string_view pattern,
                                   std::optional<std::size_t> digits) {
     DLOG_TRY_ASSIGN(Template shape, parse_template(pattern));
-    std::optional<Decimal> value = Decimal::parse(number);
+    std::optional<Numeral> value = Numeral::parse(number);
     if (shape.has(kExponent)) return scientific(value, shape);
     if (shape.has(kRoman) && value && digits) value = round_float(*value, *digits, 0);
     if (shape.has(kRoman)) return Writer(shape, roman(value), false).write();

@@ -1,4 +1,4 @@
-#include "builtins/decimal.h"
+#include "builtins/numeral.h"
 
 #include <algorithm>
 #include <charconv>
@@ -27,8 +27,8 @@ bool take_sign(std::string_view& text) {
 
 }  // namespace
 
-std::optional<Decimal> Decimal::parse(std::string_view text) {
-    Decimal number;
+std::optional<Numeral> Numeral::parse(std::string_view text) {
+    Numeral number;
     number.is_negative = take_sign(text);
     number.whole = take_digits(text);
     if (text.starts_with('.')) {
@@ -53,7 +53,7 @@ std::optional<Decimal> Decimal::parse(std::string_view text) {
     return number;
 }
 
-void Decimal::shift(std::int64_t places) {
+void Numeral::shift(std::int64_t places) {
     const auto count = static_cast<std::size_t>(places < 0 ? -places : places);
     if (places > 0) {
         fraction.resize(std::max(fraction.size(), count), '0');
@@ -67,7 +67,7 @@ void Decimal::shift(std::int64_t places) {
     whole.erase(0, whole.find_first_not_of('0'));
 }
 
-void Decimal::round(std::size_t places) {
+void Numeral::round(std::size_t places) {
     bool has_carry = fraction.size() > places && fraction[places] >= '5';
     fraction.resize(places, '0');
     for (std::string* const digits : {&fraction, &whole}) {
@@ -80,15 +80,15 @@ void Decimal::round(std::size_t places) {
     if (is_zero()) is_negative = false;
 }
 
-void Decimal::trim_zeros() {
+void Numeral::trim_zeros() {
     fraction.resize(fraction.find_last_not_of('0') + 1);
 }
 
-bool Decimal::is_zero() const {
+bool Numeral::is_zero() const {
     return whole.empty() && fraction.find_first_not_of('0') == std::string::npos;
 }
 
-std::string Decimal::text() const {
+std::string Numeral::text() const {
     std::string text = is_negative ? "-" : "";
     text += whole.empty() ? "0" : whole;
     if (!fraction.empty()) text.append(".").append(fraction);

@@ -1,4 +1,5 @@
-/// Decimal numbers with any number of digits.
+/// The digits of a number of any length, for `jsonb` and formatting. Arithmetic is in
+/// `base/decimal.h`, which is limited to 38 digits.
 #pragma once
 
 #include <cstddef>
@@ -9,14 +10,14 @@
 
 namespace dlog::builtins {
 
-struct Decimal {
+struct Numeral {
     bool is_negative = false;  ///< never for zero
     std::string whole;         ///< without leading zeros: empty for a number below 1
     std::string fraction;      ///< with its trailing zeros
 
     /// Parses "-1.50" or "15e-1". Returns `nullopt` for invalid input, and for more digits than
     /// PostgreSQL's `numeric` allows.
-    [[nodiscard]] static std::optional<Decimal> parse(std::string_view text);
+    [[nodiscard]] static std::optional<Numeral> parse(std::string_view text);
 
     /// Multiplies by ten to this power.
     void shift(std::int64_t places);
