@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "commands/index_statement.h"
+#include "commands/index_checks.h"
 #include "commands/search_index_ddl.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"

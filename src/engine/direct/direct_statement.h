@@ -4,10 +4,12 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "contract/topic.h"
 #include "duck/duckdb.h"
+#include "schema/triples.h"
 
 namespace dlog::duck {
 
@@ -38,9 +40,14 @@ struct DirectLookup : DirectStatement {
     std::vector<std::string> declared_types;
 };
 
-/// Returns null if the statement is no lookup. Requires an active transaction.
+/// Returns nothing unless the SPARQL query consists of a single triple pattern.
+using ReadTriplePattern = std::optional<schema::TriplePattern> (*)(std::string_view query);
+
+/// Returns null if the statement is no lookup. `read_pattern` may be null. Requires an active
+/// transaction.
 [[nodiscard]] std::unique_ptr<DirectLookup> recognize_lookup(duckdb::ClientContext& context,
-                                                             const duckdb::SQLStatement& statement);
+                                                             const duckdb::SQLStatement& statement,
+                                                             ReadTriplePattern read_pattern);
 
 /// Registers `dlog_member_lookups()`, the number of the session's lookups by a JSON member.
 void add_member_lookups_function(duckdb::DatabaseInstance& database);

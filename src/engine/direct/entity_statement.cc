@@ -16,8 +16,6 @@
 #include "duck/plain_select.h"
 #include "operators/keyed_scan.h"
 #include "rowstore/store_table.h"
-#include "sparql/parser.h"
-#include "sparql/single_pattern.h"
 #include "tables/keyed_rows.h"
 #include "tables/transaction.h"
 
@@ -126,8 +124,9 @@ std::optional<PointInTime> statement_time(ClientContext& context,
 /// mismatch.
 class EntityStatementReader {
   public:
-    EntityStatementReader(ClientContext& context, EntityStatement& to)
-        : context_(context), to_(to) {}
+    EntityStatementReader(ClientContext& context, EntityStatement& to,
+                          ReadTriplePattern read_pattern)
+        : context_(context), to_(to), read_pattern_(read_pattern) {}
 
     bool read(const duckdb::SQLStatement& statement) {
         bool is_read = false;
@@ -219,16 +218,14 @@ class EntityStatementReader {
 
     bool read_sparql(const ParsedExpression& expression) {
         const auto* const call = as_plain_call(expression, "sparql");
-        if (call == nullptr || call->children.size() < 2) return false;
+        if (read_pattern_ == nullptr || call == nullptr || call->children.size() < 2) return false;
         const auto name = text_in(*call->children[0]);
         const auto text = text_in(*call->children[1]);
         if (!name || !text || call->children[0]->HasAlias() || call->children[1]->HasAlias())
             return false;
         for (std::size_t i = 2; i < call->children.size(); ++i)
             if (!read_option(*call->children[i])) return false;
-        const auto request = sparql::parse(*text);
-        const auto* const query = request ? std::get_if<sparql::Query>(&*request) : nullptr;
-        const auto pattern = query == nullptr ? std::nullopt : sparql::single_pattern(*query);
+        const auto pattern = read_pattern_(*text);
         if (!pattern || !find(*name)) return false;
         for (const auto& [column, term] : pattern->conditions)
             if (!add_condition(column, term)) return false;
@@ -329,6 +326,7 @@ class EntityStatementReader {
 
     ClientContext& context_;
     EntityStatement& to_;
+    const ReadTriplePattern read_pattern_;
     KeyedTable* table_ = nullptr;
     duckdb::vector<LogicalType> types_;
     std::size_t parameter_count_ = 0;
@@ -423,12 +421,14 @@ std::optional<DirectResult> EntityStatement::run(ClientContext& context,
 }  // namespace
 
 std::unique_ptr<DirectLookup> recognize_entity(ClientContext& context,
-                                               const duckdb::SQLStatement& statement) {
+                                               const duckdb::SQLStatement& statement,
+                                               ReadTriplePattern read_pattern) {
     for (const auto& [name, number] : statement.named_param_map)
         if (number != 1) return nullptr;
     auto entity = std::make_unique<EntityStatement>();
     entity->parameter_types.assign(statement.named_param_map.size(), LogicalType::VARCHAR);
-    return EntityStatementReader(context, *entity).read(statement) ? std::move(entity) : nullptr;
+    return EntityStatementReader(context, *entity, read_pattern).read(statement) ? std::move(entity)
+                                                                                 : nullptr;
 }
 
 }  // namespace dlog::duck

@@ -10,6 +10,7 @@ namespace dlog::duck {
 
 /// Returns null if the statement does not qualify. Requires an active transaction.
 [[nodiscard]] std::unique_ptr<DirectLookup> recognize_entity(duckdb::ClientContext& context,
-                                                             const duckdb::SQLStatement& statement);
+                                                             const duckdb::SQLStatement& statement,
+                                                             ReadTriplePattern read_pattern);
 
 }  // namespace dlog::duck

@@ -564,12 +564,13 @@ std::optional<DirectResult> PointStatement::run(ClientContext& context,
 }  // namespace
 
 std::unique_ptr<DirectLookup> recognize_lookup(ClientContext& context,
-                                               const duckdb::SQLStatement& statement) {
+                                               const duckdb::SQLStatement& statement,
+                                               ReadTriplePattern read_pattern) {
     auto point = std::make_unique<PointStatement>();
     point->parameter_types.resize(statement.named_param_map.size());
     if (!PointStatementReader(context, statement, *point).read() ||
         !std::ranges::all_of(point->parameter_types, &LogicalType::IsValid))
-        return recognize_entity(context, statement);
+        return recognize_entity(context, statement, read_pattern);
     point->is_writing = point->action.has_value();
     return point;
 }

@@ -82,6 +82,11 @@ TEST_CASE("a dataset may be called calls") {
     CHECK(sql("CREATE GRAPH callers") == "");
 }
 
+TEST_CASE("a property graph requires the graphs feature") {
+    TestingSession sql(std::make_shared<TestingLog>());
+    CHECK(sql("CREATE PROPERTY GRAPH g VERTEX TABLES (t)").contains("requires the graphs feature"));
+}
+
 TEST_CASE("the compliance suite of RFC 9535 holds" * doctest::skip(!has_public_suite("jsonpath"))) {
     std::ifstream file(public_suite_path("jsonpath") / "cts.json");
     REQUIRE(file.is_open());

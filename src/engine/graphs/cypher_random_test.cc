@@ -20,7 +20,7 @@
 #include "cypher/json.h"
 #include "cypher/parser/parser.h"
 #include "cypher/translator/translator_state.h"
-#include "instance/testing_session.h"
+#include "graphs/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {
@@ -549,7 +549,7 @@ class GraphComparison {
     }
 
     std::shared_ptr<TestingLog> log_ = std::make_shared<TestingLog>();
-    TestingSession sql_;
+    GraphSession sql_;
     Queries queries_;
     Elements now_;
     int changed_count_ = 0;
@@ -561,7 +561,7 @@ TEST_CASE("random queries of a graph give the same in SQL and in memory, now and
     const std::uint64_t first = number_from_environment("DLOG_SEED", 1);
     const std::uint64_t seeds = 2 * number_from_environment("DLOG_ROUNDS", 1);
     // A tiny tail, so that elements constantly move from memory to the file and to the history.
-    const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
+    const auto engine = open_graph_engine({.table_tail_records = 7, .threads = 1});
     std::size_t rows = 0;
     for (std::uint64_t seed = first; seed < first + seeds; ++seed) {
         CAPTURE(seed);

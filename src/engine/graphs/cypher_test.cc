@@ -12,7 +12,7 @@
 #include "cypher/json.h"
 #include "cypher/testing_tck.h"
 #include "cypher/translator/translator_state.h"
-#include "instance/testing_session.h"
+#include "graphs/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {
@@ -25,7 +25,7 @@ std::string call(const std::string& graph, const std::string& query,
 
 struct Social {
     std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
-    TestingSession sql{log};
+    GraphSession sql{log};
 
     Social() {
         REQUIRE(sql("CREATE GRAPH social") == "");
@@ -84,7 +84,7 @@ TEST_CASE("results have SQL's types where they are known") {
 }
 
 TEST_CASE("a graph of tables names columns that they have") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE users (id BIGINT PRIMARY KEY, name VARCHAR)") == "");
     REQUIRE(sql("CREATE TABLE sales (buyer BIGINT, seller BIGINT)") == "");
     REQUIRE(sql("INSERT INTO users VALUES (1, 'Ada'), (2, 'Bob')") == "");
@@ -103,7 +103,7 @@ TEST_CASE("a graph of tables names columns that they have") {
 }
 
 TEST_CASE("the times in a graph of tables are Cypher's") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE visits (id BIGINT PRIMARY KEY, day DATE, clock TIME, "
                 "start TIMESTAMP, finish TIMESTAMPTZ)") == "");
     REQUIRE(sql("INSERT INTO visits VALUES (1, '2024-02-29', '09:30', '2024-02-29 09:30:00', "
@@ -118,7 +118,7 @@ TEST_CASE("the times in a graph of tables are Cypher's") {
 }
 
 TEST_CASE("a graph of tables has numbers that JSON does not have") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE probes (id BIGINT PRIMARY KEY, t DOUBLE)") == "");
     REQUIRE(sql("INSERT INTO probes VALUES (1, 'NaN'), (2, '-inf'), (3, 1.5), (4, NULL)") == "");
     REQUIRE(sql("CREATE PROPERTY GRAPH heat VERTEX TABLES (probes)") == "");
@@ -129,7 +129,7 @@ TEST_CASE("a graph of tables has numbers that JSON does not have") {
 
 TEST_CASE("hours are time that passes, and days are those of the calendar") {
     const auto log = std::make_shared<TestingLog>();
-    TestingSession sql(log);
+    GraphSession sql(log);
     REQUIRE(sql("CREATE GRAPH g") == "");
     const auto value = [&](const std::string& expression) {
         return sql(call("g", "RETURN toString(" + expression + ") AS x"));
@@ -237,7 +237,7 @@ TEST_CASE("those who merge the same at the same time make it once") {
     std::vector<std::string> errors(kWriters);
     for (int writer = 0; writer < kWriters; ++writer) {
         writers.emplace_back([&, writer] {
-            TestingSession own(graph.log);
+            GraphSession own(graph.log);
             for (int page = 0; page < kPages; ++page)
                 errors[writer] +=
                     own(call("social",
@@ -320,7 +320,7 @@ TEST_CASE("shortest paths are searched in what the transaction sees") {
 
 /// Creates a graph large enough for index lookups. Each number has relationships to its successor
 /// and to its double.
-void make_large_graph(TestingSession& sql) {
+void make_large_graph(GraphSession& sql) {
     REQUIRE(sql("CREATE GRAPH large") == "");
     REQUIRE(sql("INSERT INTO large (id, labels, props) SELECT i, ['N'], '{\"i\":' || i || '}' "
                 "FROM range(10000) t(i)") == "");
@@ -333,12 +333,12 @@ void make_large_graph(TestingSession& sql) {
 
 TEST_CASE("statements that see a large graph at different times share its indexes") {
     const auto log = std::make_shared<TestingLog>();
-    TestingSession writer(log);
+    GraphSession writer(log);
     make_large_graph(writer);
     const std::string length =
         call("large", "MATCH p = shortestPath((:N {i: 1})-[*]->(:N {i: 8191})) RETURN length(p)");
-    TestingSession early(log);
-    TestingSession late(log);
+    GraphSession early(log);
+    GraphSession late(log);
     CHECK(early(kBeginRepeatableRead) == "");
     CHECK(early(length) == "24\n");
     CHECK(writer(call("large", "MATCH (a:N {i: 1}), (b:N {i: 4095}) CREATE (a)-[:NEXT]->(b)")) ==
@@ -372,7 +372,7 @@ TEST_CASE("statements that see a large graph at different times share its indexe
 }
 
 TEST_CASE("a search for a path that passes much of a large graph goes on without the indexes") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     make_large_graph(sql);
     CHECK(sql(call("large",
                    "UNWIND [9997, 9998, 9999] AS i MATCH p = "
@@ -381,8 +381,8 @@ TEST_CASE("a search for a path that passes much of a large graph goes on without
 }
 
 TEST_CASE("hops and shortest paths in a large graph begin no query of DuckDB's") {
-    const auto engine = *open_engine({.table_tail_records = 6000, .threads = 1});
-    TestingSession sql(std::make_shared<TestingLog>(), *engine);
+    const auto engine = open_graph_engine({.table_tail_records = 6000, .threads = 1});
+    GraphSession sql(std::make_shared<TestingLog>(), *engine);
     make_large_graph(sql);
     REQUIRE(sql(call("large", "MATCH (a:N {i: 5}) SET a.name = 'five'")) == "");
     REQUIRE(sql("SELECT count(*) FROM large") == "24998\n");
@@ -397,7 +397,7 @@ TEST_CASE("hops and shortest paths in a large graph begin no query of DuckDB's")
 
 TEST_CASE("what was read of a large graph is forgotten when its log loses its end") {
     const auto log = std::make_shared<TestingLog>();
-    TestingSession sql(log);
+    GraphSession sql(log);
     make_large_graph(sql);
     const std::string next = call("large", "MATCH (:N {i: 7})-[:NEXT]->(n) RETURN n.i");
     CHECK(sql(next) == "8\n");
@@ -409,7 +409,7 @@ TEST_CASE("what was read of a large graph is forgotten when its log loses its en
 
 TEST_CASE("a query that looks at few nodes of a large graph gives the columns and rows of SQL") {
     const auto log = std::make_shared<TestingLog>();
-    TestingSession sql(log);
+    GraphSession sql(log);
     make_large_graph(sql);
     const auto compare = [&](const std::string& query, const std::string& parameters = "{}") {
         const std::string called = call("large", query, parameters);
@@ -447,7 +447,7 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
 }
 
 TEST_CASE("a statement for few nodes of a large graph runs again after changes") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     make_large_graph(sql);
     const auto statement = sql.session().prepare(
         "CALL cypher('large', 'MATCH (a:N {i: $i})-[:TWICE]->(b) RETURN b.i ORDER BY b.i', $1)");
@@ -618,7 +618,7 @@ class StoredSubject : public cypher::TckSubject {
                 .message = error.message};
     }
 
-    TestingSession sql_{std::make_shared<TestingLog>()};
+    GraphSession sql_{std::make_shared<TestingLog>()};
     bool is_changed_ = false;
 };
 

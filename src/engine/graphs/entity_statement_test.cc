@@ -1,7 +1,7 @@
 /// Queries about one entity return the same result on the fast path as with a plan.
 #include <doctest/doctest.h>
 
-#include "instance/testing_session.h"
+#include "graphs/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {
@@ -43,7 +43,7 @@ class EntityFixture {
     }
 
     std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
-    TestingSession sql{log};
+    GraphSession sql{log};
 };
 
 TEST_CASE("a SELECT of one entity has the columns, rows and order of its plan") {
@@ -85,9 +85,9 @@ TEST_CASE("a single pattern of SPARQL has the columns and rows of its plan") {
 }
 
 TEST_CASE("a statement about one entity begins no query of DuckDB's") {
-    const auto engine = *open_engine({.threads = 1});
+    const auto engine = open_graph_engine({.threads = 1});
     const EntityFixture facts;
-    TestingSession sql(facts.log, *engine);
+    GraphSession sql(facts.log, *engine);
     REQUIRE(sql("SELECT count(*) FROM f") == "5\n");
     REQUIRE(sql("SET time_travel_by = record_time") == "");
     const auto query_number = [&] { return std::stoll(sql("SELECT current_query_id()")); };

@@ -1,4 +1,4 @@
-#include "commands/index_command.h"
+#include "graphs/index_command.h"
 
 #include <initializer_list>
 #include <utility>

@@ -1,5 +1,4 @@
-/// Validates index definitions and runs Cypher's index commands. The SQL commands are in the `ddl`
-/// module.
+/// Runs Cypher's index commands. The SQL commands are in the `ddl` module.
 #pragma once
 
 #include <memory>
@@ -8,7 +7,6 @@
 
 #include "contract/engine.h"
 #include "duck/duckdb.h"
-#include "schema/indexes.h"
 
 namespace dlog::duck {
 
@@ -18,10 +16,5 @@ class DuckSession;
 std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
                                                              const duckdb::CallStatement& statement,
                                                              const std::string& sql);
-
-/// Throws if the topic does not support the index. Normalizes the column names to the topic's
-/// spelling. Requires a transaction.
-void check_index(duckdb::ClientContext& context, const contract::Topic& topic,
-                 schema::Index& index);
 
 }  // namespace dlog::duck

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "instance/testing_session.h"
+#include "graphs/testing_graphs.h"
 #include "sparql/evaluator.h"
 #include "sparql/parser.h"
 #include "sparql/rdf_reader.h"
@@ -238,7 +238,7 @@ std::multiset<std::string> texts_of(const Solutions& solutions) {
 }
 
 TEST_CASE("random patterns give what the algebra of SPARQL defines") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    GraphSession sql(std::make_shared<TestingLog>());
     Patterns patterns(7);
     for (int store = 0; store < 6; ++store) {
         const std::string table = "random" + std::to_string(store);
@@ -276,7 +276,7 @@ TEST_CASE("random patterns give what the algebra of SPARQL defines") {
     }
 }
 
-void compare_one(TestingSession& sql, const std::string& query, const std::string& at,
+void compare_one(GraphSession& sql, const std::string& query, const std::string& at,
                  const std::set<sparql::Fact>& facts) {
     const auto read = sparql::parse(query).value();
     const auto& group = *std::get<sparql::Query>(read).select.where;
@@ -294,9 +294,9 @@ void compare_one(TestingSession& sql, const std::string& query, const std::strin
 TEST_CASE("random patterns about one entity hold now, in the past, and in an old transaction") {
     const auto log = std::make_shared<TestingLog>();
     // A tiny tail, so that triples constantly move from memory to the file and to the history.
-    const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
-    TestingSession sql(log, *engine);
-    TestingSession old(log, *engine);
+    const auto engine = open_graph_engine({.table_tail_records = 7, .threads = 1});
+    GraphSession sql(log, *engine);
+    GraphSession old(log, *engine);
     REQUIRE(sql("CREATE FACTS f") == "");
     Patterns patterns(11);
     std::set<sparql::Fact> facts;

@@ -1,18 +1,19 @@
-#include "sparql/results.h"
+#include "graphs/sparql_results.h"
 
 #include <utility>
 
 #include "base/joined.h"
 #include "base/json_text.h"
 #include "base/quotes.h"
-#include "sparql/term.h"
+#include "schema/triples.h"
 
-namespace dlog::sparql {
+namespace dlog::graphs {
 
 namespace {
 
-std::string text_of(const TermView& view) {
-    return view.kind == TermKind::kLiteral ? unescaped(view.text) : std::string(view.text);
+std::string text_of(const schema::TermView& view) {
+    return view.kind == schema::TermKind::kLiteral ? schema::unescaped(view.text)
+                                                   : std::string(view.text);
 }
 
 /// https://www.w3.org/TR/sparql11-results-json/
@@ -31,14 +32,14 @@ class JsonWriter final : public ResultWriter {
     std::string row(std::span<const Term> terms) override {
         std::string text = std::exchange(has_rows_, true) ? ",\n{" : "\n{";
         for (std::size_t i = 0; i < terms.size(); ++i) {
-            const auto view = terms[i] ? view_term(*terms[i]) : std::nullopt;
+            const auto view = terms[i] ? schema::view_term(*terms[i]) : std::nullopt;
             if (!view) continue;
             if (text.back() != '{') text += ',';
             append_json_string(text, variables_[i]);
             text += R"(:{"type":)";
-            text += view->kind == TermKind::kIri     ? R"("uri")"
-                    : view->kind == TermKind::kBlank ? R"("bnode")"
-                                                     : R"("literal")";
+            text += view->kind == schema::TermKind::kIri     ? R"("uri")"
+                    : view->kind == schema::TermKind::kBlank ? R"("bnode")"
+                                                             : R"("literal")";
             add(text, "value", text_of(*view));
             if (!view->language.empty()) add(text, "xml:lang", view->language);
             if (!view->datatype.empty()) add(text, "datatype", view->datatype);
@@ -98,11 +99,11 @@ class XmlWriter final : public ResultWriter {
     std::string row(std::span<const Term> terms) override {
         std::string text = "<result>";
         for (std::size_t i = 0; i < terms.size(); ++i) {
-            const auto view = terms[i] ? view_term(*terms[i]) : std::nullopt;
+            const auto view = terms[i] ? schema::view_term(*terms[i]) : std::nullopt;
             if (!view) continue;
-            const std::string name = view->kind == TermKind::kIri     ? "uri"
-                                     : view->kind == TermKind::kBlank ? "bnode"
-                                                                      : "literal";
+            const std::string name = view->kind == schema::TermKind::kIri     ? "uri"
+                                     : view->kind == schema::TermKind::kBlank ? "bnode"
+                                                                              : "literal";
             text += "<binding name=\"" + xml_text(variables_[i]) + "\"><" + name;
             if (!view->language.empty()) text += " xml:lang=\"" + xml_text(view->language) + '"';
             if (!view->datatype.empty()) text += " datatype=\"" + xml_text(view->datatype) + '"';
@@ -128,9 +129,9 @@ class CsvWriter final : public ResultWriter {
         std::string text;
         for (std::size_t i = 0; i < terms.size(); ++i) {
             if (i > 0) text += ',';
-            const auto view = terms[i] ? view_term(*terms[i]) : std::nullopt;
+            const auto view = terms[i] ? schema::view_term(*terms[i]) : std::nullopt;
             if (!view) continue;
-            if (view->kind == TermKind::kBlank) text += "_:";
+            if (view->kind == schema::TermKind::kBlank) text += "_:";
             const std::string value = text_of(*view);
             const bool is_plain = value.find_first_of("\",\r\n") == std::string::npos;
             text += is_plain ? value : in_quotes(value, '"');
@@ -177,26 +178,26 @@ class NTriplesWriter final : public ResultWriter {
 
 }  // namespace
 
-std::unique_ptr<ResultWriter> make_result_writer(ResultFormat format) {
+std::unique_ptr<ResultWriter> make_result_writer(wire::SparqlSyntax format) {
     switch (format) {
-        case ResultFormat::kJson:
+        case wire::SparqlSyntax::kJson:
             return std::make_unique<JsonWriter>();
-        case ResultFormat::kXml:
+        case wire::SparqlSyntax::kXml:
             return std::make_unique<XmlWriter>();
-        case ResultFormat::kCsv:
+        case wire::SparqlSyntax::kCsv:
             return std::make_unique<CsvWriter>();
-        case ResultFormat::kTsv:
+        case wire::SparqlSyntax::kTsv:
             return std::make_unique<TsvWriter>();
         default:
             return std::make_unique<NTriplesWriter>();
     }
 }
 
-std::string ask_result_text(ResultFormat format, bool answer) {
+std::string ask_result_text(wire::SparqlSyntax format, bool answer) {
     const std::string text = answer ? "true" : "false";
-    if (format == ResultFormat::kJson) return R"({"head":{},"boolean":)" + text + "}\n";
-    if (format != ResultFormat::kXml) return text + "\n";
+    if (format == wire::SparqlSyntax::kJson) return R"({"head":{},"boolean":)" + text + "}\n";
+    if (format != wire::SparqlSyntax::kXml) return text + "\n";
     return std::string(kXmlHead) + "</head>\n<boolean>" + text + "</boolean>\n</sparql>\n";
 }
 
-}  // namespace dlog::sparql
+}  // namespace dlog::graphs

@@ -9,9 +9,10 @@
 #include <string_view>
 #include <vector>
 
-namespace dlog::sparql {
+#include "backend/body_writer.h"
+#include "wire/frames.h"
 
-enum class ResultFormat : std::uint8_t { kJson, kXml, kCsv, kTsv, kNTriples };
+namespace dlog::graphs {
 
 /// Serializes one query result incrementally. Each call returns the next chunk of output.
 class ResultWriter {
@@ -25,9 +26,11 @@ class ResultWriter {
     [[nodiscard]] virtual std::string end() = 0;
 };
 
-[[nodiscard]] std::unique_ptr<ResultWriter> make_result_writer(ResultFormat format);
+[[nodiscard]] std::unique_ptr<ResultWriter> make_result_writer(wire::SparqlSyntax format);
 
 /// Returns the complete serialized result of an ASK query.
-[[nodiscard]] std::string ask_result_text(ResultFormat format, bool answer);
+[[nodiscard]] std::string ask_result_text(wire::SparqlSyntax format, bool answer);
 
-}  // namespace dlog::sparql
+[[nodiscard]] std::unique_ptr<backend::BodyWriter> make_sparql_writer(wire::SparqlFormat format);
+
+}  // namespace dlog::graphs

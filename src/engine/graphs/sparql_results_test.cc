@@ -1,11 +1,13 @@
-#include "sparql/results.h"
+#include "graphs/sparql_results.h"
 
 #include <doctest/doctest.h>
 
-namespace dlog::sparql {
+#include "base/bytes.h"
+
+namespace dlog::graphs {
 namespace {
 
-std::string written(ResultFormat format) {
+std::string written(wire::SparqlSyntax format) {
     const auto writer = make_result_writer(format);
     const std::string variables[] = {"x", "y"};
     const ResultWriter::Term first[] = {"<http://e/?a&b>", "\"a, \\\"b\\\"\"@en"};
@@ -17,12 +19,12 @@ std::string written(ResultFormat format) {
 }
 
 TEST_CASE("an answer is written in each format of the W3C") {
-    CHECK(written(ResultFormat::kJson) ==
+    CHECK(written(wire::SparqlSyntax::kJson) ==
           R"({"head":{"vars":["x","y"]},"results":{"bindings":[
 {"x":{"type":"uri","value":"http://e/?a&b"},"y":{"type":"literal","value":"a, \"b\"","xml:lang":"en"}},
 {"y":{"type":"literal","value":"5","datatype":"http://e/t"}}]}}
 )");
-    CHECK(written(ResultFormat::kXml) == R"(<?xml version="1.0"?>
+    CHECK(written(wire::SparqlSyntax::kXml) == R"(<?xml version="1.0"?>
 <sparql xmlns="http://www.w3.org/2005/sparql-results#">
 <head><variable name="x"/><variable name="y"/></head>
 <results>
@@ -31,11 +33,21 @@ TEST_CASE("an answer is written in each format of the W3C") {
 </results>
 </sparql>
 )");
-    CHECK(written(ResultFormat::kCsv) == "x,y\r\nhttp://e/?a&b,\"a, \"\"b\"\"\"\r\n,5\r\n");
-    CHECK(written(ResultFormat::kTsv) ==
+    CHECK(written(wire::SparqlSyntax::kCsv) == "x,y\r\nhttp://e/?a&b,\"a, \"\"b\"\"\"\r\n,5\r\n");
+    CHECK(written(wire::SparqlSyntax::kTsv) ==
           "?x\t?y\n<http://e/?a&b>\t\"a, \\\"b\\\"\"@en\n\t\"5\"^^<http://e/t>\n");
-    CHECK(ask_result_text(ResultFormat::kJson, true) == "{\"head\":{},\"boolean\":true}\n");
+    CHECK(ask_result_text(wire::SparqlSyntax::kJson, true) == "{\"head\":{},\"boolean\":true}\n");
+}
+
+TEST_CASE("a response without solutions still names its variables") {
+    const auto writer = make_sparql_writer({.variables = {"x"}});
+    const std::vector<contract::Column> columns(1, {.name = "x", .type = contract::Type::kText});
+    wire::Output output;
+    writer->begin(columns, output);
+    CHECK_FALSE(writer->add(nullptr, output));
+    CHECK(as_text(output.view()) ==
+          "{\"head\":{\"vars\":[\"x\"]},\"results\":{\"bindings\":[]}}\n");
 }
 
 }  // namespace
-}  // namespace dlog::sparql
+}  // namespace dlog::graphs

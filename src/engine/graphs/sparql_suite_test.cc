@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/testing_suites.h"
+#include "graphs/sparql_results.h"
+#include "graphs/testing_graphs.h"
 #include "graphs/testing_rdf.h"
-#include "instance/testing_session.h"
 #include "sparql/parser.h"
-#include "sparql/results.h"
 #include "sparql/term.h"
 
 namespace dlog::contract {
@@ -142,7 +142,7 @@ class Store {
     }
 
   private:
-    TestingSession sql_;
+    GraphSession sql_;
     std::string table_;
     int count_ = 0;
 };
@@ -260,7 +260,7 @@ std::string check_csv(Store& store, Manifest& manifest, const std::string& test)
     store.begin(read_store(manifest, action, kQuery));
     const Answer answer = store.ask(
         duck::testing::read_file(Manifest::path_of(manifest.one(action, kQuery + "query"))));
-    const auto writer = sparql::make_result_writer(sparql::ResultFormat::kCsv);
+    const auto writer = graphs::make_result_writer(wire::SparqlSyntax::kCsv);
     std::vector<std::string> names;
     for (const Column& column : answer.columns) names.push_back(column.name);
     std::string text = writer->begin(names);

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "instance/testing_session.h"
+#include "graphs/testing_graphs.h"
 #include "sparql/fact_record.h"
 
 namespace dlog::contract {
@@ -22,7 +22,7 @@ struct SparqlFixture {
     }
 
     std::shared_ptr<TestingLog> log;
-    TestingSession sql;
+    GraphSession sql;
 };
 
 constexpr const char* kPeople =

@@ -4,19 +4,18 @@
 #include <utility>
 #include <vector>
 
-#include "backend/body_writer.h"
 #include "base/assert.h"
-#include "sparql/results.h"
+#include "graphs/sparql_results.h"
 
-namespace dlog::backend {
+namespace dlog::graphs {
 
 namespace {
 
 /// Writes a Boolean (ASK) result, solutions or triples.
-class SparqlWriter final : public BodyWriter {
+class SparqlWriter final : public backend::BodyWriter {
   public:
     explicit SparqlWriter(wire::SparqlFormat format)
-        : format_(std::move(format)), writer_(sparql::make_result_writer(format_.format)) {}
+        : format_(std::move(format)), writer_(make_result_writer(format_.format)) {}
 
     void begin(std::span<const contract::Column> columns, wire::Output& output) override {
         is_truth_ = columns.size() == 1 && columns[0].type == contract::Type::kBool;
@@ -30,14 +29,14 @@ class SparqlWriter final : public BodyWriter {
         if (is_truth_) {
             const bool is_true =
                 rows != nullptr && rows->row_count > 0 && rows->columns[0].at<bool>(0);
-            output.text(sparql::ask_result_text(format_.format, is_true));
+            output.text(ask_result_text(format_.format, is_true));
             return false;
         }
         if (rows == nullptr) {
             output.text(writer_->end());
             return false;
         }
-        std::vector<sparql::ResultWriter::Term> terms(format_.variables.size());
+        std::vector<ResultWriter::Term> terms(format_.variables.size());
         for (std::size_t row = 0; row < rows->row_count; ++row) {
             for (std::size_t i = 0; i < terms.size(); ++i) {
                 terms[i].reset();
@@ -52,14 +51,14 @@ class SparqlWriter final : public BodyWriter {
 
   private:
     const wire::SparqlFormat format_;
-    const std::unique_ptr<sparql::ResultWriter> writer_;
+    const std::unique_ptr<ResultWriter> writer_;
     bool is_truth_ = false;
 };
 
 }  // namespace
 
-std::unique_ptr<BodyWriter> make_sparql_writer(wire::SparqlFormat format) {
+std::unique_ptr<backend::BodyWriter> make_sparql_writer(wire::SparqlFormat format) {
     return std::make_unique<SparqlWriter>(std::move(format));
 }
 
-}  // namespace dlog::backend
+}  // namespace dlog::graphs

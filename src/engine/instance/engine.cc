@@ -13,8 +13,6 @@
 #include "columnstore/scan_order.h"
 #include "commands/copied_rows.h"
 #include "commands/ddl_statement.h"
-#include "commands/index_statement.h"
-#include "commands/metric_samples.h"
 #include "contract/engine.h"
 #include "direct/direct_statement.h"
 #include "documents/document_plans.h"
@@ -36,12 +34,6 @@
 #include "functions/numeric_aggregates.h"
 #include "functions/numeric_operators.h"
 #include "functions/sort_key_aggregates.h"
-#include "graphs/cypher_functions.h"
-#include "graphs/cypher_scan.h"
-#include "graphs/cypher_statement.h"
-#include "graphs/model_statement.h"
-#include "graphs/sparql_functions.h"
-#include "graphs/sparql_statement.h"
 #include "import/import_functions.h"
 #include "import/import_statement.h"
 #include "instance/column_builder.h"
@@ -93,9 +85,8 @@ namespace dlog::duck {
 namespace {
 
 /// To add a kind of statement, write a handler and register it here.
-const StatementHandlers& statement_handlers() {
-    static const StatementHandlers handlers{
-        .expand = expand_models,
+StatementHandlers statement_handlers(std::span<const contract::EngineFeature> features) {
+    StatementHandlers handlers{
         .reset_limits = reset_expansion_limit,
         .for_text =
             {
@@ -109,20 +100,20 @@ const StatementHandlers& statement_handlers() {
                 prepare_import,              // COPY FROM STDIN of a file
                 prepare_url_copy,            // COPY to and from an object store
             },
-        .for_call =
-            {
-                prepare_index_statement,   // index commands in cypher()
-                prepare_sparql_update,     // updates in sparql()
-                CypherStatement::prepare,  // other calls of cypher()
-            },
         .syntax_hint = hint_for_streams};
+    for (const auto& feature : features)
+        if (feature.add_statements != nullptr) feature.add_statements(handlers);
     return handlers;
 }
 
 class DuckEngine : public contract::Engine {
   public:
-    explicit DuckEngine(const contract::Options& options)
-        : options_(options), database_(open(options)), views_(make_views()) {
+    DuckEngine(const contract::Options& options, std::vector<contract::EngineFeature> features)
+        : options_(options),
+          features_(std::move(features)),
+          handlers_(statement_handlers(features_)),
+          database_(open(options)),
+          views_(make_views()) {
         if (options.columns_dir.empty() || options.is_builder) return;
         columns_ = std::make_shared<ColumnStore>(options.columns_dir, options.columns_bytes);
         columns_->make_room();
@@ -140,8 +131,8 @@ class DuckEngine : public contract::Engine {
         open_again_if_invalid();
         limit_spill_space(*database_->instance, options_.spill_dir,
                           static_cast<std::uint64_t>(options_.spill_bytes));
-        auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
-                                                     std::move(log), user);
+        auto session =
+            std::make_unique<DuckSession>(handlers_, database_, views_, std::move(log), user);
         if (column_maintainer_) session->state().columns = columns_;
         if (segments_) session->context().registered_state->Insert(SegmentStore::kName, segments_);
         // DuckDB does not count the strings in this buffer, which can take many times its size.
@@ -284,7 +275,7 @@ class DuckEngine : public contract::Engine {
         std::lock_guard lock(mutex_);
         open_again_if_invalid();
         const std::shared_ptr<contract::Log> borrowed(&log, [](contract::Log*) {});
-        return std::make_unique<DuckSession>(statement_handlers(), database_, views_, borrowed, "");
+        return std::make_unique<DuckSession>(handlers_, database_, views_, borrowed, "");
     }
 
     std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<RowStores>> current() {
@@ -299,7 +290,7 @@ class DuckEngine : public contract::Engine {
         return {database, views->find(topic_id, version)};
     }
 
-    static void install_functions(duckdb::DatabaseInstance& database) {
+    void install_functions(duckdb::DatabaseInstance& database) const {
         drop_denied_functions(database);
         add_client_functions(database);
         add_postgres_types(database);
@@ -322,7 +313,6 @@ class DuckEngine : public contract::Engine {
         add_member_lookups_function(database);
         add_cached_path_function(database);
         add_text_functions(database);
-        add_cypher_functions(database);
         add_changes_function(database);
         add_view_function(database);
         add_sql_functions(database);
@@ -331,21 +321,20 @@ class DuckEngine : public contract::Engine {
         add_search_scan_function(database);
         add_import_functions(database);
         add_external_scan(database);
-        add_metric_samples(database);
         add_offered_function(database);
         add_with_rows_function(database);
         add_sequence_functions(database);
         add_row_function(database);
         add_lock_functions(database);
-        add_sparql_functions(database);
-        add_sparql_function(database);
+        for (const auto& feature : features_)
+            if (feature.add_functions != nullptr) feature.add_functions(database);
         watch_functions(database);
         add_window_functions(database);
         connection.context->RunFunctionInTransaction(
             [&] { wrap_replaced_functions(*connection.context); });
     }
 
-    static std::shared_ptr<duckdb::DuckDB> open(const contract::Options& options) {
+    std::shared_ptr<duckdb::DuckDB> open(const contract::Options& options) const {
         duckdb::DBConfig config;
         config.allocator = limit_value_memory(options.memory_bytes);
         const auto set = [&](const char* name, const duckdb::Value& value) {
@@ -372,7 +361,8 @@ class DuckEngine : public contract::Engine {
         set("allow_persistent_secrets", duckdb::Value::BOOLEAN(false));
         encrypt_data_files(config);
         register_log(config);
-        register_cypher_scans(config);
+        for (const auto& feature : features_)
+            if (feature.configure != nullptr) feature.configure(config);
         register_dynamic_filters(config);
         register_asof_joins(config);
         register_nested_bounds(config);
@@ -418,6 +408,8 @@ class DuckEngine : public contract::Engine {
     std::shared_ptr<RowStores> make_views() const { return std::make_shared<RowStores>(options_); }
 
     contract::Options options_;
+    const std::vector<contract::EngineFeature> features_;
+    const StatementHandlers handlers_;
     std::mutex mutex_;
     std::shared_ptr<duckdb::DuckDB> database_;
     std::shared_ptr<RowStores> views_;
@@ -435,9 +427,10 @@ class DuckEngine : public contract::Engine {
 
 namespace dlog::contract {
 
-Result<std::unique_ptr<Engine>> open_engine(const Options& options) {
+Result<std::unique_ptr<Engine>> open_engine(const Options& options,
+                                            std::vector<EngineFeature> features) {
     try {
-        return std::make_unique<duck::DuckEngine>(options);
+        return std::make_unique<duck::DuckEngine>(options, std::move(features));
     } catch (const std::exception& thrown) {
         return contract::fail(sqlstate::kSystemError,
                               "cannot open DuckDB: " + duckdb::ErrorData(thrown).RawMessage());

@@ -20,14 +20,17 @@ inline constexpr std::int64_t kRowGroup = 2048;
 
 inline constexpr const char* kBeginRepeatableRead = "BEGIN ISOLATION LEVEL REPEATABLE READ";
 
-/// One engine for the whole program, never destroyed: DuckDB's shutdown needs thread-local data of
-/// the main thread, which is destroyed before static objects are.
+/// Opens an engine for the whole program, never destroyed: DuckDB's shutdown needs thread-local
+/// data of the main thread, which is destroyed before static objects are.
+inline Engine* open_lasting_engine(const std::vector<EngineFeature>& features) {
+    auto opened = open_engine({.threads = 2}, features);
+    REQUIRE_MESSAGE(opened.has_value(), opened.error().message);
+    return opened->release();
+}
+
+/// The shared engine without features.
 inline Engine& testing_engine() {
-    static Engine* const engine = [] {
-        auto opened = open_engine({.threads = 2});
-        REQUIRE_MESSAGE(opened.has_value(), opened.error().message);
-        return opened->release();
-    }();
+    static Engine* const engine = open_lasting_engine({});
     return *engine;
 }
 

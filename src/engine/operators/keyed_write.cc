@@ -36,8 +36,7 @@
 #include "operators/row_collector.h"
 #include "operators/stored_values.h"
 #include "operators/upserts.h"
-#include "sparql/fact_record.h"
-#include "sparql/term.h"
+#include "schema/triples.h"
 #include "tables/keyed_rows.h"
 #include "tables/row_records.h"
 #include "tables/table_indexes.h"
@@ -154,7 +153,7 @@ struct WriteState : duckdb::GlobalSinkState, RowChanges {
 
 /// Rejects a term that is not in canonical form, because SPARQL looks terms up by their text.
 void check_spelling(std::string_view term) {
-    const std::string stored = sparql::stored_term(term);
+    const std::string stored = schema::stored_term(term);
     if (stored == term) return;
     raise(sqlstate::kCheckViolation,
           "the object of an RDF triple cannot be '" + std::string(term.substr(0, 100)) + "'",
@@ -174,7 +173,7 @@ void check_terms(const KeyedTable& table, DataChunk& rows) {
             const auto text = texts.at(row);
             if (!text) continue;  // `RowKeys` rejects a NULL.
             const std::string_view term = *text;
-            const auto view = sparql::view_term(term);
+            const auto view = schema::view_term(term);
             const bool is_object = part == 2;
             const bool is_default_graph = part == 3 && term.empty();
             if (view && is_object) {
@@ -182,8 +181,8 @@ void check_terms(const KeyedTable& table, DataChunk& rows) {
                 continue;
             }
             if (is_default_graph) continue;
-            if (view && view->kind == sparql::TermKind::kIri) continue;
-            if (view && view->kind == sparql::TermKind::kBlank && part != 1) continue;
+            if (view && view->kind == schema::TermKind::kIri) continue;
+            if (view && view->kind == schema::TermKind::kBlank && part != 1) continue;
             raise(sqlstate::kCheckViolation,
                   std::string("the ") + kParts[part] + " of an RDF triple cannot be '" +
                       std::string(term.substr(0, 100)) + "'",

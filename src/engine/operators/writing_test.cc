@@ -182,14 +182,10 @@ TEST_CASE("a transaction is PostgreSQL's") {
 TEST_CASE("a read-only transaction refuses every write") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
-    REQUIRE(sql("CREATE GRAPH g") == "");
-    REQUIRE(sql("CREATE FACTS f") == "");
     for (const auto* mode : {"BEGIN READ ONLY", "SET default_transaction_read_only = true"})
-        for (const auto* write :
-             {"INSERT INTO t VALUES (1, 2)", "UPDATE t SET n = 3", "DELETE FROM t WHERE id = 1",
-              "CREATE TABLE u AS SELECT 1 AS n", "ALTER TABLE t ADD COLUMN m BIGINT",
-              "DROP TABLE t", "CALL cypher('g', 'CREATE (:User)')",
-              "CALL sparql('f', 'INSERT DATA { <a> <p> 1 }')"}) {
+        for (const auto* write : {"INSERT INTO t VALUES (1, 2)", "UPDATE t SET n = 3",
+                                  "DELETE FROM t WHERE id = 1", "CREATE TABLE u AS SELECT 1 AS n",
+                                  "ALTER TABLE t ADD COLUMN m BIGINT", "DROP TABLE t"}) {
             CHECK(sql(mode) == "");
             CHECK(sql("SELECT count(*) FROM t") == "0\n");
             CHECK_MESSAGE(sql(write).starts_with("25006 cannot execute "), write);

@@ -346,27 +346,6 @@ TEST_CASE("an overlay drops the records that the log has lost") {
     CHECK(table.sql("SELECT * FROM t") == "2|2\n");
 }
 
-TEST_CASE("graphs and facts show what was written after an open transaction began") {
-    const auto log = std::make_shared<TestingLog>();
-    TestingSession sql(log);
-    REQUIRE(sql("CREATE GRAPH g") == "");
-    REQUIRE(sql("CREATE FACTS f") == "");
-    // With this many records, Cypher looks up elements through indexes.
-    log->append("g", 0, std::vector<NewRecord>(20'001, {.key = "0"}));
-    REQUIRE(sql("INSERT INTO g (id, labels, props) SELECT range, ['N'], json_object('i', range) "
-                "FROM range(10)") == "");
-    const std::string next = "CALL cypher('g', 'MATCH (:N {i: -1})-[:NEXT]->(n) RETURN n.i')";
-    REQUIRE(sql(next) == "");
-    log->append("g", 0, {{.key = "9"}}, kLongProducer);
-    log->append("f", 0, {{.key = "none"}}, kLongProducer);
-    CHECK(sql("CALL cypher('g', 'MATCH (n:N {i: 8}) CREATE (:N {i: -1})-[:NEXT]->(n)')") == "");
-    CHECK(sql(next) == "8\n");
-    CHECK(sql("CALL cypher('g', 'MATCH (n:N {i: 9}) RETURN n.i')") == "9\n");
-    CHECK(sql("CALL sparql('f', 'INSERT DATA { <a> <p> <b> }')") == "");
-    CHECK(sql("SELECT object FROM f WHERE subject = '<a>'") == "<b>\n");
-    CHECK(sql("SELECT * FROM sparql('f', 'SELECT ?o { <a> <p> ?o }')") == "b\n");
-}
-
 TEST_CASE("history that was compacted before its replay fails, and replayed history stays") {
     CutTable table;
     table.put(1, 250);

@@ -12,41 +12,10 @@
 #include <utility>
 
 #include "instance/testing_session.h"
+#include "rowstore/testing_table_files.h"
 
 namespace dlog::contract {
 namespace {
-
-/// A temporary directory, which the destructor removes.
-class TablesDirectory {
-  public:
-    explicit TablesDirectory(const std::string& name = "own")
-        : path_(std::filesystem::temp_directory_path() /
-                ("dlog-view-" + std::to_string(getpid()) + "-" + name)) {
-        std::filesystem::remove_all(path_);
-    }
-    TablesDirectory(const TablesDirectory&) = delete;
-    TablesDirectory& operator=(const TablesDirectory&) = delete;
-    ~TablesDirectory() { std::filesystem::remove_all(path_); }
-
-    [[nodiscard]] const std::filesystem::path& path() const { return path_; }
-    [[nodiscard]] std::vector<std::filesystem::path> files() const {
-        std::vector<std::filesystem::path> files;
-        for (const auto& file : std::filesystem::directory_iterator(path_))
-            if (file.path().extension() == ".duckdb") files.push_back(file.path());
-        return files;
-    }
-
-  private:
-    std::filesystem::path path_;
-};
-
-/// Queries a new engine, as after a restart.
-std::string query_new_engine(const std::shared_ptr<TestingLog>& log, const TablesDirectory& dir,
-                             std::string_view text) {
-    const auto engine = *open_engine({.tables_dir = dir.path(), .table_tail_records = 10});
-    TestingSession sql(log, *engine);
-    return sql(text);
-}
 
 /// Streams bytes in pieces, as a copy of a table's file.
 class Bytes : public TableCopy {
@@ -129,27 +98,6 @@ class FullDisk {
     void (*const handler_)(int) = std::signal(SIGXFSZ, SIG_IGN);
 };
 
-/// Corrupts each block of the table's file in turn, and calls `ask_again` each time. Returns how
-/// often the topic was replayed from the start.
-std::size_t corruption_blocks(TestingLog& log, const TablesDirectory& dir,
-                              const std::function<void()>& ask_again) {
-    constexpr std::uintmax_t kHeaders = 3 * 4096;
-    constexpr std::uintmax_t kBlock = 256 * 1024;
-    const auto blocks = (std::filesystem::file_size(dir.files().at(0)) - kHeaders) / kBlock;
-    REQUIRE(blocks > 4);
-    std::size_t read_anew = 0;
-    for (std::uintmax_t block = 0; block < blocks; ++block) {
-        std::fstream file(dir.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
-        file.seekp(static_cast<std::streamoff>(kHeaders + block * kBlock + 1000));
-        file << std::string(1000, 'x');
-        file.close();
-        const auto before = log.records_read();
-        ask_again();
-        if (log.records_read() > before + 1000) ++read_anew;
-    }
-    return read_anew;
-}
-
 TEST_CASE("the history in a file counts only as far as the log still has it") {
     const auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "t",
@@ -225,26 +173,6 @@ TEST_CASE("a damaged block anywhere in the file is answered with the log's rows"
     REQUIRE(query_new_engine(log, dir, all) == answer);
     const auto read_anew =
         corruption_blocks(*log, dir, [&] { CHECK(query_new_engine(log, dir, all) == answer); });
-    CHECK(read_anew > 1);
-}
-
-TEST_CASE("a SPARQL update of several operations runs again if it meets a damaged block") {
-    const auto log = std::make_shared<TestingLog>();
-    const TablesDirectory dir;
-    REQUIRE(query_new_engine(log, dir, "CREATE FACTS kb") == "");
-    REQUIRE(query_new_engine(
-                log, dir,
-                "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
-                "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(16000)") == "");
-    REQUIRE(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "16000\n");
-    // The first operator reads all strings, and finds none that is this short.
-    const std::string update =
-        "CALL sparql('kb', 'DELETE { ?s <p> ?o } WHERE { ?s <p> ?o FILTER(5 > STRLEN(?o)) } ; "
-        "INSERT DATA { <a> <n> 1 }')";
-    const auto read_anew = corruption_blocks(*log, dir, [&] {
-        CHECK(query_new_engine(log, dir, update) == "");
-        CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "16001\n");
-    });
     CHECK(read_anew > 1);
 }
 

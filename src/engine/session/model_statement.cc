@@ -1,19 +1,20 @@
-#include "graphs/model_statement.h"
+#include "session/model_statement.h"
 
 #include <algorithm>
 #include <array>
 #include <string_view>
 
+#include "base/sqlstate.h"
 #include "duck/duckdb.h"
-#include "graphs/graph_tables.h"
+#include "duck/errors.h"
 
 namespace dlog::duck {
 namespace {
 
 /// The tokens of an SQL string, without comments.
-class Tokens {
+class ModelTokens {
   public:
-    explicit Tokens(const std::string& text) : text_(text) {
+    explicit ModelTokens(const std::string& text) : text_(text) {
         for (const auto& token : duckdb::Parser::Tokenize(text))
             if (token.type != duckdb::SimplifiedTokenType::SIMPLIFIED_TOKEN_COMMENT)
                 starts_.push_back(token.start);
@@ -68,11 +69,11 @@ constexpr std::array kModels{
 
 }  // namespace
 
-std::string expand_models(std::string text) {
+std::string expand_models(std::string text, RewritePropertyGraph rewrite_property_graph) {
     const std::string lower = duckdb::StringUtil::Lower(text);
     if (std::ranges::none_of(kModels, [&](const Model& m) { return lower.contains(m.word); }))
         return text;
-    const Tokens tokens(text);
+    const ModelTokens tokens(text);
     std::string expanded;
     std::size_t copied = 0;
     const auto replace = [&](std::size_t from, std::size_t to, std::string_view with) {
@@ -84,11 +85,14 @@ std::string expand_models(std::string text) {
         const bool begins = at == 0 || tokens.is(at - 1, ";");
         if (!begins || !tokens.is(at, "create")) continue;
         if (tokens.is(at + 1, "property") && tokens.is(at + 2, "graph")) {
+            if (rewrite_property_graph == nullptr)
+                raise(sqlstate::kFeatureNotSupported,
+                      "CREATE PROPERTY GRAPH requires the graphs feature, which this build lacks");
             std::size_t end = at;
             while (end < tokens.size() && !tokens.is(end, ";")) ++end;
             const std::size_t from = tokens.start(at);
             replace(from, tokens.start(end),
-                    store_property_graph(text.substr(from, tokens.start(end) - from)));
+                    rewrite_property_graph(text.substr(from, tokens.start(end) - from)));
             continue;
         }
         const auto* const model = std::ranges::find_if(

@@ -105,7 +105,8 @@ DuckSession::~DuckSession() {
 Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
     try {
         duckdb::Parser parser(context().GetParserOptions());
-        const std::string expanded = mark_row_locks(handlers_.expand(std::string(text)));
+        const std::string expanded =
+            mark_row_locks(expand_models(std::string(text), handlers_.rewrite_property_graph));
         const PostgresSql sql(expanded);
         check_parser_copies(sql.for_parser());
         parser.ParseQuery(sql.for_parser());
@@ -142,7 +143,8 @@ Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::
         if (auto control = prepare_transaction_statement(*this, text)) return control;
         if (!state_->statement.is_running) block_->expire_definitions();
         // Rewrite first, because DuckDB's parser would reject or misread the original text.
-        const std::string sql = mark_row_locks(handlers_.expand(normalized(text)));
+        const std::string sql =
+            mark_row_locks(expand_models(normalized(text), handlers_.rewrite_property_graph));
         reject_long_numbers(sql);
         handlers_.reset_limits(context());
         for (const auto handler : handlers_.for_text)

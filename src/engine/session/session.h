@@ -11,7 +11,9 @@
 #include <duckdb/parser/statement/call_statement.hpp>
 
 #include "contract/engine.h"
+#include "direct/direct_statement.h"
 #include "duck/duckdb.h"
+#include "session/model_statement.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -24,16 +26,17 @@ class TransactionBlock;
 struct StatementHandlers {
     using Prepared = std::unique_ptr<contract::Statement>;
 
-    /// Rewrites shorthand statements before they are split or prepared.
-    std::string (*expand)(std::string sql);
     /// Resets the limits that apply to each statement, before it is prepared.
     void (*reset_limits)(duckdb::ClientContext& context);
     std::vector<Prepared (*)(DuckSession&, const std::string& sql)> for_text;
     /// Tried after `for_text`, and only for a CALL, which is parsed once for all handlers.
     std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const std::string& sql)>
-        for_call;
+        for_call = {};
     /// Returns a hint for a statement with a syntax error, or an empty string.
     std::string (*syntax_hint)(std::string_view sql);
+    /// These two are null in a build without the graphs feature.
+    RewritePropertyGraph rewrite_property_graph = nullptr;
+    ReadTriplePattern read_triple_pattern = nullptr;
 };
 
 class DuckSession : public contract::Session {
@@ -66,6 +69,7 @@ class DuckSession : public contract::Session {
     std::uint64_t interrupt_count() const { return interrupt_count_; }
 
     duckdb::ClientContext& context() { return *connection_.context; }
+    const StatementHandlers& handlers() const { return handlers_; }
     SessionState& state() { return *state_; }
     TransactionBlock& block() { return *block_; }
     /// Returns the pending commit error if there is one, which is the real cause, and otherwise

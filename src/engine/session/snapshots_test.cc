@@ -64,38 +64,6 @@ TEST_CASE_FIXTURE(SessionsAndProducer, "READ COMMITTED and constraints need no t
     CHECK(log->calls_of_ranges_at() == calls);
 }
 
-TEST_CASE("a statement is restarted if a table that it finds late would show half a transaction") {
-    struct RacingLog : TestingLog {
-        Result<TopicCuts> ranges(std::span<const TopicPtr> topics) override {
-            auto cuts = TestingLog::ranges(topics);
-            if (race && topics[0]->name == "g" && skips-- == 0) std::exchange(race, {})();
-            return cuts;
-        }
-        std::function<void()> race;
-        int skips = 0;
-    };
-    const auto log = std::make_shared<RacingLog>();
-    TestingSession reader(log);
-    TestingSession writer(log);
-    run_all(writer, {"CREATE GRAPH g", "CREATE TABLE l (n INT)"});
-    // Binding the Cypher query reads the graph, before the other table is known.
-    for (const int skips : {0, 1, 2}) {
-        for (const std::string begin : {"SELECT 1", "BEGIN"}) {
-            run_all(reader, {begin});
-            log->skips = skips;
-            log->race = [&] {
-                run_all(writer, {"BEGIN", "CALL cypher('g', 'CREATE ()')",
-                                 "INSERT INTO l VALUES (1)", "COMMIT"});
-            };
-            CHECK(reader("SELECT c.n - r.n FROM cypher('g', 'MATCH (a) RETURN count(a) AS n') c, "
-                         "(SELECT count(*) AS n FROM l) r") == "0\n");
-            log->race = {};
-            run_all(reader, {"COMMIT"});
-        }
-    }
-    CHECK(reader("SELECT count(*) > 1 FROM l") == "true\n");
-}
-
 TEST_CASE_FIXTURE(SessionsAndProducer, "COMMIT counts an excluded transaction as a change") {
     std::string read;
     SUBCASE("SERIALIZABLE") {

@@ -284,7 +284,9 @@ bool DuckStatement::describe_lookup() {
     session_.state().has_plain_names = false;
     session_.state().is_describing = true;
     std::unique_ptr<DirectLookup> lookup;
-    context.RunFunctionInTransaction([&] { lookup = recognize_lookup(context, *parsed_); });
+    context.RunFunctionInTransaction([&] {
+        lookup = recognize_lookup(context, *parsed_, session_.handlers().read_triple_pattern);
+    });
     if (!lookup) return false;
     is_writing_ = lookup->is_writing;
     parameter_types_ = lookup->parameter_types;

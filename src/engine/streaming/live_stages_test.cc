@@ -259,8 +259,6 @@ TEST_CASE_FIXTURE(StagedViews, "a star with REPLACE or RENAME keeps its meaning,
 TEST_CASE_FIXTURE(StagedViews, "a view with a star reports the error of its query") {
     for (const std::string view : {"VIEW v", "MATERIALIZED VIEW v", "CONTINUOUS QUERY q INTO t"}) {
         CHECK(sql("CREATE " + view + " AS SELECT * FROM imported_rows()").starts_with("42883"));
-        CHECK(sql("CREATE " + view + " AS SELECT * FROM cypher('g', 'CREATE (a) RETURN 1 AS n')")
-                  .contains("changes the graph"));
     }
 }
 

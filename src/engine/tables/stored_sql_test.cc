@@ -229,15 +229,11 @@ TEST_CASE_FIXTURE(StoredSql, "a view reads only what its author may read") {
     must("CREATE TABLE bob_t AS SELECT 1 AS n");
     must("CREATE VIEW bob_inner AS FROM victim");
     must("CREATE TEMP TABLE notes (n INT)");
-    must("CREATE GRAPH g");
-    must("CREATE FACTS f");
     for (const std::string query :
          {"FROM victim", "SELECT (SELECT count(*) FROM victim)", "FROM query_table('victim')",
           "WITH c AS (FROM victim) FROM c", "FROM bob_inner", "FROM temp.notes", "FROM pg_class",
           "FROM duckdb_tables()", "SELECT pg_get_viewdef(1)", "SELECT 'victim'::regclass",
-          "FROM (DESCRIBE victim)", "SELECT dlog_channels()",
-          "FROM cypher('g', 'MATCH (a) RETURN a.n')",
-          "FROM sparql('f', 'SELECT * { ?s ?p ?o }')"}) {
+          "FROM (DESCRIBE victim)", "SELECT dlog_channels()"}) {
         add_as_bob({.name = "v", .view = query});
         CHECK_MESSAGE(sql("FROM v").contains("the author of \"v\" may not read"), query);
         must("DROP VIEW v");

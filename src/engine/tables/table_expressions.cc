@@ -18,7 +18,6 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "cypher/translator/translator.h"
 #include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -236,7 +235,7 @@ bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name
     const bool is_harmless = std::ranges::any_of(kCircumstances, is_name) ||
                              (std::ranges::any_of(kGenerators, is_name) && name != "nextval") ||
                              name == "error" || name == "sparql_random_value" ||
-                             name == cypher::kBudgetFunction;
+                             name == "cypher_budget";
     const auto is_volatile = [](const duckdb::ScalarFunction& function) {
         return function.GetStability() == duckdb::FunctionStability::VOLATILE;
     };

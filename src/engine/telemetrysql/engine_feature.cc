@@ -1,23 +1,45 @@
-#include "backend/apis.h"
+#include "telemetrysql/engine_feature.h"
+
+#include <memory>
 
 #include "api/failure.h"
+#include "backend/http_handlers.h"
 #include "base/assert.h"
+#include "contract/column_maintainer.h"
 #include "jaeger/http_api.h"
 #include "logql/http_api.h"
 #include "promql/http_api.h"
+#include "telemetrysql/metric_samples.h"
+#include "telemetrysql/metrics_view.h"
 
-namespace dlog::backend {
+namespace dlog::telemetry {
+namespace {
 
-api::Response Apis::answer(contract::Log& log, const api::Request& request, api::Source& source) {
-    switch (api::product_of(request.path)) {
-        case api::Product::kPrometheus:
-            return promql::answer(request, source, {log, &metrics_, memory_bytes_ / 4});
-        case api::Product::kJaeger:
-            return jaeger::answer(request, source);
-        case api::Product::kLoki:
-            return logql::answer(request, source);
-    }
-    DLOG_UNREACHABLE();
+/// The sample cache may use 1/8 of the engine's memory, and a query 1/4. Users have different
+/// privileges, so cached data is returned only if the requesting user may read its source topic.
+void add_apis(backend::HttpHandlers& handlers, contract::Engine& engine,
+              const contract::Options& options) {
+    const std::size_t bytes = options.memory_bytes;
+    const auto metrics = std::make_shared<MetricsView>(
+        bytes / 8, dynamic_cast<contract::BlockStore*>(engine.column_maintainer()));
+    handlers.answer_api = [bytes, metrics](contract::Log& log, const api::Request& request,
+                                           api::Source& source) {
+        switch (api::product_of(request.path)) {
+            case api::Product::kPrometheus:
+                return promql::answer(request, source, {log, metrics.get(), bytes / 4});
+            case api::Product::kJaeger:
+                return jaeger::answer(request, source);
+            case api::Product::kLoki:
+                return logql::answer(request, source);
+        }
+        DLOG_UNREACHABLE();
+    };
 }
 
-}  // namespace dlog::backend
+}  // namespace
+
+contract::EngineFeature engine_feature() {
+    return {.add_functions = duck::add_metric_samples, .add_http = add_apis};
+}
+
+}  // namespace dlog::telemetry

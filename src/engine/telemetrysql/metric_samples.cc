@@ -1,4 +1,4 @@
-#include "commands/metric_samples.h"
+#include "telemetrysql/metric_samples.h"
 
 #include <algorithm>
 #include <memory>

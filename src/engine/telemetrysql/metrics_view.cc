@@ -1,4 +1,4 @@
-#include "backend/metrics_view.h"
+#include "telemetrysql/metrics_view.h"
 
 #include <algorithm>
 #include <chrono>
@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 
-namespace dlog::backend {
+namespace dlog::telemetry {
 
 namespace {
 
@@ -51,4 +51,4 @@ contract::Result<void> MetricsView::with_lock(
     return use(cache_);
 }
 
-}  // namespace dlog::backend
+}  // namespace dlog::telemetry

@@ -12,7 +12,7 @@
 #include "promql/page_filters.h"
 #include "promql/sample_cache.h"
 
-namespace dlog::backend {
+namespace dlog::telemetry {
 
 /// A table of fixed size, in which a new filter replaces the one that had its slot.
 class PageFilterTable final : public promql::PageFilters {
@@ -50,4 +50,4 @@ class MetricsView final : public promql::SharedSampleCache {
     PageFilterTable filters_;
 };
 
-}  // namespace dlog::backend
+}  // namespace dlog::telemetry

@@ -108,32 +108,29 @@ TEST_CASE("a table that the user may not know of is refused in every statement")
     log->hide("nothing");
     TestingSession sql(log);
     for (const std::string& table : SqlTexts{"secret", "nothing"}) {
-        for (const std::string& text :
-             SqlTexts{"SELECT * FROM @",
-                      "SELECT 1 WHERE EXISTS (FROM @)",
-                      "INSERT INTO @ VALUES (2, 'x')",
-                      "UPDATE @ SET pin = 'x'",
-                      "UPDATE @ SET pin = 'x' WHERE id = 1",
-                      "DELETE FROM @",
-                      "DELETE FROM @ WHERE id = 1",
-                      "DROP TABLE @",
-                      "ALTER TABLE @ ADD COLUMN a INT",
-                      "CREATE INDEX i ON @ (id)",
-                      "EXPLAIN SELECT * FROM @",
-                      "DESCRIBE @",
-                      "SUMMARIZE @",
-                      "PREPARE p AS SELECT * FROM @",
-                      "CREATE TEMP TABLE t AS SELECT * FROM @",
-                      "CREATE TEMP VIEW v AS SELECT * FROM @",
-                      "MERGE INTO @ USING open ON id = n WHEN "
-                      "MATCHED THEN DELETE",
-                      "SELECT * FROM query('FROM @')",
-                      "SELECT * FROM query_table('@')",
-                      "SELECT * FROM pragma_table_info('@')",
-                      "SELECT * FROM pragma_show('@')",
-                      "SELECT * FROM public.@",
-                      "SELECT * FROM sparql('@', 'SELECT ?a { ?a ?b ?c }')",
-                      "CALL cypher('@', 'MATCH (n) RETURN n')"}) {
+        for (const std::string& text : SqlTexts{"SELECT * FROM @",
+                                                "SELECT 1 WHERE EXISTS (FROM @)",
+                                                "INSERT INTO @ VALUES (2, 'x')",
+                                                "UPDATE @ SET pin = 'x'",
+                                                "UPDATE @ SET pin = 'x' WHERE id = 1",
+                                                "DELETE FROM @",
+                                                "DELETE FROM @ WHERE id = 1",
+                                                "DROP TABLE @",
+                                                "ALTER TABLE @ ADD COLUMN a INT",
+                                                "CREATE INDEX i ON @ (id)",
+                                                "EXPLAIN SELECT * FROM @",
+                                                "DESCRIBE @",
+                                                "SUMMARIZE @",
+                                                "PREPARE p AS SELECT * FROM @",
+                                                "CREATE TEMP TABLE t AS SELECT * FROM @",
+                                                "CREATE TEMP VIEW v AS SELECT * FROM @",
+                                                "MERGE INTO @ USING open ON id = n WHEN "
+                                                "MATCHED THEN DELETE",
+                                                "SELECT * FROM query('FROM @')",
+                                                "SELECT * FROM query_table('@')",
+                                                "SELECT * FROM pragma_table_info('@')",
+                                                "SELECT * FROM pragma_show('@')",
+                                                "SELECT * FROM public.@"}) {
             std::string named = text;
             named.replace(named.find('@'), 1, table);
             const auto answer = sql.run(named);
@@ -177,7 +174,6 @@ TEST_CASE("the engine's own SQL means the same whatever a session has defined") 
     TestingSession sql(log);
     for (const std::string& text :
          SqlTexts{"CREATE TEMP MACRO max(a) AS 0", "CREATE TEMP MACRO \"+\"(a, b) AS 0",
-                  "CREATE TEMP MACRO cypher_key(v) AS 'junk'::BLOB",
                   "CREATE TEMP MACRO dlog_changes() AS TABLE SELECT 1",
                   "CREATE TEMP MACRO format_type(a, b) AS 'x'", "CREATE TEMP TYPE json AS INTEGER",
                   "CREATE TEMP VIEW pg_class AS SELECT 1", "CREATE TEMP TABLE pg_proc (a INT)",
@@ -250,8 +246,7 @@ TEST_CASE("what is refused says what to do instead") {
           std::pair("SELECT * FROM 'x.parquet'", "does not exist"),
           std::pair("CREATE INDEX i ON open (_offset)", "need no index"),
           std::pair("CREATE TABLE a (a BIGINT DEFAULT (SELECT 1))", "only its row"),
-          std::pair("COPY open TO 'open.csv'", "TO STDOUT"),
-          std::pair("SELECT * FROM sparql('nope', 'SELECT ?a {?a ?b ?c}')", "CREATE FACTS nope")}) {
+          std::pair("COPY open TO 'open.csv'", "TO STDOUT")}) {
         const std::string said = hint(text);
         CHECK_MESSAGE(said.contains(words), said);
         CHECK_MESSAGE(!said.contains("INSTALL"), said);

@@ -1,17 +1,8 @@
 #include "sparql/fact_record.h"
 
 #include "base/json_text.h"
-#include "sparql/term.h"
 
 namespace dlog::sparql {
-
-std::string stored_term(std::string_view term) {
-    const auto view = view_term(term);
-    if (!view || view->kind != TermKind::kLiteral) return std::string(term);
-    const std::string text = unescaped(view->text);
-    if (!view->language.empty()) return language_term(text, view->language);
-    return view->datatype.empty() ? text_term(text) : typed_term(text, view->datatype);
-}
 
 std::string record_key(const Fact& fact) {
     std::string key;

@@ -9,10 +9,6 @@
 
 namespace dlog::sparql {
 
-/// Returns the canonical N-Triples form in which a term is stored, such as `"a"@en` for `"a"@EN`. A
-/// string that is not a term is returned unchanged.
-[[nodiscard]] std::string stored_term(std::string_view term);
-
 /// The key must match the engine's encoding byte for byte, or it would identify a different row.
 [[nodiscard]] std::string record_key(const Fact& fact);
 /// `author` is the user who asserts the triple, and `source` is its provenance. Each is omitted if

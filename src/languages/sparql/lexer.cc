@@ -147,7 +147,7 @@ Result<void> Lexer::read_string(Token& token) {
 
 Result<void> Lexer::read_escape(std::string& to, bool only_numbers) {
     const char c = peek();
-    if (const char plain = escaped_character(c); plain != 0 && !only_numbers) {
+    if (const char plain = schema::escaped_character(c); plain != 0 && !only_numbers) {
         to += plain;
         ++at_;
         return {};

@@ -75,12 +75,12 @@ TEST_CASE("a file is the same however it comes in pieces") {
 
 TEST_CASE("a term has one spelling in facts") {
     const std::string integer = "\"05\"^^<" + std::string(kXsd) + "integer>";
-    CHECK(stored_term("\"a\\u00e9\\t\\n\"") == "\"aé\t\\n\"");
-    CHECK(stored_term("\"a\"@EN-us") == "\"a\"@en-us");
-    CHECK(stored_term("\"a\"^^<" + std::string(kXsd) + "string>") == "\"a\"");
+    CHECK(schema::stored_term("\"a\\u00e9\\t\\n\"") == "\"aé\t\\n\"");
+    CHECK(schema::stored_term("\"a\"@EN-us") == "\"a\"@en-us");
+    CHECK(schema::stored_term("\"a\"^^<" + std::string(kXsd) + "string>") == "\"a\"");
     for (const std::string& term :
          {integer, std::string("<A>"), std::string("_:a"), std::string("a")})
-        CHECK(stored_term(term) == term);
+        CHECK(schema::stored_term(term) == term);
 }
 
 TEST_CASE("a fact's record has the primary key and the row") {

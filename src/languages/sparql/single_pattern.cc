@@ -22,12 +22,12 @@ const Triple* only_triple(const Select& select) {
 
 }  // namespace
 
-std::optional<SinglePattern> single_pattern(const Query& query) {
+std::optional<schema::TriplePattern> single_pattern(const Query& query) {
     if (query.form != Query::Form::kSelect || query.dataset.is_given()) return std::nullopt;
     const Triple* const triple = only_triple(query.select);
     if (triple == nullptr || query.select.projections.empty()) return std::nullopt;
     // The default graph's name is empty.
-    SinglePattern pattern{.conditions = {{.column = "graph", .term = ""}}, .outputs = {}};
+    schema::TriplePattern pattern{.conditions = {{.column = "graph", .term = ""}}, .outputs = {}};
     std::map<int, std::string> columns;
     for (const auto& [node, column] :
          {std::pair(&triple->subject, "subject"), std::pair(&triple->predicate, "predicate"),

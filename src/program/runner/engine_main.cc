@@ -18,10 +18,9 @@
 #include <thread>
 #include <vector>
 
-#include "backend/apis.h"
+#include "backend/http_handlers.h"
 #include "base/bytes.h"
 #include "base/heap.h"
-#include "contract/block_store.h"
 #include "contract/cluster_time.h"
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
@@ -37,6 +36,7 @@
 #include "remote/remote_log.h"
 #include "runner/build_jobs.h"
 #include "runner/column_thread.h"
+#include "runner/features.h"
 #include "runner/query_threads.h"
 #include "runner/sessions.h"
 #include "runner/table_files.h"
@@ -109,7 +109,7 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
         options.engine.tables_dir.clear();
         options.engine.columns_dir.clear();
     }
-    auto opened = contract::open_engine(options.engine);
+    auto opened = contract::open_engine(options.engine, runner::engine_features());
     if (!has_files) is_held = sandbox::limit_calls(sandbox::Files::kForbidden) && is_held;
     if (!is_held) {
         std::fputs(
@@ -266,8 +266,9 @@ int main(int count, char** arguments) {
         clients.emplace_back(stream);
         logs.emplace_back(stream + 1, shm::slots_in(memory, core));
     }
-    backend::Apis apis(options->engine.memory_bytes,
-                       dynamic_cast<contract::BlockStore*>(engine->column_maintainer()));
+    backend::HttpHandlers http;
+    for (const auto& feature : runner::engine_features())
+        if (feature.add_http != nullptr) feature.add_http(http, *engine, options->engine);
     runner::QueryThreads queries(options->statements_max);
     runner::Ticker ticker(runner::kShortMax);
     const auto find_log = maintenance_logs(logs, remote::NodePages(memory));
@@ -284,7 +285,7 @@ int main(int count, char** arguments) {
                                        .engine = *engine,
                                        .threads = queries,
                                        .ticker = ticker,
-                                       .apis = apis};
+                                       .http = http};
         cores.emplace_back(home, first_lender + static_cast<int>(core), shm::notes_in(notes, core),
                            files, *keeper);
     }

@@ -58,7 +58,7 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
           home.log, number, home.pages, node_,
           wait_hooks(home.threads, queue_,
                      [this] { log_->trust_topics(home_.pages.topics_version(home_.core)); }))),
-      conversation_(backend::make_conversation(kind, &home.apis, log_.get())) {
+      conversation_(backend::make_conversation(kind, &home.http, log_.get())) {
     log_->set_database(wire::database_of(kind));
 }
 

@@ -36,7 +36,7 @@ struct SessionHome {
     contract::Engine& engine;
     QueryThreads& threads;
     Ticker& ticker;
-    backend::Apis& apis;
+    const backend::HttpHandlers& http;
 };
 
 /// Called by the thread that serves its core. Statements run on `threads`, one at a time. Those

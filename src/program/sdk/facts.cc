@@ -137,7 +137,7 @@ Term Term::integer(std::string_view digits) {
 
 Term Term::written(std::string text) {
     Term term;
-    term.text_ = sparql::stored_term(text);
+    term.text_ = schema::stored_term(text);
     return term;
 }
 

@@ -31,6 +31,5 @@ class BodyWriter {
 };
 
 [[nodiscard]] std::unique_ptr<BodyWriter> make_row_writer(wire::RowFormat format);
-[[nodiscard]] std::unique_ptr<BodyWriter> make_sparql_writer(wire::SparqlFormat format);
 
 }  // namespace dlog::backend

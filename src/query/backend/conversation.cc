@@ -7,11 +7,12 @@
 #include <utility>
 #include <variant>
 
+#include "api/failure.h"
 #include "backend/api_conversation.h"
-#include "backend/apis.h"
 #include "backend/backend.h"
 #include "backend/body_writer.h"
 #include "backend/dialect.h"
+#include "backend/http_handlers.h"
 #include "backend/node_statements.h"
 #include "base/assert.h"
 #include "base/result.h"
@@ -81,14 +82,14 @@ std::optional<contract::FileFormat> file_format_of(const wire::HttpStatement& st
     return std::nullopt;
 }
 
-std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
+std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement,
+                                       const HttpHandlers* http) {
     if (const auto* const format = std::get_if<wire::RowFormat>(&statement.format)) {
         return make_row_writer(*format);
     }
-    if (const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format)) {
-        return make_sparql_writer(*format);
-    }
-    return nullptr;
+    const auto* const format = std::get_if<wire::SparqlFormat>(&statement.format);
+    if (format == nullptr || http == nullptr || http->make_sparql_writer == nullptr) return nullptr;
+    return http->make_sparql_writer(*format);
 }
 
 contract::Result<void> run_setting(contract::Session& session, const std::string& text) {
@@ -108,8 +109,8 @@ contract::Result<void> set_time_travel(contract::Session& session, Timestamp tim
 
 class HttpConversation final : public Conversation {
   public:
-    explicit HttpConversation(wire::HttpStatement statement)
-        : request_(std::move(statement)), writer_(writer_for(request_)) {}
+    HttpConversation(wire::HttpStatement statement, const HttpHandlers* http)
+        : request_(std::move(statement)), writer_(writer_for(request_, http)) {}
 
     wire::Response advance(contract::Session& session, Buffer input) override {
         DLOG_ASSERT(input.empty() && !has_ended_, input.size());
@@ -143,6 +144,9 @@ class HttpConversation final : public Conversation {
         // The client may have disconnected while the statement was queued.
         if (is_unwanted_)
             return contract::fail(sqlstate::kQueryCanceled, "the client disconnected");
+        if (writer_ == nullptr && std::holds_alternative<wire::SparqlFormat>(request_.format))
+            return contract::fail(sqlstate::kFeatureNotSupported,
+                                  "SPARQL requires the graphs feature, which this build lacks");
         if (writer_ != nullptr) session.set_client(&warnings_);
         if (request_.uses_record_time)
             DLOG_TRY(run_setting(session, "SET time_travel_by = record_time"));
@@ -191,19 +195,25 @@ class HttpConversation final : public Conversation {
     std::atomic<bool> is_unwanted_ = false;
 };
 
+api::Response reject_api(const api::Request& request, api::Source& /*source*/) {
+    return api::rejection(request.path, 501,
+                          "this API requires the telemetry feature, which this build lacks");
+}
+
 }  // namespace
 
-std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind, Apis* apis,
+std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind, const HttpHandlers* http,
                                                 contract::Log* log) {
     if (auto* const asked = std::get_if<wire::ApiRequest>(&kind)) {
-        DLOG_ASSERT(apis != nullptr && log != nullptr);
+        DLOG_ASSERT(http != nullptr && log != nullptr);
+        if (!http->answer_api) return make_api_conversation(std::move(asked->request), reject_api);
         return make_api_conversation(std::move(asked->request),
-                                     std::bind_front(&Apis::answer, apis, std::ref(*log)));
+                                     std::bind_front(std::cref(http->answer_api), std::ref(*log)));
     }
     if (auto* const client = std::get_if<wire::PostgresClient>(&kind)) {
         return std::make_unique<PostgresConversation>(std::move(*client), log);
     }
-    return std::make_unique<HttpConversation>(std::move(std::get<wire::HttpStatement>(kind)));
+    return std::make_unique<HttpConversation>(std::move(std::get<wire::HttpStatement>(kind)), http);
 }
 
 }  // namespace dlog::backend

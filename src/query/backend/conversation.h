@@ -33,11 +33,12 @@ class Conversation {
     [[nodiscard]] virtual std::vector<std::string> take_denials() { return {}; }
 };
 
-class Apis;
+struct HttpHandlers;
 
-/// `apis` and the session's `log` outlive the conversation. Only a `wire::ApiRequest` needs them.
+/// `http` and the session's `log` outlive the conversation. Only the requests of features need
+/// them.
 [[nodiscard]] std::unique_ptr<Conversation> make_conversation(wire::SessionKind kind,
-                                                              Apis* apis = nullptr,
+                                                              const HttpHandlers* http = nullptr,
                                                               contract::Log* log = nullptr);
 
 }  // namespace dlog::backend

@@ -112,8 +112,13 @@ TEST_CASE("rows are the body of a response in the format that was asked for") {
     const std::string types = body_of("SELECT types", RowFormat::kCsv);
     CHECK(types.contains("\nt,-2,70000,5000000000,0.1,"));
     CHECK(types.ends_with('\n' + std::string(16, ',') + '\n'));
-    CHECK(body_of("SELECT echo", wire::SparqlFormat{.variables = {"x"}}) ==
-          "{\"head\":{\"vars\":[\"x\"]},\"results\":{\"bindings\":[]}}\n");
+}
+
+TEST_CASE("a request for a feature that the build lacks names the feature") {
+    Talk talk(wire::HttpStatement{.text = "SELECT echo", .format = wire::SparqlFormat()});
+    const wire::Response answer = talk.say();
+    REQUIRE(answer.error.has_value());
+    CHECK(answer.error->message.contains("graphs feature"));
 }
 
 TEST_CASE("a statement by HTTP without rows says how many it has changed") {

@@ -62,14 +62,14 @@ TEST_CASE("what is no frame is refused") {
 TEST_CASE("statements keep their formats") {
     for (const auto& format :
          {std::variant<wire::RowFormat, wire::SparqlFormat, wire::NoRows>(wire::RowFormat::kArrow),
-          {wire::SparqlFormat{.format = sparql::ResultFormat::kTsv, .variables = {"x", "X"}}},
+          {wire::SparqlFormat{.format = wire::SparqlSyntax::kTsv, .variables = {"x", "X"}}},
           {wire::NoRows()}}) {
         const auto message = to_message("ann", wire::HttpStatement{.text = "t", .format = format});
         const auto statement = statement_in(message, "t");
         REQUIRE(statement.has_value());
         CHECK(statement->format.index() == format.index());
         if (const auto* const sparql = std::get_if<wire::SparqlFormat>(&statement->format)) {
-            CHECK(sparql->format == sparql::ResultFormat::kTsv);
+            CHECK(sparql->format == wire::SparqlSyntax::kTsv);
             CHECK(sparql->variables == std::vector<std::string>{"x", "X"});
         }
     }

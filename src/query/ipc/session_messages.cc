@@ -10,7 +10,7 @@ namespace dlog::ipc {
 
 namespace {
 
-// OpenStatement::format is a wire::RowFormat, kNoRows, or kSparql plus a sparql::ResultFormat.
+// OpenStatement::format is a wire::RowFormat, kNoRows, or kSparql plus a wire::SparqlSyntax.
 constexpr std::int8_t kNoRows = 15;
 constexpr std::int8_t kSparql = 16;
 
@@ -96,7 +96,7 @@ std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, st
     if (message.format == kNoRows) return statement;
     if (message.format >= kSparql) {
         const auto format = value_of(static_cast<std::int8_t>(message.format - kSparql),
-                                     sparql::ResultFormat::kNTriples);
+                                     wire::SparqlSyntax::kNTriples);
         if (!format) return std::nullopt;
         statement.format = wire::SparqlFormat{.format = *format, .variables = message.variables};
         return statement;

@@ -14,7 +14,6 @@
 #include "base/buffer.h"
 #include "base/time.h"
 #include "contract/pause.h"
-#include "sparql/results.h"
 #include "wire/error.h"
 #include "wire/messages.h"
 
@@ -41,9 +40,11 @@ enum class RowFormat : std::uint8_t {
     kEvents,  ///< server-sent events, one object per row
 };
 
+enum class SparqlSyntax : std::uint8_t { kJson, kXml, kCsv, kTsv, kNTriples };
+
 /// A SPARQL result format.
 struct SparqlFormat {
-    sparql::ResultFormat format = sparql::ResultFormat::kJson;
+    SparqlSyntax format = SparqlSyntax::kJson;
     /// The result variables. The SQL column names may differ, because SQL treats ?x and ?X as
     /// equal.
     std::vector<std::string> variables = {};

@@ -13,7 +13,6 @@
 #include "http/request_head.h"
 #include "kafka/compute_pool.h"
 #include "sparql/parser.h"
-#include "sparql/results.h"
 #include "web/large_text.h"
 #include "web/response_stream.h"
 #include "wire/frames.h"
@@ -22,7 +21,7 @@ namespace dlog::web {
 
 using http::Response;
 using http::say;
-using sparql::ResultFormat;
+using wire::SparqlSyntax;
 
 namespace {
 
@@ -43,20 +42,20 @@ struct SparqlRequest {
 
 struct SparqlEncoding {
     std::string_view content_type;
-    ResultFormat format = ResultFormat::kJson;
+    SparqlSyntax format = SparqlSyntax::kJson;
 };
 constexpr SparqlEncoding kOfSolutions[] = {
-    {"application/sparql-results+json", ResultFormat::kJson},
-    {"application/json", ResultFormat::kJson},
-    {"application/sparql-results+xml", ResultFormat::kXml},
-    {"application/xml", ResultFormat::kXml},
-    {"text/csv", ResultFormat::kCsv},
-    {"text/tab-separated-values", ResultFormat::kTsv},
+    {"application/sparql-results+json", SparqlSyntax::kJson},
+    {"application/json", SparqlSyntax::kJson},
+    {"application/sparql-results+xml", SparqlSyntax::kXml},
+    {"application/xml", SparqlSyntax::kXml},
+    {"text/csv", SparqlSyntax::kCsv},
+    {"text/tab-separated-values", SparqlSyntax::kTsv},
 };
 /// N-Triples is valid Turtle.
 constexpr SparqlEncoding kOfTriples[] = {
-    {"text/turtle", ResultFormat::kNTriples},
-    {"application/n-triples", ResultFormat::kNTriples},
+    {"text/turtle", SparqlSyntax::kNTriples},
+    {"application/n-triples", SparqlSyntax::kNTriples},
 };
 
 /// Copies the parameters into `question`. Returns the number of queries and updates among them.

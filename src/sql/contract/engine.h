@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/sqlstate.h"
+#include "contract/engine_feature.h"
 #include "contract/error.h"
 #include "contract/log.h"
 #include "contract/pause.h"
@@ -247,6 +248,7 @@ class Engine {
 };
 
 /// Implemented in src/engine. Takes about 100 ms.
-[[nodiscard]] Result<std::unique_ptr<Engine>> open_engine(const Options& options);
+[[nodiscard]] Result<std::unique_ptr<Engine>> open_engine(const Options& options,
+                                                          std::vector<EngineFeature> features = {});
 
 }  // namespace dlog::contract

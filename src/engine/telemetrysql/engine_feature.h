@@ -1,0 +1,11 @@
+/// What the telemetry feature adds to the engine: packed samples, and the Prometheus, Jaeger and
+/// Loki APIs.
+#pragma once
+
+#include "contract/engine_feature.h"
+
+namespace dlog::telemetry {
+
+[[nodiscard]] contract::EngineFeature engine_feature();
+
+}  // namespace dlog::telemetry
