@@ -11,7 +11,7 @@ namespace dlog::graphs {
 
 namespace {
 
-std::string text_of(const schema::TermView& view) {
+std::string term_text(const schema::TermView& view) {
     return view.kind == schema::TermKind::kLiteral ? schema::unescaped(view.text)
                                                    : std::string(view.text);
 }
@@ -40,7 +40,7 @@ class JsonWriter final : public ResultWriter {
             text += view->kind == schema::TermKind::kIri     ? R"("uri")"
                     : view->kind == schema::TermKind::kBlank ? R"("bnode")"
                                                              : R"("literal")";
-            add(text, "value", text_of(*view));
+            add(text, "value", term_text(*view));
             if (!view->language.empty()) add(text, "xml:lang", view->language);
             if (!view->datatype.empty()) add(text, "datatype", view->datatype);
             text += '}';
@@ -107,7 +107,7 @@ class XmlWriter final : public ResultWriter {
             text += "<binding name=\"" + xml_text(variables_[i]) + "\"><" + name;
             if (!view->language.empty()) text += " xml:lang=\"" + xml_text(view->language) + '"';
             if (!view->datatype.empty()) text += " datatype=\"" + xml_text(view->datatype) + '"';
-            text += ">" + xml_text(text_of(*view)) + "</" + name + "></binding>";
+            text += ">" + xml_text(term_text(*view)) + "</" + name + "></binding>";
         }
         return text + "</result>\n";
     }
@@ -132,7 +132,7 @@ class CsvWriter final : public ResultWriter {
             const auto view = terms[i] ? schema::view_term(*terms[i]) : std::nullopt;
             if (!view) continue;
             if (view->kind == schema::TermKind::kBlank) text += "_:";
-            const std::string value = text_of(*view);
+            const std::string value = term_text(*view);
             const bool is_plain = value.find_first_of("\",\r\n") == std::string::npos;
             text += is_plain ? value : in_quotes(value, '"');
         }

@@ -265,7 +265,7 @@ std::string check_csv(Store& store, Manifest& manifest, const std::string& test)
     for (const Column& column : answer.columns) names.push_back(column.name);
     std::string text = writer->begin(names);
     for (const auto& row : answer.rows) {
-        std::vector<sparql::ResultWriter::Term> terms;
+        std::vector<graphs::ResultWriter::Term> terms;
         for (const std::string& term : row)
             terms.push_back(term == "NULL" ? std::nullopt : std::optional<std::string_view>(term));
         text += writer->row(terms);
