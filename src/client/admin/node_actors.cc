@@ -1,20 +1,20 @@
-#include "deployments/node_actors.h"
+#include "client/admin/node_actors.h"
 
 #include <algorithm>
 
 #include "base/json.h"
 #include "base/result.h"
 #include "client/admin/views.h"
-#include "deployments/describe.h"
 
-namespace dlog::deployments {
+namespace dlog::client {
 
-port::Task<client::Result<std::vector<NodeActor>>> find_node_actors(client::Cluster& cluster) {
+port::Task<Result<std::vector<NodeActor>>> find_node_actors(Cluster& cluster,
+                                                            std::vector<NodeActorSource> sources) {
     std::vector<NodeActor> all;
     std::vector<NodeActor> partitions;
     DLOG_CO_TRY_ASSIGN(auto topics, co_await cluster.all_topics(cluster.default_deadline()));
-    std::ranges::sort(topics, {}, [](const client::TopicInfoPtr& topic) { return topic->name; });
-    for (const client::TopicInfoPtr& topic : topics) {
+    std::ranges::sort(topics, {}, [](const TopicInfoPtr& topic) { return topic->name; });
+    for (const TopicInfoPtr& topic : topics) {
         if (topic->is_internal) continue;
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const std::int32_t leader = topic->partitions[i].leader.value;
@@ -22,19 +22,16 @@ port::Task<client::Result<std::vector<NodeActor>>> find_node_actors(client::Clus
                                   leader < 0 ? "leaderless" : "running"});
             if (leader >= 0) partitions.back().leader = leader;
         }
-        const auto view =
-            co_await client::describe_view(cluster, topic->name, cluster.default_deadline());
+        const auto view = co_await describe_view(cluster, topic->name, cluster.default_deadline());
         // Skip a topic that was just deleted or whose settings the user may not describe.
-        if (!view && view.error().kind != client::ErrorKind::kBroker)
-            co_return unexpected(view.error());
+        if (!view && view.error().kind != ErrorKind::kBroker) co_return unexpected(view.error());
         if (view && view->is_live())
             all.push_back(
                 {view->kind(), view->name, view->state(), {}, view->lag(), view->error()});
     }
-    DLOG_CO_TRY_ASSIGN(const auto pipelines, co_await describe_all(cluster, ""));
-    for (const Description& one : pipelines) {
-        all.push_back({std::string(one.deployment.kind()), one.deployment.name(),
-                       std::string(one.state_name()), std::nullopt, one.lag, one.error()});
+    for (const NodeActorSource source : sources) {
+        DLOG_CO_TRY_ASSIGN(const auto more, co_await source(cluster));
+        all.insert(all.end(), more.begin(), more.end());
     }
     all.insert(all.end(), partitions.begin(), partitions.end());
     co_return all;
@@ -49,4 +46,4 @@ std::string node_actor_json(const NodeActor& actor) {
                         {"error", actor.error.empty() ? "null" : json_string(actor.error)}});
 }
 
-}  // namespace dlog::deployments
+}  // namespace dlog::client

@@ -10,7 +10,7 @@
 #include "client/error.h"
 #include "port/task.h"
 
-namespace dlog::deployments {
+namespace dlog::client {
 
 struct NodeActor {
     std::string kind;
@@ -21,10 +21,13 @@ struct NodeActor {
     std::string error = {};
 };
 
+/// Lists the actors of a feature.
+using NodeActorSource = port::Task<Result<std::vector<NodeActor>>> (*)(Cluster& cluster);
+
 /// Returns those that the user may describe, partitions last. It sends a request for each topic.
-[[nodiscard]] port::Task<client::Result<std::vector<NodeActor>>> find_node_actors(
-    client::Cluster& cluster);
+[[nodiscard]] port::Task<Result<std::vector<NodeActor>>> find_node_actors(
+    Cluster& cluster, std::vector<NodeActorSource> sources);
 
 [[nodiscard]] std::string node_actor_json(const NodeActor& actor);
 
-}  // namespace dlog::deployments
+}  // namespace dlog::client

@@ -9,11 +9,11 @@
 #include "backup/incremental.h"
 #include "backup/manifest.h"
 #include "backup/record_time.h"
-#include "backup/selection.h"
 #include "backup/source.h"
 #include "base/format_version.h"
 #include "base/hybrid_conversions.h"
 #include "record/builder.h"
+#include "transfer/stored/selection.h"
 
 namespace dlog::backup {
 namespace {
@@ -260,10 +260,11 @@ TEST_CASE("an ending notes a batch that was written before the cut, but stamped 
 
 TEST_CASE("a pattern chooses whole names, and has to find one") {
     const std::vector<std::string> names = {"a", "ab", "b", "cb"};
-    CHECK(*Selection{{"cb"}, "a|b"}.choose(names, "") == std::vector<std::string>{"a", "b", "cb"});
-    CHECK(!Selection{{}, "c"}.choose(names, ""));
-    CHECK(!Selection{{}, "("}.choose(names, ""));
-    CHECK(!Selection{{"c"}}.choose(names, ""));
+    CHECK(*stored::Selection{{"cb"}, "a|b"}.choose(names, "") ==
+          std::vector<std::string>{"a", "b", "cb"});
+    CHECK(!stored::Selection{{}, "c"}.choose(names, ""));
+    CHECK(!stored::Selection{{}, "("}.choose(names, ""));
+    CHECK(!stored::Selection{{"c"}}.choose(names, ""));
 }
 
 }  // namespace

@@ -60,7 +60,8 @@ Result<void> merge(Manifest& into, Manifest other) {
 }
 
 /// Returns the selected topics of which the backup could not read any partition.
-std::vector<std::string> unread_topics(const Manifest& manifest, const Selection& selection) {
+std::vector<std::string> unread_topics(const Manifest& manifest,
+                                       const stored::Selection& selection) {
     std::vector<std::string> names;
     for (const std::string& name : manifest.incomplete) {
         if (transfer::is_copied(name) && manifest.find(name) == nullptr) names.push_back(name);

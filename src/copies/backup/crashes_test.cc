@@ -438,7 +438,7 @@ TEST_CASE("a restore into a gap writes nothing, and names the nearest times that
     for (const std::int32_t node : {1, 2, 3}) site.nodes.world.restart(site.nodes.host(node));
     site.nodes.wait_for_all();
     CHECK(site.succeed(site.create()).shortfalls.empty());
-    const backup::Selection proven{.topics = {"proven"}};
+    const transfer::stored::Selection proven{.topics = {"proven"}};
     const auto rejected =
         site.run(site.restore({.selection = proven, .time = lost, .new_name = "b"}));
     REQUIRE(!rejected);
@@ -456,7 +456,7 @@ TEST_CASE("records go on moving after their leader has lost power for good") {
     for (const bool is_restore : {false, true}) {
         CAPTURE(is_restore);
         Site site(1);
-        const backup::Selection plain{.topics = {"plain"}};
+        const transfer::stored::Selection plain{.topics = {"plain"}};
         const auto create = [&] {
             return backup::create(site.tool().at, site.tool().cluster,
                                   {.selection = plain, .limits = kLimits});
@@ -490,7 +490,7 @@ TEST_CASE("records go on moving after their leader has lost power for good") {
 TEST_CASE("a topic that is deleted at any step does not fail or delay the backup") {
     Site site(1);
     client::Cluster& user = site.user().cluster;
-    const backup::Selection plain{.topics = {"plain"}};
+    const transfer::stored::Selection plain{.topics = {"plain"}};
     const std::string first = site.succeed(site.create()).manifest.id;
     for (std::int64_t delay_ms = -12; delay_ms < 60; delay_ms += 4) {
         CAPTURE(delay_ms);

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "backup/background.h"
 #include "backup/ending.h"
 #include "backup/history.h"
 #include "backup/incremental.h"
@@ -25,6 +24,7 @@
 #include "transfer/keyrings.h"
 #include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -511,7 +511,7 @@ Task<Result<void>> Creator::find_ranges() {
     while (!ranges) {
         DLOG_CO_TRY(co_await check_topics());
         if (std::ranges::none_of(topics, is_apart))
-            DLOG_CO_TRY(co_await run_each(at_.ports.spawn, topics.size(), probe));
+            DLOG_CO_TRY(co_await stored::run_each(at_.ports.spawn, topics.size(), probe));
         if (std::erase_if(topics, is_apart) == 0) co_return unexpected(ranges.error());
         ranges = co_await read_ranges(cluster_, &topics);
     }
@@ -528,7 +528,7 @@ Task<Result<void>> Creator::find_ranges() {
             apart.push_back(&job);
         }
     }
-    co_return co_await run_each(at_.ports.spawn, apart.size(), [&](std::size_t i) {
+    co_return co_await stored::run_each(at_.ports.spawn, apart.size(), [&](std::size_t i) {
         return attempt(apart[i], &Creator::find_own_range);
     });
 }
@@ -575,8 +575,8 @@ Task<Result<void>> Creator::attempt(Job* job, Step step) {
 }
 
 Task<Result<void>> Creator::attempt_all(Step step) {
-    return run_each(at_.ports.spawn, jobs_.size(),
-                    [this, step](std::size_t i) { return attempt(&jobs_[i], step); });
+    return stored::run_each(at_.ports.spawn, jobs_.size(),
+                            [this, step](std::size_t i) { return attempt(&jobs_[i], step); });
 }
 
 Task<Result<void>> Creator::save_job(Job* job) {
@@ -721,7 +721,7 @@ Task<Result<void>> Creator::save_records() {
     std::int64_t record_count = 0;
     for (const Job& job : jobs_) record_count += job.range.end.since(job.saved->end);
     at_.observer.began("saving", record_count);
-    Background progress;
+    stored::Background progress;
     progress.start(at_.ports.spawn, keep_progress());
     auto saved = co_await attempt_all(&Creator::save_job);
     if (saved) saved = co_await attempt_all(&Creator::save_packs);

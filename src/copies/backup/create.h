@@ -10,15 +10,15 @@
 #include "backup/error.h"
 #include "backup/manifest.h"
 #include "backup/save_partition.h"
-#include "backup/selection.h"
 #include "base/ids.h"
 #include "client/cluster.h"
 #include "port/task.h"
+#include "transfer/stored/selection.h"
 
 namespace dlog::backup {
 
 struct CreateOptions {
-    Selection selection = {};
+    stored::Selection selection = {};
     /// Saves only the partitions of which this node has a replica.
     std::optional<NodeId> node = {};
     /// Reuses no files from finished backups.

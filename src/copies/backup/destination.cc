@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "backup/background.h"
 #include "base/hex.h"
 #include "record/copy.h"
 #include "transfer/keyrings.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -128,7 +128,7 @@ class SegmentReader {
 
     const Destination at_;
     const Segment& segment_;
-    Background reading_;
+    stored::Background reading_;
     Buffer block_;
     proof::Blake3 hash_;
     Contents found_;

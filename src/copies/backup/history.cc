@@ -48,7 +48,7 @@ SavedTopic saved_topic_of(TopicHistory history) {
 }
 
 std::vector<const TopicHistory*> further_topics(const transfer::Catalog& catalog,
-                                                const Selection& selection,
+                                                const stored::Selection& selection,
                                                 std::set<TopicId> chosen) {
     std::set<std::string> names;
     for (const TopicHistory& topic : catalog.topics) {

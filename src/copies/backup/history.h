@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "backup/manifest.h"
-#include "backup/selection.h"
 #include "base/time.h"
 #include "transfer/catalog.h"
+#include "transfer/stored/selection.h"
 
 namespace dlog::backup {
 
@@ -21,7 +21,7 @@ namespace dlog::backup {
 /// Returns the topics that a backup needs besides `chosen`: those that had a selected name at some
 /// time, and their conflict tables and sequences.
 [[nodiscard]] std::vector<const transfer::TopicHistory*> further_topics(
-    const transfer::Catalog& catalog, const Selection& selection, std::set<TopicId> chosen);
+    const transfer::Catalog& catalog, const stored::Selection& selection, std::set<TopicId> chosen);
 
 /// Removes the group offsets of these topics. To Kafka's clients, a renamed topic is a new one.
 void forget_group_offsets(Manifest& manifest, const std::set<std::string>& topics);

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "backup/background.h"
 #include "backup/record_time.h"
 #include "backup/saved_index.h"
 #include "backup/sequences.h"
@@ -13,6 +12,7 @@
 #include "base/time_text.h"
 #include "client/partition_text.h"
 #include "transfer/referenced_topics.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -71,9 +71,10 @@ class EndingSearch {
             cuts_ = std::move(found.cuts);
         }
         DLOG_CO_TRY(co_await find_later_refreshes());
-        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
-                                      [this](std::size_t i) { return find_ending(i); }));
-        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
+        DLOG_CO_TRY(co_await stored::run_each(at_.ports.spawn, partitions_.size(),
+                                              [this](std::size_t i) { return find_ending(i); }));
+        DLOG_CO_TRY(
+            co_await stored::run_each(at_.ports.spawn, partitions_.size(),
                                       [this](std::size_t i) { return advance_sequence(i); }));
         co_return std::move(endings_);
     }
@@ -82,7 +83,8 @@ class EndingSearch {
     Task<Result<CutsAtTime>> find_cuts(std::optional<Timestamp> time) {
         CutsAtTime all{.cuts = std::vector<FoundCut>(partitions_.size())};
         const HybridTime last = time ? last_hybrid_time_in(*time) : kHybridTimeMax;
-        DLOG_CO_TRY(co_await run_each(at_.ports.spawn, partitions_.size(),
+        DLOG_CO_TRY(
+            co_await stored::run_each(at_.ports.spawn, partitions_.size(),
                                       [&](std::size_t i) { return add_cut(i, last, &all); }));
         co_return all;
     }

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "access/control_topics.h"
-#include "backup/background.h"
 #include "backup/choose_backup.h"
 #include "backup/foreign_keys.h"
 #include "backup/point_in_time.h"
@@ -31,6 +30,7 @@
 #include "transfer/pipeline_copies.h"
 #include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -627,8 +627,8 @@ Task<Result<void>> Restorer::check() {
 Task<Result<void>> Restorer::write() {
     // Apply the ACLs first, so that no record is ever exposed to a user whom they deny.
     if (needs_state()) DLOG_CO_TRY(co_await apply_state());
-    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, plans_.size(),
-                                  [this](std::size_t i) { return make_copy(&plans_[i]); }));
+    DLOG_CO_TRY(co_await stored::run_each(at_.ports.spawn, plans_.size(),
+                                          [this](std::size_t i) { return make_copy(&plans_[i]); }));
     const auto parts = parts_of([](const Plan& plan) { return plan.takes_records(); });
     std::int64_t record_count = 0;
     for (const auto& [plan, i] : parts) {
@@ -636,7 +636,7 @@ Task<Result<void>> Restorer::write() {
         record_count += std::min<std::int64_t>(plan->endings[i].end.since(start), 1LL << 40);
     }
     at_.observer.began("restoring", record_count);
-    DLOG_CO_TRY(co_await run_each(at_.ports.spawn, parts.size(), [&](std::size_t k) {
+    DLOG_CO_TRY(co_await stored::run_each(at_.ports.spawn, parts.size(), [&](std::size_t k) {
         const auto [plan, i] = parts[k];
         return restore_partition(at_, cluster_, &plan->copy, &plan->saved->partitions[i],
                                  &plan->endings[i]);

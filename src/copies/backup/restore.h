@@ -8,10 +8,10 @@
 
 #include "backup/destination.h"
 #include "backup/error.h"
-#include "backup/selection.h"
 #include "base/time.h"
 #include "client/cluster.h"
 #include "port/task.h"
+#include "transfer/stored/selection.h"
 #include "transfer/topics.h"
 
 namespace dlog::backup {
@@ -24,7 +24,7 @@ struct RestoreOptions {
     /// Limits that default to the backups of the cluster whose id has this prefix. It is required
     /// if backups of several clusters contain the topics.
     std::string cluster = {};
-    Selection selection = {};
+    stored::Selection selection = {};
     /// Restores the topics as of this time.
     std::optional<Timestamp> time = {};
     /// Compares `time` with record timestamps instead of commit timestamps.

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "backup/background.h"
 #include "backup/incremental.h"
 #include "backup/saved_index.h"
 #include "backup/source.h"
@@ -14,6 +13,7 @@
 #include "client/partition_text.h"
 #include "port/clock.h"
 #include "record/builder.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -30,8 +30,8 @@ struct OpenSegment {
     Segment segment;
     transfer::Gaps gaps;
     proof::Blake3 hash;
-    Background hashing;
-    Background writing;
+    stored::Background hashing;
+    stored::Background writing;
 
     Task<Result<void>> hash_block(port::Spawn* spawn, Buffer block) {
         co_await spawn->offload([&] { hash.update(block.view()); });
@@ -86,7 +86,7 @@ class PartitionSaver {
     int restarts_ = 0;
     std::unique_ptr<OpenSegment> open_;
     /// Syncs the previous segment while the next one is written.
-    Background committing_;
+    stored::Background committing_;
 };
 
 Task<Result<void>> PartitionSaver::run(std::optional<Cut> cut) {

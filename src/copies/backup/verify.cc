@@ -6,10 +6,10 @@
 #include <tuple>
 #include <utility>
 
-#include "backup/background.h"
 #include "backup/saved_index.h"
 #include "client/partition_text.h"
 #include "transfer/cluster_state.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::backup {
 
@@ -68,9 +68,9 @@ class Checker {
     Task<Report> run(const std::vector<Manifest>* manifests) {
         for (const Manifest& manifest : *manifests) add(manifest);
         at_.observer.began("checking", record_count_);
-        static_cast<void>(co_await run_each(at_.ports.spawn, files_.size(), [this](std::size_t i) {
-            return check_file(&files_[i]);
-        }));
+        static_cast<void>(
+            co_await stored::run_each(at_.ports.spawn, files_.size(),
+                                      [this](std::size_t i) { return check_file(&files_[i]); }));
         std::ranges::sort(report_.findings, {}, &Finding::file);
         for (const auto& [dir, keyring] : keyrings_) {
             const auto read = co_await read_keyring(at_, keyring.first);
@@ -80,8 +80,8 @@ class Checker {
         }
         const std::vector<TreeLine> lines = tree_lines();
         if (!lines.empty()) at_.observer.began("hashing", 0);
-        static_cast<void>(co_await run_each(at_.ports.spawn, lines.size(),
-                                            [&](std::size_t i) { return check_line(&lines[i]); }));
+        static_cast<void>(co_await stored::run_each(
+            at_.ports.spawn, lines.size(), [&](std::size_t i) { return check_line(&lines[i]); }));
         co_return std::move(report_);
     }
 

@@ -1,5 +1,4 @@
-/// The table of all `dlog` commands. It drives parsing, help, shell completion and the
-/// documentation.
+/// The definition of a `dlog` command. It drives parsing, help and shell completion.
 #pragma once
 
 #include <span>
@@ -7,7 +6,14 @@
 #include <string_view>
 #include <vector>
 
+#include "client/admin/node_actors.h"
+
 namespace dlog::cli {
+
+struct Invocation;
+
+/// Runs a command and returns the exit code.
+using Handler = int (*)(const Invocation&);
 
 /// `--name VALUE`, or a switch when `value_name` is empty.
 struct Option {
@@ -39,7 +45,13 @@ struct Example {
 inline constexpr std::string_view kAllCommands = "all";
 
 struct Command {
-    std::string name;     ///< "serve", "topic create"
+    std::string name;              ///< "serve", "topic create"
+    std::string former_name = {};  ///< still accepted, but not shown
+    Handler run = nullptr;
+    /// Replaces `run` in a command that parses the words after its name itself.
+    int (*run_unparsed)(std::span<const std::string>) = nullptr;
+    /// Adds --encryption-key, for a command that opens a data directory or an object store.
+    bool takes_encryption_key = false;
     std::string summary;  ///< one line
     std::string description;
     std::vector<Argument> arguments;
@@ -47,13 +59,32 @@ struct Command {
     std::vector<Example> examples;
 };
 
-/// Returns every command, in help order. The table is built on the first call.
-[[nodiscard]] const std::vector<Command>& commands();
+/// A feature's addition to a command of another module. It has no effect without that command.
+struct Extension {
+    std::string command;
+    Handler run = nullptr;  ///< Replaces the command's handler.
+    /// Selects the invocations that `run` handles. Null selects all.
+    bool (*applies)(const Invocation&) = nullptr;
+    std::vector<Option> options = {};
+};
+
+/// The commands of a feature, or of the whole program.
+struct CommandSet {
+    std::vector<Command> commands;
+    /// Only a node starts these, so help omits them. They have `run_unparsed`.
+    std::vector<Command> internal_commands = {};
+    std::vector<Extension> extensions = {};
+    /// Further rows of `dlog actor list --all`.
+    std::vector<client::NodeActorSource> node_actors = {};
+};
 
 /// Looks up a command by its current or former name. Returns null if there is none.
-[[nodiscard]] const Command* find_command(std::string_view name);
+[[nodiscard]] const Command* find_command(std::span<const Command> commands, std::string_view name);
 
 /// Options that every command has.
 [[nodiscard]] const std::vector<Option>& common_options();
+
+/// Appends the options for encryption keys and authentication, if the command needs them.
+void add_implied_options(Command& command);
 
 }  // namespace dlog::cli

@@ -1,7 +1,5 @@
-/// Options and functions that the files of the command table share.
+/// Options that commands of several modules share.
 #pragma once
-
-#include <vector>
 
 #include "cli/command.h"
 
@@ -15,8 +13,15 @@ inline Option bootstrap_option() {
             .default_value = "127.0.0.1:9092"};
 }
 
-/// The security options of every command that connects to a broker.
-[[nodiscard]] std::vector<Option> security_options();
+inline Option setting_option() {
+    return {.name = "setting",
+            .letter = 'X',
+            .value_name = "NAME=VALUE",
+            .documentation =
+                "A connection setting, by its librdkafka name, such as security.protocol, "
+                "sasl.username or ssl.ca.location.",
+            .is_repeated = true};
+}
 
 inline Option timeout_option() {
     return {.name = "timeout-ms",
@@ -36,49 +41,35 @@ inline Option json_option() {
     return {.name = "json", .documentation = "Print the output as JSON."};
 }
 
-/// The commands `topic`, `config`, `group` and `quota`.
-[[nodiscard]] std::vector<Command> administration_commands();
-/// The command `profile`.
-[[nodiscard]] std::vector<Command> profile_commands();
-/// The commands `whoami`, `user`, `acl`, `role`, `token` and `capability`.
-[[nodiscard]] std::vector<Command> access_commands();
-/// The commands `login`, `logout`, `encryption` and `compliance`.
-[[nodiscard]] std::vector<Command> governance_commands();
-[[nodiscard]] std::vector<Command> tenant_commands();
-/// The command `txn`.
-[[nodiscard]] std::vector<Command> transaction_commands();
-[[nodiscard]] std::vector<Command> view_commands();
-/// The commands `function` and `trigger`.
-[[nodiscard]] std::vector<Command> pipeline_commands();
-/// The commands `id`, `counter`, `lease` and `lock`.
-[[nodiscard]] std::vector<Command> coordination_commands();
-/// The command `actor`.
-[[nodiscard]] std::vector<Command> actor_commands();
-/// The commands `produce`, `consume`, `forget`, `bench` and `top`.
-[[nodiscard]] std::vector<Command> record_commands();
-[[nodiscard]] std::vector<Command> autopilot_commands();
-/// The command `mirror`.
-[[nodiscard]] std::vector<Command> mirror_commands();
-/// The command `federation`.
-[[nodiscard]] std::vector<Command> federation_commands();
-/// The command `registry`.
-[[nodiscard]] std::vector<Command> registry_commands();
-/// The command `kv`.
-[[nodiscard]] std::vector<Command> key_value_commands();
-/// The command `table`.
-[[nodiscard]] std::vector<Command> table_commands();
-/// The command `backup`.
-[[nodiscard]] std::vector<Command> backup_commands();
-[[nodiscard]] std::vector<Command> tier_commands();
-/// The commands `prove`, `notarize`, `verify`, `audit` and `witness`.
-[[nodiscard]] std::vector<Command> proof_commands();
-/// The commands `schema`, `sql`, `sparql` and `facts`.
-[[nodiscard]] std::vector<Command> sql_commands();
-/// The commands `cypher` and `graph`.
-[[nodiscard]] std::vector<Command> graph_commands();
+inline Option acks_option() {
+    return {.name = "acks",
+            .value_name = "0|1|all",
+            .documentation =
+                "The acknowledgement to wait for: none (0), the leader (1), or a quorum of "
+                "replicas (all).",
+            .default_value = "all",
+            .choices = "0|1|all"};
+}
 
-/// The commands `sparql` and `facts import`, which `sql_commands` returns with its own.
-[[nodiscard]] Command sparql_command();
-[[nodiscard]] Command facts_import_command();
+inline Option compression_option() {
+    return {.name = "compression",
+            .letter = 'z',
+            .value_name = "CODEC",
+            .documentation = "The compression codec.",
+            .default_value = "none",
+            .choices = "none|gzip|snappy|lz4|zstd"};
+}
+
+inline Option idempotent_option() {
+    return {.name = "idempotent",
+            .documentation = "Use idempotent writes, so that retries cannot create duplicates.",
+            .is_on_by_default = true};
+}
+
+/// See kafka/internal_topics.h.
+inline Option internal_option() {
+    return {.name = "internal",
+            .documentation = "Allow this on internal topics, such as __consumer_offsets."};
+}
 
 }  // namespace dlog::cli

@@ -59,9 +59,10 @@ bool is_choice(std::string_view choices, std::string_view value) {
 /// Parses the arguments that follow the command name.
 class Parser {
   public:
-    Parser(const Command& command, std::span<const std::string> words)
+    Parser(const CommandSet& table, const Command& command, std::span<const std::string> words)
         : command_(command), words_(words) {
         invocation_.command = &command;
+        invocation_.table = &table;
     }
 
     [[nodiscard]] Parsed<Invocation> run() {
@@ -183,28 +184,29 @@ struct Named {
     std::size_t words = 0;
 };
 
-Named named_command(std::span<const std::string> words) {
+Named named_command(std::span<const Command> commands, std::span<const std::string> words) {
     if (words.size() >= 2) {
-        if (const Command* found = find_command(words[0] + " " + words[1])) return {found, 2};
+        if (const Command* found = find_command(commands, words[0] + " " + words[1]))
+            return {found, 2};
     }
     if (!words.empty()) {
-        if (const Command* found = find_command(words[0])) return {found, 1};
+        if (const Command* found = find_command(commands, words[0])) return {found, 1};
     }
     return {};
 }
 
 /// Whether `word` is a command family, such as `topic` in `topic create`.
-bool is_family(std::string_view word) {
+bool is_family(std::span<const Command> commands, std::string_view word) {
     const std::string start = std::string(word) + " ";
     return std::ranges::any_of(
-        commands(), [&](const Command& command) { return command.name.starts_with(start); });
+        commands, [&](const Command& command) { return command.name.starts_with(start); });
 }
 
-UsageError unknown_command(std::span<const std::string> words) {
+UsageError unknown_command(std::span<const Command> commands, std::span<const std::string> words) {
     // For "topic" alone or a typo such as "topic crate", suggest the family's subcommands.
     std::vector<std::string> family;
     std::vector<std::string> names;
-    for (const Command& command : commands()) {
+    for (const Command& command : commands) {
         names.push_back(command.name);
         const std::size_t space = command.name.find(' ');
         if (space == std::string::npos) continue;
@@ -224,16 +226,17 @@ UsageError unknown_command(std::span<const std::string> words) {
 }
 
 /// `dlog help topic create`.
-Parsed<Invocation> parse_help(std::span<const std::string> words) {
+Parsed<Invocation> parse_help(std::span<const Command> commands,
+                              std::span<const std::string> words) {
     Invocation help{.kind = Invocation::Kind::kHelp};
     if (words.empty()) return help;
-    help.command = named_command(words).command;
+    help.command = named_command(commands, words).command;
     if (help.command == nullptr && words.size() == 1 &&
-        (words[0] == kAllCommands || is_family(words[0]))) {
+        (words[0] == kAllCommands || is_family(commands, words[0]))) {
         help.family = words[0];
         return help;
     }
-    if (help.command == nullptr) return unexpected(unknown_command(words));
+    if (help.command == nullptr) return unexpected(unknown_command(commands, words));
     return help;
 }
 
@@ -265,22 +268,24 @@ std::vector<std::string> Invocation::all(std::string_view name) const {
     return values;
 }
 
-std::expected<Invocation, UsageError> parse(std::span<const std::string> words) {
+std::expected<Invocation, UsageError> parse(const CommandSet& table,
+                                            std::span<const std::string> words) {
+    const std::span<const Command> commands = table.commands;
     if (!words.empty()) {
         if (words[0] == "--help" || words[0] == "-h")
             return Invocation{.kind = Invocation::Kind::kHelp};
         if (words[0] == "--version" || words[0] == "version")
             return Invocation{.kind = Invocation::Kind::kVersion};
-        if (words[0] == "help") return parse_help(words.subspan(1));
+        if (words[0] == "help") return parse_help(commands, words.subspan(1));
         const bool asks_help = words.size() == 2 && (words[1] == "--help" || words[1] == "-h");
-        if (asks_help && is_family(words[0])) return parse_help(words.first(1));
+        if (asks_help && is_family(commands, words[0])) return parse_help(commands, words.first(1));
     }
-    Named named = named_command(words);
+    Named named = named_command(commands, words);
     if (named.command == nullptr && (words.empty() || words[0].starts_with('-'))) {
-        named = {find_command("serve"), 0};
+        named = {find_command(commands, "serve"), 0};
     }
-    if (named.command == nullptr) return unexpected(unknown_command(words));
-    return Parser(*named.command, words.subspan(named.words)).run();
+    if (named.command == nullptr) return unexpected(unknown_command(commands, words));
+    return Parser(table, *named.command, words.subspan(named.words)).run();
 }
 
 std::expected<std::int64_t, std::string> whole_number(std::string_view name, std::string_view text,

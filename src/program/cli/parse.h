@@ -1,4 +1,4 @@
-/// Parses a command line into a command and its options, validated against the table in command.h.
+/// Parses a command line into a command and its options, validated against its definition.
 #pragma once
 
 #include <expected>
@@ -12,6 +12,7 @@
 namespace dlog::cli {
 
 struct Command;
+struct CommandSet;
 
 /// A command-line error, with a message that says how to fix it.
 struct UsageError {
@@ -25,6 +26,8 @@ struct Invocation {
     Kind kind = Kind::kRun;
     /// Null only for top-level help, command family help and --version.
     const Command* command = nullptr;
+    /// All commands. Set if `kind` is kRun.
+    const CommandSet* table = nullptr;
     /// The command family to show help for, such as "topic" in `dlog topic --help`.
     std::string family;
     /// Options in the order given; a switch has "true" or "false".
@@ -39,7 +42,8 @@ struct Invocation {
 };
 
 /// `words` is argv without the program name. The default command is `serve`.
-[[nodiscard]] std::expected<Invocation, UsageError> parse(std::span<const std::string> words);
+[[nodiscard]] std::expected<Invocation, UsageError> parse(const CommandSet& table,
+                                                          std::span<const std::string> words);
 
 /// Parses an integer option in the range [least, greatest]. The error is a user-facing message.
 [[nodiscard]] std::expected<std::int64_t, std::string> whole_number(std::string_view name,

@@ -6,9 +6,11 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace dlog::cli {
 
+struct Command;
 struct Invocation;
 
 using Settings = std::map<std::string, std::string>;
@@ -29,5 +31,7 @@ using Settings = std::map<std::string, std::string>;
 int profile_add(const Invocation& invocation);
 int profile_list(const Invocation& invocation);
 int profile_remove(const Invocation& invocation);
+
+[[nodiscard]] std::vector<Command> profile_commands();
 
 }  // namespace dlog::cli

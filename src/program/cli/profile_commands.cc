@@ -1,19 +1,11 @@
-// Definitions of the `profile` commands, and of the authentication options of all client commands.
-#include "cli/program/command_parts.h"
+// Definitions of `login`, `logout` and `profile`.
+#include "cli/login.h"
+#include "cli/options.h"
+#include "cli/profile.h"
 
 namespace dlog::cli {
 
 namespace {
-
-Option setting_option() {
-    return {.name = "setting",
-            .letter = 'X',
-            .value_name = "NAME=VALUE",
-            .documentation =
-                "A connection setting, by its librdkafka name, such as security.protocol, "
-                "sasl.username or ssl.ca.location.",
-            .is_repeated = true};
-}
 
 Argument profile_argument() {
     return {.name = "PROFILE", .documentation = "the profile's name"};
@@ -22,6 +14,7 @@ Argument profile_argument() {
 Command profile_add_command() {
     return {
         .name = "profile add",
+        .run = profile_add,
         .summary = "Save a cluster's address and credentials as a connection profile",
         .description =
             "Select a profile with --profile NAME or DLOG_PROFILE. The password comes from a file "
@@ -57,24 +50,50 @@ Command profile_add_command() {
     };
 }
 
-}  // namespace
-
-std::vector<Option> security_options() {
-    return {{.name = "profile",
-             .value_name = "NAME",
-             .documentation = "The connection profile (see `dlog profile add`). DLOG_PROFILE sets "
-                              "it for all commands."},
-            setting_option()};
+Command login_command() {
+    return {
+        .name = "login",
+        .run = login,
+        .summary = "Sign in through the cluster's identity provider",
+        .description =
+            "Prints a link to confirm in a browser on any device. The tokens are stored in a "
+            "profile, by default\n`sso`, and later commands renew them. They replace that "
+            "profile's password.",
+        .arguments = {{.name = "URL", .documentation = "the address of a node's console"}},
+        .options = {bootstrap_option(), timeout_option()},
+        .examples = {{"dlog login https://a.example.org:9644 -b a.example.org:9093 --profile prod",
+                      "Sign in, and save the profile `prod`"}},
+    };
 }
+
+Command logout_command() {
+    return {
+        .name = "logout",
+        .run = logout,
+        .summary = "Remove and revoke the tokens of `dlog login`",
+        .description = "A copy of the last access token stays valid until it expires.",
+        .arguments = {},
+        .options = {{.name = "profile",
+                     .value_name = "NAME",
+                     .documentation = "The profile. Default: DLOG_PROFILE, or else `sso`."}},
+        .examples = {{"dlog logout --profile prod", "Sign out"}},
+    };
+}
+
+}  // namespace
 
 std::vector<Command> profile_commands() {
     return {
+        login_command(),
+        logout_command(),
         profile_add_command(),
         {.name = "profile list",
+         .run = profile_list,
          .summary = "List connection profiles",
          .options = {json_option()},
          .examples = {{"dlog profile list", "Show each profile's address and user"}}},
         {.name = "profile remove",
+         .run = profile_remove,
          .summary = "Remove a connection profile",
          .arguments = {profile_argument()},
          .examples = {{"dlog profile remove prod", "Also removes its saved password"}}},

@@ -1,18 +1,17 @@
 #include "console/console.h"
 
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "console/access_edit_route.h"
 #include "console/access_routes.h"
-#include "console/actor_routes.h"
 #include "console/cluster_routes.h"
 #include "console/context.h"
 #include "console/files.h"
 #include "console/group_route.h"
-#include "console/pipeline_routes.h"
 #include "console/reporter.h"
 #include "console/topic_routes.h"
 #include "console/view_route.h"
@@ -31,19 +30,12 @@ using port::Task;
 constexpr Duration kRequestTimeout = seconds(10);
 constexpr std::size_t kBodyBytesMax = 64 << 10;
 
-struct Entry {
-    std::string_view method;
-    std::string_view path;
-    Task<Response> (*answer)(const Request*);
-    std::size_t body_bytes_max = 0;
-};
-
 /// A node without a metadata lease may accept a revoked password or cookie. So it serves only these
 /// descriptions, which the operator needs to find out what is wrong.
 constexpr std::string_view kPathsWithoutLease[] = {"/v1/sign-in", "/v1/cluster",
                                                    "/v1/cluster/past"};
 
-constexpr Entry kEntries[] = {
+constexpr Endpoint kEntries[] = {
     {"GET", "/v1/sign-in", get_user},
     {"GET", "/v1/cluster", get_cluster},
     {"GET", "/v1/cluster/past", get_history},
@@ -57,10 +49,7 @@ constexpr Entry kEntries[] = {
     {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},
     {"DELETE", "/v1/topics/", delete_topic},
     {"GET", "/v1/views/", get_view},
-    {"GET", "/v1/pipelines", get_pipelines},
-    {"GET", "/v1/pipelines/", get_pipeline_log},
     {"GET", "/v1/node-actors", get_node_actors},
-    {"POST", "/v1/actors/", post_to_actor_type},
     {"GET", "/v1/access", get_access},
     {"PATCH", "/v1/access", edit_access, kBodyBytesMax},
     {"GET", "/v1/access/test", test_access},
@@ -68,7 +57,7 @@ constexpr Entry kEntries[] = {
     {"GET", "/v1/compliance", get_compliance},
 };
 
-Task<Response> serve_route(Context* context, const Entry* entry, http::Request message,
+Task<Response> serve_route(Context* context, const Endpoint* entry, http::Request message,
                            access::Caller caller) {
     node::Core& core = context->core;
     auto at = web::time_asked(message.head, core.shard.wall_now());
@@ -119,7 +108,17 @@ std::vector<web::Route> Console::routes() {
                               return answer_with_file(std::move(request));
                           }});
     }
-    for (const Entry& entry : kEntries) {
+    std::ranges::move(routes_of(kEntries), std::back_inserter(routes));
+    return routes;
+}
+
+void Console::add_node_actors(client::NodeActorSource source) {
+    context_->node_actors.push_back(source);
+}
+
+std::vector<web::Route> Console::routes_of(std::span<const Endpoint> endpoints) {
+    std::vector<web::Route> routes;
+    for (const Endpoint& entry : endpoints) {
         routes.push_back(
             {.method = std::string(entry.method),
              .path = std::string(entry.path),

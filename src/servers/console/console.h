@@ -4,9 +4,13 @@
 
 #include <functional>
 #include <memory>
+#include <span>
+#include <string_view>
 #include <vector>
 
 #include "base/time.h"
+#include "client/admin/node_actors.h"
+#include "http/response.h"
 #include "monitor/snapshot.h"
 #include "node/core.h"
 #include "port/task.h"
@@ -15,6 +19,14 @@
 namespace dlog::console {
 
 struct Context;
+struct Request;
+
+struct Endpoint {
+    std::string_view method;
+    std::string_view path;
+    port::Task<http::Response> (*answer)(const Request*);
+    std::size_t body_bytes_max = 0;
+};
 
 /// Runs on core 0. Constructed before the node starts, and must outlive the HTTP listener.
 class Console {
@@ -27,6 +39,10 @@ class Console {
     ~Console();
 
     [[nodiscard]] std::vector<web::Route> routes();
+    /// Returns the routes of a feature's endpoints, which must outlive the console.
+    [[nodiscard]] std::vector<web::Route> routes_of(std::span<const Endpoint> endpoints);
+    /// Adds a feature's rows to `GET /v1/node-actors`.
+    void add_node_actors(client::NodeActorSource source);
     /// Starts recording cluster history until the node stops. Call once the node is serving.
     void start();
     /// Returns a cluster snapshot, shared by all callers within a few seconds. The caller must hold

@@ -8,9 +8,11 @@
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "access/principal.h"
 #include "base/time.h"
+#include "client/admin/node_actors.h"
 #include "client/cluster.h"
 #include "console/event_stream.h"
 #include "console/record_search.h"
@@ -34,6 +36,7 @@ struct Context {
     Viewers viewers;
     OpenStreams streams;
     ReadTurns turns;
+    std::vector<client::NodeActorSource> node_actors;
 };
 
 /// A request being handled. Everything it references outlives it.

@@ -10,4 +10,7 @@ namespace dlog::console {
 /// `GET /v1/views/NAME`, in the format of `dlog view describe --json`.
 [[nodiscard]] port::Task<http::Response> get_view(const Request* request);
 
+/// `GET /v1/node-actors`: the member `node` of `dlog actor list --all --json`.
+[[nodiscard]] port::Task<http::Response> get_node_actors(const Request* request);
+
 }  // namespace dlog::console

@@ -160,4 +160,15 @@ std::string log_entry_json(const LogEntry& entry) {
         {{"time", json_string(utc_text(entry.time))}, {"text", json_string(entry.text)}});
 }
 
+port::Task<client::Result<std::vector<client::NodeActor>>> find_pipeline_actors(
+    client::Cluster& cluster) {
+    std::vector<client::NodeActor> all;
+    DLOG_CO_TRY_ASSIGN(const auto pipelines, co_await describe_all(cluster, ""));
+    for (const Description& one : pipelines) {
+        all.push_back({std::string(one.deployment.kind()), one.deployment.name(),
+                       std::string(one.state_name()), std::nullopt, one.lag, one.error()});
+    }
+    co_return all;
+}
+
 }  // namespace dlog::deployments

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/admin/node_actors.h"
 #include "client/cluster.h"
 #include "client/error.h"
 #include "deployments/state.h"
@@ -59,5 +60,9 @@ struct Description {
     client::Cluster& cluster, std::string ending);
 
 [[nodiscard]] std::string log_entry_json(const LogEntry& entry);
+
+/// Lists all pipelines for `dlog actor list --all` and the console.
+[[nodiscard]] port::Task<client::Result<std::vector<client::NodeActor>>> find_pipeline_actors(
+    client::Cluster& cluster);
 
 }  // namespace dlog::deployments

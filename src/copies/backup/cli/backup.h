@@ -18,7 +18,4 @@ int backup_status(const Invocation& invocation);
 /// Runs as a node's backup process. `words` follow `server::kScheduledBackupArgument`.
 int scheduled_backup(std::span<const std::string> words);
 
-/// Runs `encryption status` and `encryption rotate`.
-int encryption_keys(const Invocation& invocation);
-
 }  // namespace dlog::cli

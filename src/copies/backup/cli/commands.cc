@@ -1,5 +1,10 @@
 // Definitions of the `backup` commands.
-#include "cli/program/command_parts.h"
+#include "backup/cli/commands.h"
+#include "backup/cli/backup.h"
+#include "backup/destination.h"
+#include "cli/options.h"
+#include "cli/stores/encryption.h"
+#include "server/backup_settings.h"
 
 namespace dlog::cli {
 
@@ -40,6 +45,8 @@ Option exclude_option() {
 Command backup_create_command() {
     return {
         .name = "backup create",
+        .run = backup_create,
+        .takes_encryption_key = true,
         .summary = "Back up topics, offsets, users and keys of a running cluster",
         .description =
             "Backups in one destination share files, so only new records are fetched. If the "
@@ -77,6 +84,8 @@ Command backup_create_command() {
 Command backup_list_command() {
     return {
         .name = "backup list",
+        .run = backup_list,
+        .takes_encryption_key = true,
         .summary = "List backups, or the partitions in one backup",
         .description = "A backup id starts with the backup's start date and time in UTC.",
         .arguments = {destination_argument(),
@@ -92,6 +101,8 @@ Command backup_list_command() {
 Command backup_verify_command() {
     return {
         .name = "backup verify",
+        .run = backup_verify,
+        .takes_encryption_key = true,
         .summary = "Check backups for corrupt and missing files",
         .description =
             "Checks each file's hash and each batch's CRC, offsets and records. For verified "
@@ -158,6 +169,8 @@ std::vector<Option> restore_options() {
 Command backup_restore_command() {
     return {
         .name = "backup restore",
+        .run = backup_restore,
+        .takes_encryption_key = true,
         .summary = "Restore topics from a backup, preserving offsets",
         .description =
             "Verifies the files before writing and never overwrites a topic. A topic rejects "
@@ -175,6 +188,8 @@ Command backup_restore_command() {
 Command backup_prune_command() {
     return {
         .name = "backup prune",
+        .run = backup_prune,
+        .takes_encryption_key = true,
         .summary = "Remove old backups and unreferenced files",
         .arguments = {destination_argument()},
         .options = {{.name = "keep",
@@ -195,6 +210,7 @@ Command backup_prune_command() {
 Command backup_status_command() {
     return {
         .name = "backup status",
+        .run = backup_status,
         .summary = "Show the backup schedule and the recent attempts",
         .description =
             "Nodes with --backup-url make and prune backups on a schedule. The exit code is 1 if "
@@ -204,11 +220,32 @@ Command backup_status_command() {
     };
 }
 
-}  // namespace
-
-std::vector<Command> backup_commands() {
-    return {backup_create_command(),  backup_list_command(),  backup_verify_command(),
-            backup_restore_command(), backup_prune_command(), backup_status_command()};
+/// Fails only if the location's newest backup has another format. Damage must not stop a rotation.
+port::Task<backup::Result<void>> check_backup_format(backup::Destination at) {
+    const auto all = co_await backup::list_backups(at);
+    if (!all || all->empty()) co_return {};
+    const auto newest = co_await backup::read_manifest(at, all->back());
+    if (!newest && newest.error().is_other_format) co_return std::unexpected(newest.error());
+    co_return {};
 }
 
+int rotate_with_format_check(const Invocation& invocation) {
+    return run_encryption(invocation, check_backup_format);
+}
+
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::backup {
+
+cli::CommandSet commands() {
+    return {.commands = {cli::backup_create_command(), cli::backup_list_command(),
+                         cli::backup_verify_command(), cli::backup_restore_command(),
+                         cli::backup_prune_command(), cli::backup_status_command()},
+            .internal_commands = {{.name = std::string(server::kScheduledBackupArgument),
+                                   .run_unparsed = cli::scheduled_backup}},
+            .extensions = {{.command = "encryption rotate", .run = cli::rotate_with_format_check}}};
+}
+
+}  // namespace dlog::backup

@@ -9,15 +9,15 @@
 #include <utility>
 #include <vector>
 
+#include "backup/cli/backup.h"
 #include "backup/create.h"
 #include "backup/prune.h"
 #include "backupplan/plan.h"
 #include "base/parse_number.h"
 #include "base/text.h"
-#include "cli/backup/backup.h"
-#include "cli/backup/destination.h"
 #include "cli/exit_code.h"
 #include "cli/session.h"
+#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "client/admin/admin.h"
 #include "files/write_all.h"

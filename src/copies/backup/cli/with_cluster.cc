@@ -2,17 +2,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "backup/cli/backup.h"
+#include "backup/cli/summary.h"
 #include "backup/create.h"
 #include "backup/restore.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
-#include "cli/backup/backup.h"
-#include "cli/backup/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "cli/settings.h"
+#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "cli/text.h"
 #include "reactor/wall_clock.h"
@@ -23,7 +24,7 @@ using port::Task;
 
 namespace {
 
-backup::Selection selection_of(const Invocation& invocation) {
+stored::Selection selection_of(const Invocation& invocation) {
     return {.topics = {invocation.arguments.begin() + 1, invocation.arguments.end()},
             .pattern = invocation.option("pattern"),
             .excluded = invocation.all("exclude"),
@@ -55,13 +56,13 @@ int report_shortfalls(backup::Observer& observer, const std::string& work,
     return shortfalls.empty() ? kOk : kFailed;
 }
 
-Task<BackupResult> make_backup(backup::Destination at, client::Cluster& cluster,
-                               backup::CreateOptions options) {
+Task<StoreResult> make_backup(backup::Destination at, client::Cluster& cluster,
+                              backup::CreateOptions options) {
     DLOG_CO_TRY_ASSIGN(const backup::Created created,
                        co_await backup::create(at, cluster, std::move(options)));
     const backup::Manifest& manifest = created.manifest;
     const BackupTotals totals = totals_of(manifest);
-    co_return BackupOutput{
+    co_return StoreOutput{
         .text = "backup " + manifest.id + " has " + plural(manifest.topics.size(), "topic") + ", " +
                 plural(totals.record_count, "record") + " and " + size_text(totals.size_bytes) +
                 ", of which " + size_text(totals.own_bytes) + " are new\n",
@@ -107,8 +108,8 @@ std::expected<backup::RestoreOptions, std::string> parse_restore_options(
     return options;
 }
 
-Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& cluster,
-                                  backup::RestoreOptions options) {
+Task<StoreResult> restore_backup(backup::Destination at, client::Cluster& cluster,
+                                 backup::RestoreOptions options) {
     const std::optional<Timestamp> time = options.time;
     DLOG_CO_TRY_ASSIGN(const backup::Restored restored,
                        co_await backup::restore(at, cluster, std::move(options)));
@@ -136,7 +137,7 @@ Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& clust
         text += "made " + plural(static_cast<std::size_t>(restored.state_changes), "change") +
                 " to users, ACLs, quotas, settings and keys\n";
     }
-    co_return BackupOutput{
+    co_return StoreOutput{
         .text = std::move(text),
         .json = json_object({{"backups", json_array(restored.backups, json_string)},
                              {"time", time ? json_string(utc_text(*time)) : "null"},

@@ -4,18 +4,19 @@
 #include <set>
 #include <utility>
 
+#include "backup/cli/backup.h"
+#include "backup/cli/summary.h"
 #include "backup/prune.h"
 #include "backup/verify.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "cli/backup/backup.h"
-#include "cli/backup/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/prompt.h"
 #include "cli/session.h"
+#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "transfer/cluster_state.h"
 
@@ -40,10 +41,10 @@ Task<std::string> users_note(Destination at, const Manifest* manifest) {
     co_return state && state->credentials ? "" : " (without users)";
 }
 
-Task<BackupResult> list_all(Destination at) {
+Task<StoreResult> list_all(Destination at) {
     DLOG_CO_TRY_ASSIGN(std::vector<Listed> all, co_await backup::list_backups(at));
     if (all.empty()) DLOG_CO_TRY(co_await backup::list_finished(at));
-    BackupOutput output;
+    StoreOutput output;
     std::vector<std::vector<std::string>> rows = {
         {"id", "topics", "records", "size", "new", "of", "cluster"}};
     std::set<std::string> clusters;
@@ -73,7 +74,7 @@ Task<BackupResult> list_all(Destination at) {
     co_return output;
 }
 
-Task<BackupResult> list_one(Destination at, std::string id) {
+Task<StoreResult> list_one(Destination at, std::string id) {
     DLOG_CO_TRY_ASSIGN(const std::vector<Listed> all, co_await backup::list_finished(at));
     DLOG_CO_TRY_ASSIGN(const Listed listed, backup::find_backup(all, id));
     DLOG_CO_TRY_ASSIGN(const Manifest manifest, co_await backup::read_manifest(at, listed));
@@ -106,7 +107,7 @@ Task<BackupResult> list_one(Destination at, std::string id) {
                              {"newest", has_time ? json_string(utc_text(newest)) : "null"}}));
         }
     }
-    co_return BackupOutput{.text = table_text(std::move(rows)), .json = json_array(values)};
+    co_return StoreOutput{.text = table_text(std::move(rows)), .json = json_array(values)};
 }
 
 // --- verify
@@ -141,13 +142,13 @@ std::string verification_text(const backup::Report& report,
     return text;
 }
 
-Task<BackupResult> verify_backups(Destination at, std::vector<std::string> ids) {
+Task<StoreResult> verify_backups(Destination at, std::vector<std::string> ids) {
     DLOG_CO_TRY_ASSIGN(const backup::Report report, co_await backup::verify(at, std::move(ids)));
     std::vector<std::string> intact = report.backups;
     for (const backup::Finding& finding : report.findings) {
         std::erase_if(intact, [&](const std::string& id) { return finding.backups.contains(id); });
     }
-    co_return BackupOutput{
+    co_return StoreOutput{
         .text = verification_text(report, intact),
         .json = json_object({{"backups", json_array(report.backups, json_string)},
                              {"intact", json_array(intact, json_string)},
@@ -161,7 +162,7 @@ Task<BackupResult> verify_backups(Destination at, std::vector<std::string> ids) 
 
 // --- prune
 
-BackupOutput pruned_output(const backup::Pruned& pruned, bool is_done) {
+StoreOutput pruned_output(const backup::Pruned& pruned, bool is_done) {
     std::string text = std::string(is_done ? "removed " : "this removes ") +
                        plural(pruned.removed.size(), "backup") + " and " +
                        plural(pruned.file_count, "file") + " (" + size_text(pruned.size_bytes) +
@@ -179,7 +180,7 @@ BackupOutput pruned_output(const backup::Pruned& pruned, bool is_done) {
                                  {"bytes", std::to_string(pruned.size_bytes)}})};
 }
 
-Task<BackupResult> prune_backups(Destination at, backup::PruneOptions options, bool asks) {
+Task<StoreResult> prune_backups(Destination at, backup::PruneOptions options, bool asks) {
     if (asks && !options.is_dry) {
         options.is_dry = true;
         DLOG_CO_TRY_ASSIGN(const backup::Pruned plan, co_await backup::prune(at, options));

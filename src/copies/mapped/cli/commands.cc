@@ -1,5 +1,7 @@
 // Definitions of the commands that build and read table files.
-#include "cli/program/command_parts.h"
+#include "mapped/cli/commands.h"
+#include "cli/options.h"
+#include "mapped/cli/handlers.h"
 
 namespace dlog::cli {
 
@@ -32,11 +34,10 @@ std::vector<Option> keeper_options() {
             timeout_option()};
 }
 
-}  // namespace
-
 std::vector<Command> table_commands() {
     return {
         {.name = "table build",
+         .run = table_build,
          .summary = "Build a memory-mappable file with each key's latest value",
          .description =
              "The file is replaced atomically. Readers of the previous file switch to the new one.",
@@ -44,6 +45,7 @@ std::vector<Command> table_commands() {
          .options = keeper_options(),
          .examples = {{"dlog table build users users.tbl", "Snapshot a topic"}}},
         {.name = "table follow",
+         .run = table_follow,
          .summary = "Keep a table file up to date",
          .description = "Builds the file if it is missing, then applies each change from the topic "
                         "until Ctrl-C.\nIf another process is already updating the file, this one "
@@ -52,6 +54,7 @@ std::vector<Command> table_commands() {
          .options = keeper_options(),
          .examples = {{"dlog table follow users users.tbl", "Run once per machine"}}},
         {.name = "table get",
+         .run = table_get,
          .summary = "Print the values of keys from a table file",
          .description = "No node is required. With several keys, prints one tab-separated key and "
                         "value per line.\nPut -- before keys that start with a dash.",
@@ -60,12 +63,14 @@ std::vector<Command> table_commands() {
          .options = {json_option()},
          .examples = {{"dlog table get users.tbl 42", "Look up one key"}}},
         {.name = "table info",
+         .run = table_info,
          .summary = "Show a table file's statistics and topic offsets",
          .description = "",
          .arguments = {file_argument()},
          .options = {json_option()},
          .examples = {{"dlog table info users.tbl", "Check whether the file is current"}}},
         {.name = "table verify",
+         .run = table_verify,
          .summary = "Check every byte of a table file",
          .description = "Lookups verify only the bytes that they read.",
          .arguments = {file_argument()},
@@ -74,4 +79,14 @@ std::vector<Command> table_commands() {
     };
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::tablefiles {
+
+cli::CommandSet commands() {
+    return {.commands = cli::table_commands()};
+}
+
+}  // namespace dlog::tablefiles

@@ -1,4 +1,4 @@
-#include "cli/tables/commands.h"
+#include "mapped/cli/handlers.h"
 
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "cli/mirror/automatic.h"
+#include "mirror/cli/automatic.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -15,12 +15,12 @@
 
 #include "base/result.h"
 #include "cli/exit_code.h"
-#include "cli/mirror/cluster_pair.h"
-#include "cli/mirror/follow.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "mirror/automatic/arming.h"
 #include "mirror/automatic/guard.h"
+#include "mirror/cli/cluster_pair.h"
+#include "mirror/cli/follow.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"

@@ -1,4 +1,4 @@
-#include "cli/mirror/cluster_pair.h"
+#include "mirror/cli/cluster_pair.h"
 
 #include <algorithm>
 #include <cstdint>

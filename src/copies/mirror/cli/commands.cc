@@ -3,7 +3,11 @@
 #include <string>
 #include <utility>
 
-#include "cli/program/command_parts.h"
+#include "cli/options.h"
+#include "mirror/cli/automatic.h"
+#include "mirror/cli/commands.h"
+#include "mirror/cli/handlers.h"
+#include "mirror/cli/repartition.h"
 
 namespace dlog::cli {
 
@@ -92,6 +96,7 @@ Options follow_options() {
 Command mirror_command() {
     return {
         .name = "mirror",
+        .run = mirror_follow,
         .summary = "Replicate topics and group offsets to another cluster, preserving offsets",
         .description =
             "The source is DLog or Apache Kafka. Mirror topics are read-only. The process is "
@@ -109,6 +114,7 @@ Command mirror_command() {
 Command mirror_status_command() {
     return {
         .name = "mirror status",
+        .run = mirror_status,
         .summary = "Show the replication lag of mirror topics",
         .description =
             "Queries both clusters and compares the last records of each mirror topic with the "
@@ -132,6 +138,8 @@ Command mirror_failover_command() {
         {.name = "yes", .documentation = "With --force, skip confirmation."}};
     return {
         .name = "mirror failover",
+        .former_name = "mirror takeover",
+        .run = mirror_failover,
         .summary = "Fail over to the target cluster",
         .description =
             "Fences producers on the source, copies the remaining records and offsets, and makes "
@@ -151,6 +159,8 @@ Command mirror_failback_command() {
                           "separate topic, then delete the topic there and copy it again."}};
     return {
         .name = "mirror failback",
+        .former_name = "mirror return",
+        .run = mirror_failback,
         .summary = "Mirror back to the former source cluster after a failover",
         .description =
             "--from is the active cluster. The topics on --to become mirror topics and resume from "
@@ -176,6 +186,7 @@ Command mirror_arm_command() {
          .default_value = "30000"}};
     return {
         .name = "mirror arm",
+        .run = mirror_arm,
         .summary = "Enable automatic failover to the target cluster",
         .description =
             "The source then accepts writes only while its site lease is renewed. First start "
@@ -195,6 +206,7 @@ Command mirror_disarm_command() {
                           "both clusters may then accept writes."}};
     return {
         .name = "mirror disarm",
+        .run = mirror_disarm,
         .summary = "Disable automatic failover",
         .description = "The source then accepts writes without a site lease. The mirror continues.",
         .options = without_output(with_cluster_options({own}), false),
@@ -207,6 +219,7 @@ Command mirror_disarm_command() {
 Command mirror_guard_command() {
     return {
         .name = "mirror guard",
+        .run = mirror_guard,
         .summary = "Renew the source's site lease for automatic failover",
         .description =
             "Keeps the source writable while the mirror or its site is down. Run it as a service "
@@ -217,12 +230,48 @@ Command mirror_guard_command() {
     };
 }
 
-}  // namespace
-
-std::vector<Command> mirror_commands() {
-    return {mirror_command(),          mirror_status_command(), mirror_failover_command(),
-            mirror_failback_command(), mirror_arm_command(),    mirror_disarm_command(),
-            mirror_guard_command()};
+Command topic_repartition_command() {
+    return {
+        .name = "topic repartition",
+        .run = topic_repartition,
+        .summary = "Copy a topic to a new topic with a different partition count",
+        .description =
+            "Creates NEW with the settings of OLD and copies each committed record to its key's "
+            "partition. After\ncatching up, it cuts over: it blocks writes to OLD and copies the "
+            "rest. Do not write to NEW before\nthat. If interrupted, run it again; it resumes "
+            "without duplicating records.",
+        .arguments = {{.name = "OLD", .documentation = "the topic to copy"},
+                      {.name = "NEW", .documentation = "the new topic's name"}},
+        .options = {{.name = "partitions",
+                     .letter = 'p',
+                     .value_name = "N",
+                     .documentation = "The number of partitions of NEW; required."},
+                    {.name = "takeover",
+                     .documentation = "Block writes to OLD and copy the remaining records.",
+                     .is_on_by_default = true},
+                    {.name = "assume-retention",
+                     .documentation =
+                         "Continue if the oldest records of OLD are deleted. NEW keeps them until "
+                         "they expire, so do not use this if records are being erased."},
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy and cut over"},
+                     {"dlog topic repartition users users2 --partitions 8 --no-takeover",
+                      "Copy now, and cut over in a later run"}},
+    };
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::mirror {
+
+cli::CommandSet commands() {
+    return {.commands = {cli::mirror_command(), cli::mirror_status_command(),
+                         cli::mirror_failover_command(), cli::mirror_failback_command(),
+                         cli::mirror_arm_command(), cli::mirror_disarm_command(),
+                         cli::mirror_guard_command(), cli::topic_repartition_command()}};
+}
+
+}  // namespace dlog::mirror

@@ -1,4 +1,4 @@
-#include "cli/mirror/follow.h"
+#include "mirror/cli/follow.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -12,12 +12,12 @@
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
-#include "cli/mirror/automatic.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "http/server.h"
 #include "mirror/automatic/standby.h"
+#include "mirror/cli/automatic.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"

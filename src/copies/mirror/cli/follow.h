@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "cli/mirror/cluster_pair.h"
+#include "mirror/cli/cluster_pair.h"
 #include "mirror/mirror.h"
 #include "port/net.h"
 #include "port/task.h"

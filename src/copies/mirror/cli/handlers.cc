@@ -1,4 +1,4 @@
-#include "cli/mirror/commands.h"
+#include "mirror/cli/handlers.h"
 
 #include <unistd.h>
 
@@ -15,13 +15,13 @@
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
-#include "cli/mirror/cluster_pair.h"
-#include "cli/mirror/follow.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/partition_text.h"
 #include "mirror/automatic/arming.h"
+#include "mirror/cli/cluster_pair.h"
+#include "mirror/cli/follow.h"
 #include "mirror/failback.h"
 #include "mirror/failover.h"
 #include "mirror/status.h"

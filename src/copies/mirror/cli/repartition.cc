@@ -1,4 +1,4 @@
-#include "cli/mirror/repartition.h"
+#include "mirror/cli/repartition.h"
 
 #include <cstdint>
 #include <cstdio>

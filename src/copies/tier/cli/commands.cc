@@ -1,5 +1,8 @@
 // Definitions of the `tier` commands.
-#include "cli/program/command_parts.h"
+#include "tier/cli/commands.h"
+#include "cli/options.h"
+#include "tier/cli/status.h"
+#include "tier/cli/tier.h"
 
 namespace dlog::cli {
 
@@ -16,6 +19,7 @@ std::vector<Argument> store_arguments() {
 Command tier_status_command() {
     return {
         .name = "tier status",
+        .run = tier_status,
         .summary = "Show the local size, remote size and upload lag of tiered topics",
         .description =
             "Each partition's leader reports its numbers and its last error. Exits with 1 if there "
@@ -34,6 +38,8 @@ Command tier_status_command() {
 Command tier_verify_command() {
     return {
         .name = "tier verify",
+        .run = tier_verify,
+        .takes_encryption_key = true,
         .summary = "Check an object store for missing and changed objects",
         .description =
             "Downloads every listed object and checks its hashes. It needs no cluster, and is safe "
@@ -82,6 +88,8 @@ std::vector<Option> tier_recover_options() {
 Command tier_recover_command() {
     return {
         .name = "tier recover",
+        .run = tier_recover,
+        .takes_encryption_key = true,
         .summary = "Rebuild another cluster's tiered topics from the object store",
         .description =
             "The cluster must run with --tier URL, and the user must be a super user. The topics "
@@ -98,8 +106,13 @@ Command tier_recover_command() {
 
 }  // namespace
 
-std::vector<Command> tier_commands() {
-    return {tier_status_command(), tier_verify_command(), tier_recover_command()};
+}  // namespace dlog::cli
+
+namespace dlog::tiers {
+
+cli::CommandSet commands() {
+    return {.commands = {cli::tier_status_command(), cli::tier_verify_command(),
+                         cli::tier_recover_command()}};
 }
 
-}  // namespace dlog::cli
+}  // namespace dlog::tiers

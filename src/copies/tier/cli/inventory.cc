@@ -1,15 +1,15 @@
-#include "cli/tier/inventory.h"
+#include "tier/cli/inventory.h"
 
 #include <algorithm>
 #include <span>
 #include <tuple>
 #include <utility>
 
-#include "backup/background.h"
 #include "base/text.h"
 #include "client/admin/descriptions.h"
 #include "metadata/settings/tiering.h"
 #include "tiercoordinator/list_objects.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::cli {
 
@@ -19,7 +19,7 @@ namespace {
 
 /// Every partition costs requests and memory, even if it has no objects. A forged manifest of a few
 /// bytes can claim a million of them.
-backup::Result<void> check_partition_counts(const Inventory& found, const Invocation& invocation) {
+stored::Result<void> check_partition_counts(const Inventory& found, const Invocation& invocation) {
     constexpr std::int64_t kPartitionsWithoutObjectsMax = 100'000;
     std::int64_t count = 0;
     const StoredTopic* largest = nullptr;
@@ -30,7 +30,7 @@ backup::Result<void> check_partition_counts(const Inventory& found, const Invoca
             largest = &topic;
     }
     if (count <= std::ssize(found.objects) + kPartitionsWithoutObjectsMax) return {};
-    return backup::failed("the manifests claim far more partitions than the store has objects: " +
+    return stored::failed("the manifests claim far more partitions than the store has objects: " +
                               std::to_string(largest->manifest->partition_count) + " for topic " +
                               largest->name() + " in " + largest->source.text(),
                           "restore or delete that manifest, or name the other topics");
@@ -61,7 +61,7 @@ bool is_selected(const Invocation& invocation, const StoredTopic& topic) {
            std::ranges::any_of(words, [&](const auto& word) { return topic.is_called(word); });
 }
 
-Task<backup::Result<void>> read_stored_topic(backup::Destination at, StoredTopic* topic) {
+Task<stored::Result<void>> read_stored_topic(stored::Destination at, StoredTopic* topic) {
     DLOG_CO_TRY_ASSIGN(auto newest,
                        co_await tiercoordinator::read_topic_manifest(
                            &at.store, topic->source.cluster_id, topic->source.topic_id));
@@ -88,11 +88,11 @@ Task<backup::Result<void>> read_stored_topic(backup::Destination at, StoredTopic
     co_return {};
 }
 
-Task<backup::Result<Inventory>> take_inventory(backup::Destination at,
+Task<stored::Result<Inventory>> take_inventory(stored::Destination at,
                                                const Invocation* invocation) {
     const std::string cluster = invocation->option("cluster");
     if (!cluster.empty() && !tier::is_valid_cluster_id(cluster)) {
-        co_return backup::failed("--cluster " + cluster + " is not a cluster id");
+        co_return stored::failed("--cluster " + cluster + " is not a cluster id");
     }
     Inventory found;
     DLOG_CO_TRY_ASSIGN(found.objects, co_await at.store.list(cluster));
@@ -103,18 +103,18 @@ Task<backup::Result<Inventory>> take_inventory(backup::Destination at,
         }
     }
     if (found.topics.empty()) {
-        co_return backup::failed(at.store.location() + " has no tiered topics" +
+        co_return stored::failed(at.store.location() + " has no tiered topics" +
                                      (cluster.empty() ? "" : " of the cluster " + cluster),
                                  "use the URL that the nodes have in --tier");
     }
     const auto read = [&](std::size_t i) { return read_stored_topic(at, &found.topics[i]); };
-    DLOG_CO_TRY(co_await backup::run_each(at.ports.spawn, found.topics.size(), read));
+    DLOG_CO_TRY(co_await stored::run_each(at.ports.spawn, found.topics.size(), read));
     std::ranges::sort(found.topics, {}, [](const StoredTopic& topic) {
         return std::tuple(topic.source.cluster_id, topic.name(), topic.source.topic_id);
     });
     for (const std::string& word : std::span(invocation->arguments).subspan(1)) {
         if (std::ranges::none_of(found.topics, [&](auto& one) { return one.is_called(word); })) {
-            co_return backup::failed(at.store.location() + " has no topic " + word,
+            co_return stored::failed(at.store.location() + " has no topic " + word,
                                      "`dlog tier recover URL --dry-run` lists its topics");
         }
     }

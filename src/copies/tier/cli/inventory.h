@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "backup/destination.h"
 #include "cli/parse.h"
+#include "cli/stores/destination.h"
 #include "objects/store.h"
 #include "port/task.h"
 #include "tier/manifest.h"
@@ -42,11 +42,11 @@ struct Inventory {
 
 /// Lists the clusters whose ids begin with --cluster. Fails if they have no topic, or none that an
 /// argument after the URL names.
-[[nodiscard]] port::Task<backup::Result<Inventory>> take_inventory(backup::Destination at,
+[[nodiscard]] port::Task<stored::Result<Inventory>> take_inventory(stored::Destination at,
                                                                    const Invocation* invocation);
 
 /// Reads the topic's manifest again.
-[[nodiscard]] port::Task<backup::Result<void>> read_stored_topic(backup::Destination at,
+[[nodiscard]] port::Task<stored::Result<void>> read_stored_topic(stored::Destination at,
                                                                  StoredTopic* topic);
 
 /// True if the arguments after the URL name the topic, or if there are none.

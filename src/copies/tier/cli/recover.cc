@@ -10,20 +10,16 @@
 
 #include "access/caller_text.h"
 #include "access/control_topics.h"
-#include "backup/background.h"
-#include "backup/selection.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/split.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "cli/backup/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/settings.h"
+#include "cli/stores/destination.h"
 #include "cli/table.h"
-#include "cli/tier/inventory.h"
-#include "cli/tier/tier.h"
 #include "client/admin/access.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
@@ -35,10 +31,14 @@
 #include "metadata/topic_name.h"
 #include "schema/authors.h"
 #include "schema/sequence.h"
+#include "tier/cli/inventory.h"
+#include "tier/cli/tier.h"
 #include "tiercoordinator/list_objects.h"
 #include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
+#include "transfer/stored/background.h"
+#include "transfer/stored/selection.h"
 
 namespace dlog::cli {
 
@@ -148,7 +148,7 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
     return {};
 }
 
-Task<backup::Result<void>> read_tier_range(backup::Destination at, TierPlan* plan,
+Task<stored::Result<void>> read_tier_range(stored::Destination at, TierPlan* plan,
                                            std::int32_t number) {
     DLOG_CO_TRY_ASSIGN(const auto newest, co_await tiercoordinator::read_partition_manifest(
                                               &at.store, plan->stored->owner(number)));
@@ -172,12 +172,12 @@ Task<backup::Result<void>> read_tier_range(backup::Destination at, TierPlan* pla
 
 /// Returns the selected topics of `cluster`, or of all clusters if it is empty, without the deleted
 /// ones.
-Task<backup::Result<std::vector<TierPlan>>> plan_recovery(backup::Destination at,
+Task<stored::Result<std::vector<TierPlan>>> plan_recovery(stored::Destination at,
                                                           const Invocation* invocation,
                                                           const Inventory* inventory,
                                                           transfer::Settings changes,
                                                           std::string cluster) {
-    const backup::Selection selection{.excluded = invocation->all("exclude")};
+    const stored::Selection selection{.excluded = invocation->all("exclude")};
     std::vector<TierPlan> plans;
     std::vector<std::pair<std::size_t, std::int32_t>> partitions;
     for (const StoredTopic& stored : inventory->topics) {
@@ -189,7 +189,7 @@ Task<backup::Result<std::vector<TierPlan>>> plan_recovery(backup::Destination at
             partitions.emplace_back(plans.size(), i);
         plans.push_back({.stored = &stored, .definition = recovered_definition(stored, changes)});
     }
-    DLOG_CO_TRY(co_await backup::run_each(at.ports.spawn, partitions.size(), [&](std::size_t i) {
+    DLOG_CO_TRY(co_await stored::run_each(at.ports.spawn, partitions.size(), [&](std::size_t i) {
         return read_tier_range(at, &plans[partitions[i].first], partitions[i].second);
     }));
     std::erase_if(plans, [](const TierPlan& plan) { return plan.is_deleted; });
@@ -210,8 +210,8 @@ bool is_superseded(const Inventory& inventory, const TierPlan& plan) {
            });
 }
 
-BackupOutput plans_output(const std::vector<TierPlan>& plans,
-                          const std::function<std::string(const TierPlan&)>& state_of) {
+StoreOutput plans_output(const std::vector<TierPlan>& plans,
+                         const std::function<std::string(const TierPlan&)>& state_of) {
     std::map<std::string, std::vector<std::vector<std::string>>> clusters;
     std::vector<std::string> values;
     for (const TierPlan& plan : plans) {
@@ -234,7 +234,7 @@ BackupOutput plans_output(const std::vector<TierPlan>& plans,
                                       {"as_of", time == "-" ? "null" : json_string(time)},
                                       {"state", json_string(state_of(plan))}}));
     }
-    BackupOutput output{.text = "", .json = json_array(values)};
+    StoreOutput output{.text = "", .json = json_array(values)};
     for (auto& [cluster, rows] : clusters) {
         output.text += "cluster " + cluster + '\n' + table_text(std::move(rows));
     }
@@ -242,7 +242,7 @@ BackupOutput plans_output(const std::vector<TierPlan>& plans,
 }
 
 /// Anybody who can write to the store can name any user as the author of any SQL.
-void note_authors(backup::Destination at, const TierPlan& plan) {
+void note_authors(stored::Destination at, const TierPlan& plan) {
     std::set<std::string> authors;
     for (const std::string_view line :
          split_at(transfer::value_in(plan.definition.settings, schema::kAuthorsSetting), '\n')) {
@@ -258,7 +258,7 @@ void note_authors(backup::Destination at, const TierPlan& plan) {
 }
 
 /// Returns false if the store has records of a selected topic, but no manifest that names it.
-bool note_nameless(backup::Destination at, const Invocation& invocation, const Inventory& inventory,
+bool note_nameless(stored::Destination at, const Invocation& invocation, const Inventory& inventory,
                    const std::string& cluster) {
     bool is_complete = true;
     for (const StoredTopic& stored : inventory.topics) {
@@ -275,8 +275,8 @@ bool note_nameless(backup::Destination at, const Invocation& invocation, const I
     return is_complete;
 }
 
-Task<BackupResult> show_store(backup::Destination at, const Invocation* invocation,
-                              transfer::Settings changes) {
+Task<StoreResult> show_store(stored::Destination at, const Invocation* invocation,
+                             transfer::Settings changes) {
     DLOG_CO_TRY_ASSIGN(const Inventory inventory, co_await take_inventory(at, invocation));
     DLOG_CO_TRY_ASSIGN(const auto plans,
                        co_await plan_recovery(at, invocation, &inventory, changes, ""));
@@ -290,14 +290,14 @@ Task<BackupResult> show_store(backup::Destination at, const Invocation* invocati
 
 class TierRecovery {
   public:
-    TierRecovery(backup::Destination at, client::Cluster& cluster, const Invocation& invocation)
+    TierRecovery(stored::Destination at, client::Cluster& cluster, const Invocation& invocation)
         : at_(at), cluster_(cluster), invocation_(invocation) {}
 
-    Task<BackupResult> run(transfer::Settings changes) {
+    Task<StoreResult> run(transfer::Settings changes) {
         DLOG_CO_TRY_ASSIGN(const auto caller,
                            co_await client::describe_caller(cluster_, deadline()));
         if (!access::is_super_user(caller.privileges)) {
-            co_return backup::failed(
+            co_return stored::failed(
                 "only a super user may recover topics",
                 "authenticate as one, or use --bootstrap unix:DATA_DIR/dlog.sock on a node");
         }
@@ -316,7 +316,7 @@ class TierRecovery {
         const bool is_read_only = invocation_.is_on("read-only");
         if (!is_read_only) DLOG_CO_TRY(co_await for_each_plan(&TierRecovery::promote));
         note_losses(source, is_read_only);
-        BackupOutput output = plans_output(plans_, [&](const TierPlan& plan) {
+        StoreOutput output = plans_output(plans_, [&](const TierPlan& plan) {
             if (plan.stage == TierPlan::Stage::kRecovered) return "already recovered";
             return is_read_only ? "read-only" : "recovered";
         });
@@ -330,15 +330,15 @@ class TierRecovery {
         for (const std::string& one : notes) at_.observer.noted(one);
     }
 
-    Task<backup::Result<void>> for_each_plan(
-        Task<backup::Result<void>> (TierRecovery::*step)(TierPlan*)) {
-        co_return co_await backup::run_each(at_.ports.spawn, plans_.size(), [&](std::size_t i) {
+    Task<stored::Result<void>> for_each_plan(
+        Task<stored::Result<void>> (TierRecovery::*step)(TierPlan*)) {
+        co_return co_await stored::run_each(at_.ports.spawn, plans_.size(), [&](std::size_t i) {
             return (this->*step)(&plans_[i]);
         });
     }
 
     /// This cluster is a source only on request, for the topics that its controllers have lost.
-    [[nodiscard]] backup::Result<std::string> choose_cluster() const {
+    [[nodiscard]] stored::Result<std::string> choose_cluster() const {
         std::set<std::string> ids;
         for (const StoredTopic& topic : inventory_.topics) {
             if (is_selected(invocation_, topic)) ids.insert(topic.source.cluster_id);
@@ -347,15 +347,15 @@ class TierRecovery {
         ids.erase(own_id_);
         if (ids.size() == 1) return *ids.begin();
         if (ids.empty()) {
-            return backup::failed("these topics belong to the cluster " + own_id_ + " itself",
+            return stored::failed("these topics belong to the cluster " + own_id_ + " itself",
                                   "use --bootstrap to connect to the new cluster");
         }
-        return backup::failed(
+        return stored::failed(
             at_.store.location() + " has topics of several clusters: " + joined(ids, ", "),
             "choose one with --cluster; --dry-run shows their topics");
     }
 
-    [[nodiscard]] backup::Result<void> choose_topics(const std::string& source) {
+    [[nodiscard]] stored::Result<void> choose_topics(const std::string& source) {
         const auto words = std::span(invocation_.arguments).subspan(1);
         std::erase_if(plans_, [&](const TierPlan& plan) {
             const auto is_id = [&](const std::string& word) {
@@ -368,23 +368,23 @@ class TierRecovery {
         for (const std::string& word : words) {
             if (std::ranges::none_of(plans_,
                                      [&](auto& one) { return one.stored->is_called(word); })) {
-                return backup::failed("the cluster " + source + " has no tiered topic " + word,
+                return stored::failed("the cluster " + source + " has no tiered topic " + word,
                                       "--dry-run lists its topics, and the ids of dropped ones");
             }
         }
         std::set<std::string> names;
         for (const TierPlan& plan : plans_) {
             if (names.insert(plan.definition.name).second) continue;
-            return backup::failed("several selected topics have the name " + plan.stored->name(),
+            return stored::failed("several selected topics have the name " + plan.stored->name(),
                                   "name one of them by its id; --dry-run lists the ids");
         }
         if (plans_.empty())
-            return backup::failed("the cluster " + source + " has no topic to recover");
+            return stored::failed("the cluster " + source + " has no topic to recover");
         return {};
     }
 
     /// Finds how far earlier runs came. It fails before any change if a name is taken.
-    Task<backup::Result<void>> look_at_cluster() {
+    Task<stored::Result<void>> look_at_cluster() {
         DLOG_CO_TRY_ASSIGN(const auto topics, co_await cluster_.all_topics(deadline()));
         std::vector<std::string> names;
         for (const TierPlan& plan : plans_) {
@@ -418,7 +418,7 @@ class TierRecovery {
             const transfer::Settings& own = described->second.own;
             const tierrecovery::Source& source = plan.stored->source;
             if (transfer::value_in(own, metadata::kRemoteSourceSetting) != source.text()) {
-                co_return backup::failed(
+                co_return stored::failed(
                     "nothing was recovered: topic " + plan.definition.name + " exists",
                     "leave it out with --exclude, or remove it with `dlog topic delete`");
             }
@@ -430,7 +430,7 @@ class TierRecovery {
         co_return {};
     }
 
-    Task<backup::Result<void>> create(TierPlan* plan) {
+    Task<stored::Result<void>> create(TierPlan* plan) {
         if (plan->stage > TierPlan::Stage::kFollowing) co_return {};
         note_authors(at_, *plan);
         DLOG_CO_TRY_ASSIGN(
@@ -443,7 +443,7 @@ class TierRecovery {
     }
 
     /// Fails if no partition makes progress for --timeout-ms.
-    Task<backup::Result<void>> await_filled(TierPlan* plan) {
+    Task<stored::Result<void>> await_filled(TierPlan* plan) {
         if (plan->stage > TierPlan::Stage::kFollowing) co_return {};
         const std::string& name = plan->definition.name;
         const client::TopicSizes sizes{{name, plan->definition.partition_count}};
@@ -474,12 +474,12 @@ class TierRecovery {
                 if (status && !status->error.empty()) lag += ": " + status->error;
                 if (!lag.contains(tierrecovery::kNoSourceText)) continue;
                 lacks_source_ = true;
-                co_return backup::failed(lag, "every node needs the same --tier as this command");
+                co_return stored::failed(lag, "every node needs the same --tier as this command");
             }
             if (lag.empty()) co_return {};
             if (ends != std::exchange(last_ends, ends)) limit = deadline();
             if (!co_await cluster_.wait(milliseconds(100), limit)) {
-                co_return backup::failed(lag,
+                co_return stored::failed(lag,
                                          "the nodes keep trying, and the topics stay read-only; "
                                          "run the command again once the cause is fixed");
             }
@@ -487,7 +487,7 @@ class TierRecovery {
     }
 
     /// Deletes the topics of this run, which are still read-only, because they cannot be filled.
-    Task<backup::Result<void>> delete_created() {
+    Task<stored::Result<void>> delete_created() {
         std::vector<std::string> names;
         for (const TierPlan& plan : plans_) {
             if (plan.stage == TierPlan::Stage::kAbsent) names.push_back(plan.definition.name);
@@ -503,7 +503,7 @@ class TierRecovery {
         co_return {};
     }
 
-    Task<backup::Result<void>> promote(TierPlan* plan) {
+    Task<stored::Result<void>> promote(TierPlan* plan) {
         if (plan->stage == TierPlan::Stage::kRecovered) co_return {};
         for (const auto& [number, range] : plan->ranges) co_await pin(plan, number, range.end);
         DLOG_CO_TRY_ASSIGN(const auto promoted,
@@ -552,7 +552,7 @@ class TierRecovery {
                            "/ stop that cluster from deleting it until it has expired here");
     }
 
-    const backup::Destination at_;
+    const stored::Destination at_;
     client::Cluster& cluster_;
     const Invocation& invocation_;
     Inventory inventory_;
@@ -563,8 +563,8 @@ class TierRecovery {
     bool lacks_source_ = false;  ///< A node has another store.
 };
 
-Task<BackupResult> recover_topics(backup::Destination at, client::Cluster& cluster,
-                                  const Invocation* invocation, transfer::Settings changes) {
+Task<StoreResult> recover_topics(stored::Destination at, client::Cluster& cluster,
+                                 const Invocation* invocation, transfer::Settings changes) {
     TierRecovery recovery(at, cluster, *invocation);
     co_return co_await recovery.run(std::move(changes));
 }

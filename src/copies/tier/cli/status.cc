@@ -1,4 +1,4 @@
-#include "cli/tier/status.h"
+#include "tier/cli/status.h"
 
 #include <algorithm>
 #include <string>

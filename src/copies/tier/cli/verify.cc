@@ -4,16 +4,16 @@
 #include <map>
 #include <utility>
 
-#include "backup/background.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/backup/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
-#include "cli/tier/inventory.h"
-#include "cli/tier/tier.h"
+#include "cli/stores/destination.h"
+#include "tier/cli/inventory.h"
+#include "tier/cli/tier.h"
 #include "tiercoordinator/list_objects.h"
 #include "tierreader/verified_download.h"
+#include "transfer/stored/background.h"
 
 namespace dlog::cli {
 
@@ -45,10 +45,10 @@ struct RemoteCheck {
 
 class TierVerifier {
   public:
-    TierVerifier(backup::Destination at, const Invocation& invocation)
+    TierVerifier(stored::Destination at, const Invocation& invocation)
         : at_(at), invocation_(invocation), reads_all_(!invocation.is_on("sizes-only")) {}
 
-    Task<BackupResult> run() {
+    Task<StoreResult> run() {
         DLOG_CO_TRY_ASSIGN(inventory_, co_await take_inventory(at_, &invocation_));
         manifest_deadline_ = at_.ports.clock.now() + kManifestWait;
         is_listed_.resize(inventory_.objects.size());
@@ -64,7 +64,7 @@ class TierVerifier {
                 partitions.emplace_back(&topic, i);
         }
         at_.observer.began("verifying", static_cast<std::int64_t>(total_bytes));
-        DLOG_CO_TRY(co_await backup::run_each(at_.ports.spawn, partitions.size(), [&](auto i) {
+        DLOG_CO_TRY(co_await stored::run_each(at_.ports.spawn, partitions.size(), [&](auto i) {
             return check_partition(partitions[i].first, partitions[i].second);
         }));
         co_return output();
@@ -94,7 +94,7 @@ class TierVerifier {
         co_return true;
     }
 
-    Task<backup::Result<void>> check_topic(StoredTopic* topic) {
+    Task<stored::Result<void>> check_topic(StoredTopic* topic) {
         while (topic->has_records && topic->corrupt.empty() && co_await await_manifest()) {
             DLOG_CO_TRY(co_await read_stored_topic(at_, topic));
         }
@@ -109,7 +109,7 @@ class TierVerifier {
     }
 
     /// The topic manifest is deleted with the objects of partition 0.
-    Task<backup::Result<bool>> is_being_deleted(const StoredTopic* topic) {
+    Task<stored::Result<bool>> is_being_deleted(const StoredTopic* topic) {
         DLOG_CO_TRY_ASSIGN(const auto first, co_await tiercoordinator::read_partition_manifest(
                                                  &at_.store, topic->owner(0)));
         StoredTopic current{.source = topic->source};
@@ -117,7 +117,7 @@ class TierVerifier {
         co_return !current.is_tiered() || (first.manifest && first.manifest->list.is_retired());
     }
 
-    Task<backup::Result<void>> check_partition(StoredTopic* topic, std::int32_t number) {
+    Task<stored::Result<void>> check_partition(StoredTopic* topic, std::int32_t number) {
         RemoteCheck check{.topic = topic, .owner = topic->owner(number)};
         std::string checked_name;
         for (int passes = 0;;) {
@@ -154,7 +154,7 @@ class TierVerifier {
     }
 
     /// Decoding a manifest or a page has checked that its entries are contiguous.
-    Task<backup::Result<void>> check_list(RemoteCheck* check, const tier::SegmentList* list) {
+    Task<stored::Result<void>> check_list(RemoteCheck* check, const tier::SegmentList* list) {
         for (const tier::ListPage& page : list->pages) {
             const std::string name = tier::page_object_name(check->owner, page);
             (void)mark_listed(name);
@@ -176,14 +176,14 @@ class TierVerifier {
                error.fault != objects::Fault::kDenied;
     }
 
-    Task<backup::Result<void>> check_segments(RemoteCheck* check,
+    Task<stored::Result<void>> check_segments(RemoteCheck* check,
                                               const std::vector<tier::RemoteSegment>* segments) {
-        co_return co_await backup::run_each(at_.ports.spawn, segments->size(), [&](std::size_t i) {
+        co_return co_await stored::run_each(at_.ports.spawn, segments->size(), [&](std::size_t i) {
             return check_segment(check, &(*segments)[i]);
         });
     }
 
-    Task<backup::Result<void>> check_segment(RemoteCheck* check,
+    Task<stored::Result<void>> check_segment(RemoteCheck* check,
                                              const tier::RemoteSegment* segment) {
         const auto [entry, is_new] =
             check->checked.try_emplace({segment->start(), segment->id.random});
@@ -213,7 +213,7 @@ class TierVerifier {
         co_return {};
     }
 
-    Task<backup::Result<void>> check_size(std::string name, std::uint64_t size_bytes,
+    Task<stored::Result<void>> check_size(std::string name, std::uint64_t size_bytes,
                                           std::vector<TierProblem>* problems) {
         if (mark_listed(name) == size_bytes) co_return {};
         // The object may be newer than the inventory, or belong to a cluster that it omits.
@@ -241,7 +241,7 @@ class TierVerifier {
         return unlisted;
     }
 
-    BackupOutput output() {
+    StoreOutput output() {
         std::ranges::sort(problems_);
         std::string text;
         for (const TierProblem& one : problems_) {
@@ -276,7 +276,7 @@ class TierVerifier {
                 .exit_code = problems_.empty() ? kOk : kFailed};
     }
 
-    const backup::Destination at_;
+    const stored::Destination at_;
     const Invocation& invocation_;
     const bool reads_all_;
     Inventory inventory_;
@@ -288,7 +288,7 @@ class TierVerifier {
     std::uint64_t size_bytes_ = 0;
 };
 
-Task<BackupResult> verify_tier(backup::Destination at, const Invocation* invocation) {
+Task<StoreResult> verify_tier(stored::Destination at, const Invocation* invocation) {
     TierVerifier verifier(at, *invocation);
     co_return co_await verifier.run();
 }
@@ -297,7 +297,7 @@ Task<BackupResult> verify_tier(backup::Destination at, const Invocation* invocat
 
 int tier_verify(const Invocation& invocation) {
     return run_alone(invocation,
-                     [&](backup::Destination at) { return verify_tier(at, &invocation); });
+                     [&](stored::Destination at) { return verify_tier(at, &invocation); });
 }
 
 }  // namespace dlog::cli

@@ -1,8 +1,8 @@
-#include "backup/background.h"
+#include "transfer/stored/background.h"
 
 #include <array>
 
-namespace dlog::backup {
+namespace dlog::transfer::stored {
 
 namespace {
 
@@ -34,4 +34,4 @@ port::Task<Result<void>> run_each(port::Spawn& spawn, std::size_t count, Numbere
     co_return queue.outcome;
 }
 
-}  // namespace dlog::backup
+}  // namespace dlog::transfer::stored

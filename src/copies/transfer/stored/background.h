@@ -7,13 +7,13 @@
 #include <optional>
 #include <utility>
 
-#include "backup/error.h"
 #include "base/assert.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "transfer/stored/error.h"
 
-namespace dlog::backup {
+namespace dlog::transfer::stored {
 
 /// Runs one background task at a time. The owner must call `join` before destroying anything that
 /// the task uses.
@@ -53,4 +53,4 @@ using NumberedWork = std::function<port::Task<Result<void>>(std::size_t)>;
 [[nodiscard]] port::Task<Result<void>> run_each(port::Spawn& spawn, std::size_t count,
                                                 NumberedWork work);
 
-}  // namespace dlog::backup
+}  // namespace dlog::transfer::stored

@@ -1,4 +1,4 @@
-/// The error type of the backup module, with user-facing messages.
+/// The error type of operations on backups and tiers, with user-facing messages.
 #pragma once
 
 #include <expected>
@@ -10,7 +10,7 @@
 #include "client/error.h"
 #include "objects/store.h"
 
-namespace dlog::backup {
+namespace dlog::transfer::stored {
 
 /// Client and object store errors convert implicitly, so that DLOG_CO_TRY can propagate them.
 struct Error {
@@ -26,7 +26,7 @@ struct Error {
     std::string hint;
     std::optional<client::Error> of_cluster;
     bool is_of_store = false;
-    bool is_other_format = false;  ///< See `kFormatVersion`.
+    bool is_other_format = false;  ///< The store has data of another format version.
 };
 
 template <class T>
@@ -36,4 +36,4 @@ using Result = std::expected<T, Error>;
     return std::unexpected(Error(std::move(text), std::move(hint)));
 }
 
-}  // namespace dlog::backup
+}  // namespace dlog::transfer::stored

@@ -1,4 +1,4 @@
-#include "backup/selection.h"
+#include "transfer/stored/selection.h"
 
 #include <algorithm>
 #include <set>
@@ -7,7 +7,7 @@
 #include "base/result.h"
 #include "pattern/search.h"
 
-namespace dlog::backup {
+namespace dlog::transfer::stored {
 
 namespace {
 
@@ -63,4 +63,4 @@ std::vector<std::string> Selection::among(std::vector<std::string> names) const 
     return names;
 }
 
-}  // namespace dlog::backup
+}  // namespace dlog::transfer::stored

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "backup/error.h"
+#include "transfer/stored/error.h"
 
-namespace dlog::backup {
+namespace dlog::transfer::stored {
 
 /// Selects all topics if `topics` and `pattern` are empty.
 struct Selection {
@@ -31,4 +31,4 @@ struct Selection {
     [[nodiscard]] std::vector<std::string> among(std::vector<std::string> names) const;
 };
 
-}  // namespace dlog::backup
+}  // namespace dlog::transfer::stored

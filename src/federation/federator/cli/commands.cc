@@ -3,7 +3,9 @@
 #include <utility>
 #include <vector>
 
-#include "cli/program/command_parts.h"
+#include "cli/options.h"
+#include "federator/cli/commands.h"
+#include "federator/cli/handlers.h"
 
 namespace dlog::cli {
 
@@ -39,6 +41,7 @@ Option signing_keys_option() {
 Command federation_init_command() {
     return {
         .name = "federation init",
+        .run = federation_init,
         .summary = "Write the genesis file of a federated topic",
         .description =
             "A federated topic is shared by organisations that distrust each other. It has the "
@@ -119,6 +122,7 @@ Command federation_run_command() {
          request_timeout});
     return {
         .name = "federation run",
+        .run = federation_run,
         .summary = "Run a member or observer of a federated topic",
         .description =
             "Forwards the records of TOPIC.out to the other members, and appends the agreed "
@@ -135,6 +139,7 @@ Command federation_run_command() {
 Command federation_local_command() {
     return {
         .name = "federation local",
+        .run = federation_local,
         .summary = "Run a test federation on this machine",
         .description =
             "Starts a node and a member for each of the organisations a, b, c and d. A later run "
@@ -162,6 +167,7 @@ Command federation_local_command() {
 Command federation_submit_command() {
     return {
         .name = "federation submit",
+        .run = federation_submit,
         .summary = "Submit a transaction to a federation, and wait for its block",
         .description =
             "The actions of every account:\n"
@@ -200,11 +206,10 @@ Command federation_submit_command() {
             {"dlog federation submit --file payment.json", "Submit a signed file"}}};
 }
 
-}  // namespace
-
 std::vector<Command> federation_commands() {
     return {
         {.name = "federation key",
+         .run = federation_key,
          .summary = "Generate a federation key, and print its public key",
          .arguments = {{.name = "FILE",
                         .documentation = "the private key; an existing one is kept"}},
@@ -213,12 +218,14 @@ std::vector<Command> federation_commands() {
         federation_run_command(),
         federation_local_command(),
         {.name = "federation status",
+         .run = federation_status,
          .summary = "Show a federation's height, members, proposals and evidence",
          .description = "Exits with 1 if the member reports a problem, or has stopped reporting.",
          .arguments = {federated_topic_argument()},
          .options = {json_option(), bootstrap_option(), timeout_option()},
          .examples = {{"dlog federation status trades", "As this cluster's member sees it"}}},
         {.name = "federation prove",
+         .run = federation_prove,
          .summary = "Get a receipt that a federation has agreed on a record",
          .description = "`dlog verify RECEIPT --genesis FILE` checks it offline.",
          .arguments = {{.name = "RECORD", .documentation = "TOPIC@OFFSET"}},
@@ -231,6 +238,7 @@ std::vector<Command> federation_commands() {
          .examples = {{"dlog federation prove trades@7 -o 7.receipt", "Prove the eighth record"}}},
         federation_submit_command(),
         {.name = "federation sign",
+         .run = federation_sign,
          .summary = "Add a signature to a transaction's file, offline",
          .arguments = {{.name = "FILE", .documentation = "from `dlog federation submit --output`"}},
          .options = {signing_keys_option()},
@@ -239,4 +247,22 @@ std::vector<Command> federation_commands() {
              {"dlog federation sign payment.json --key carol.key", "Sign it"}}}};
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::federation {
+
+cli::CommandSet commands() {
+    return {.commands = cli::federation_commands(),
+            .extensions = {
+                {.command = "verify",
+                 .run = cli::verify_federated,
+                 .applies = cli::is_federated_verification,
+                 .options = {{.name = "genesis",
+                              .value_name = "FILE",
+                              .documentation =
+                                  "The trusted genesis file, for a federated topic's receipt."}}}}};
+}
+
+}  // namespace dlog::federation

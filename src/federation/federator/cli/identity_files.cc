@@ -1,4 +1,4 @@
-#include "cli/federation/identity_files.h"
+#include "federator/cli/identity_files.h"
 
 #include <filesystem>
 #include <utility>
@@ -9,11 +9,11 @@
 #include "base/trim.h"
 #include "chain/state.h"
 #include "cli/exit_code.h"
-#include "cli/federation/commands.h"
 #include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "federator/cli/handlers.h"
 #include "files/new_file.h"
 #include "tls/cluster_secret.h"
 

@@ -7,12 +7,12 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
-#include "cli/federation/commands.h"
-#include "cli/federation/identity_files.h"
 #include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "federator/cli/handlers.h"
+#include "federator/cli/identity_files.h"
 
 namespace dlog::cli {
 

@@ -1,12 +1,18 @@
 // Definitions of the commands that query and import graphs.
-#include "cli/program/command_parts.h"
+#include "cypher/cli/commands.h"
+#include "cli/options.h"
+#include "cypher/cli/cypher.h"
+#include "cypher/cli/import.h"
+#include "cypher/cli/import_facts.h"
 
 namespace dlog::cli {
 
-// NOLINTNEXTLINE(readability-function-size): a table without logic.
+namespace {
+
 std::vector<Command> graph_commands() {
     return {
         {.name = "cypher",
+         .run = cypher,
          .summary = "Run openCypher queries",
          .description = "Create the graph in SQL with CREATE GRAPH. Semicolons separate queries; "
                         "each is one transaction.\nWithout --command or --file, reads from "
@@ -47,6 +53,7 @@ std::vector<Command> graph_commands() {
                        "--format dot | dot -Tsvg > social.svg",
                        "Render the result as SVG"}}},
         {.name = "graph import",
+         .run = graph_import,
          .summary = "Import CSV files or Cypher scripts into a graph",
          .description =
              "The first row of a CSV file names the columns. Node files have id and optionally "
@@ -81,4 +88,17 @@ std::vector<Command> graph_commands() {
     };
 }
 
+}  // namespace
+
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 }  // namespace dlog::cli
+
+namespace dlog::graphs {
+
+cli::CommandSet commands() {
+    std::vector<cli::Command> all = cli::graph_commands();
+    for (cli::Command& command : cli::facts_commands()) all.push_back(std::move(command));
+    return {.commands = std::move(all)};
+}
+
+}  // namespace dlog::graphs

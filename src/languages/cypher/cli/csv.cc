@@ -1,4 +1,4 @@
-#include "cli/graphs/csv.h"
+#include "cypher/cli/csv.h"
 
 #include <algorithm>
 

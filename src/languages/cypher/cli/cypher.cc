@@ -1,4 +1,4 @@
-#include "cli/graphs/cypher.h"
+#include "cypher/cli/cypher.h"
 
 #include <unistd.h>
 
@@ -11,13 +11,13 @@
 
 #include "base/quotes.h"
 #include "cli/exit_code.h"
-#include "cli/graphs/picture.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/sql/results.h"
 #include "cli/terminal.h"
 #include "client/sql_session.h"
+#include "cypher/cli/picture.h"
 #include "cypher/parser/statements.h"
 #include "rows/printer.h"
 

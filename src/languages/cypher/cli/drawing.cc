@@ -1,4 +1,4 @@
-#include "cli/graphs/drawing.h"
+#include "cypher/cli/drawing.h"
 
 #include <algorithm>
 #include <compare>

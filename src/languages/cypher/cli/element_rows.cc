@@ -1,4 +1,4 @@
-#include "cli/graphs/element_rows.h"
+#include "cypher/cli/element_rows.h"
 
 #include <algorithm>
 #include <cmath>

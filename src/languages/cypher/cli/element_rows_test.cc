@@ -1,11 +1,11 @@
-#include "cli/graphs/element_rows.h"
+#include "cypher/cli/element_rows.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "cli/graphs/csv.h"
+#include "cypher/cli/csv.h"
 
 namespace dlog::cli {
 namespace {

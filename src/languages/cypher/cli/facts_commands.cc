@@ -1,10 +1,47 @@
-// Definitions of the commands that query, update and import RDF triples.
-#include "cli/program/command_parts.h"
+// The commands that query, update and import RDF triples.
+#include "base/quotes.h"
+#include "cli/options.h"
+#include "cli/parse.h"
+#include "cli/sql/sql.h"
+#include "cypher/cli/import_facts.h"
+#include "rows/printer.h"
 
 namespace dlog::cli {
 
+namespace {
+
+/// Wraps a SPARQL query or update in a SQL statement on the --facts table.
+std::string in_sparql(const Invocation& invocation, const std::string& text) {
+    // File output needs a SELECT for COPY. Otherwise use CALL, which also allows updates.
+    const bool is_file = !rows::format_named(invocation.option("format"));
+    std::string sql = is_file ? "FROM sparql(" : "CALL sparql(";
+    sql += in_quotes(invocation.option("facts"), '\'') + ", " + in_quotes(text, '\'');
+    const std::string at = invocation.option("at");
+    if (at.starts_with('-'))
+        sql += ", at => now() - " + in_quotes(at.substr(1), '\'') + "::INTERVAL";
+    else if (!at.empty())
+        sql += ", at => " + in_quotes(at, '\'') + "::TIMESTAMPTZ";
+    if (invocation.is_on("terms")) sql += ", terms => true";
+    return sql + ")";
+}
+
+std::expected<SqlScript, std::string> sparql_script(const Invocation& invocation,
+                                                    std::vector<std::string> texts) {
+    if (texts.empty()) return std::unexpected("specify a query: -c \"SELECT ...\"");
+    const bool uses_record_time = invocation.is_on("record-time");
+    if (uses_record_time && invocation.option("at").empty())
+        return std::unexpected("--record-time needs --at");
+    for (std::string& text : texts) text = in_sparql(invocation, text);
+    return SqlScript{.texts = std::move(texts), .uses_record_time = uses_record_time};
+}
+
+int run_sparql(const Invocation& invocation) {
+    return run_as_sql(invocation, sparql_script);
+}
+
 Command sparql_command() {
     return {.name = "sparql",
+            .run = run_sparql,
             .summary = "Run a SPARQL query or update",
             .description = "Without --command or --file, reads from standard input.",
             .options = {{.name = "facts",
@@ -46,6 +83,7 @@ Command sparql_command() {
 Command facts_import_command() {
     return {
         .name = "facts import",
+        .run = facts_import,
         .summary = "Import RDF files into a table",
         .description =
             "Reads Turtle, TriG, N-Triples or N-Quads. The table is created if it does not exist.",
@@ -62,6 +100,12 @@ Command facts_import_command() {
                     bootstrap_option(),
                     timeout_option()},
         .examples = {{"dlog facts import kb people.ttl", "Import a Turtle file"}}};
+}
+
+}  // namespace
+
+std::vector<Command> facts_commands() {
+    return {sparql_command(), facts_import_command()};
 }
 
 }  // namespace dlog::cli

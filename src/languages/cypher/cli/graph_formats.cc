@@ -1,4 +1,4 @@
-#include "cli/graph_formats.h"
+#include "cypher/cli/graph_formats.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -1,4 +1,4 @@
-#include "cli/graphs/import.h"
+#include "cypher/cli/import.h"
 
 #include <unistd.h>
 
@@ -16,9 +16,6 @@
 #include "cli/deliveries.h"
 #include "cli/exit_code.h"
 #include "cli/first_value.h"
-#include "cli/graph_formats.h"
-#include "cli/graphs/csv.h"
-#include "cli/graphs/element_rows.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/read_text.h"
@@ -29,6 +26,9 @@
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
 #include "client/sql_session.h"
+#include "cypher/cli/csv.h"
+#include "cypher/cli/element_rows.h"
+#include "cypher/cli/graph_formats.h"
 #include "cypher/parser/statements.h"
 #include "port/clock.h"
 

@@ -1,4 +1,4 @@
-#include "cli/sql/import_facts.h"
+#include "cypher/cli/import_facts.h"
 
 #include <unistd.h>
 
@@ -16,7 +16,6 @@
 #include "base/text.h"
 #include "cli/deliveries.h"
 #include "cli/exit_code.h"
-#include "cli/graph_formats.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
@@ -25,6 +24,7 @@
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
 #include "client/sql_session.h"
+#include "cypher/cli/graph_formats.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"

@@ -1,4 +1,4 @@
-#include "cli/graphs/picture.h"
+#include "cypher/cli/picture.h"
 
 #include <algorithm>
 #include <array>
@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "cli/graphs/drawing.h"
 #include "cli/text.h"
+#include "cypher/cli/drawing.h"
 #include "cypher/json.h"
 #include "cypher/operators.h"
 

@@ -1,4 +1,4 @@
-#include "cli/graphs/picture.h"
+#include "cypher/cli/picture.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "cli/administration/alerts.h"
+#include "alerting/cli/alerts.h"
 
 #include <cstddef>
 #include <string>

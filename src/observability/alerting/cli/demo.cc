@@ -1,4 +1,4 @@
-#include "cli/demo/demo.h"
+#include "alerting/cli/demo.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
+#include "alerting/cli/shop.h"
+#include "alerting/cli/shop_topics.h"
 #include "base/joined.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/deliveries.h"
-#include "cli/demo/shop.h"
-#include "cli/demo/shop_topics.h"
 #include "cli/exit_code.h"
 #include "cli/first_value.h"
 #include "cli/parse.h"

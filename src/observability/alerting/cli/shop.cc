@@ -1,4 +1,4 @@
-#include "cli/demo/shop.h"
+#include "alerting/cli/shop.h"
 
 #include <array>
 #include <cmath>

@@ -1,13 +1,13 @@
-#include "cli/demo/shop_topics.h"
+#include "alerting/cli/shop_topics.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
+#include "alerting/cli/shop.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "cli/demo/shop.h"
 #include "cli/exit_code.h"
 #include "cli/first_value.h"
 #include "cli/session.h"

@@ -1,7 +1,15 @@
 // Definitions of the authentication and access control commands.
 #include <utility>
 
-#include "cli/program/command_parts.h"
+#include "cli/administration/acl.h"
+#include "cli/administration/capability.h"
+#include "cli/administration/commands.h"
+#include "cli/administration/compliance.h"
+#include "cli/administration/role.h"
+#include "cli/administration/token.h"
+#include "cli/administration/user.h"
+#include "cli/administration/whoami.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -10,6 +18,7 @@ namespace {
 Command user_add_command() {
     return {
         .name = "user add",
+        .run = user_add,
         .summary = "Create a user, or change a user's password",
         .description =
             "The user authenticates with SCRAM-SHA-256 or SCRAM-SHA-512. The cluster stores a "
@@ -33,6 +42,7 @@ Command user_add_command() {
 Command user_delete_command() {
     return {
         .name = "user delete",
+        .run = user_delete,
         .summary = "Delete users",
         .description =
             "Deleted users can no longer authenticate with a password. Their ACLs are kept.",
@@ -45,6 +55,7 @@ Command user_delete_command() {
 Command user_list_command() {
     return {
         .name = "user list",
+        .run = user_list,
         .summary = "List users that have a password",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog user list", "Show each user's SASL mechanisms"}},
@@ -126,6 +137,7 @@ std::vector<Option> rule_options() {
 Command acl_add_command() {
     return {
         .name = "acl add",
+        .run = acl_add,
         .summary = "Add ACLs for users and roles",
         .description =
             "ACLs work as in Kafka: deny overrides allow, and read, write, delete and alter imply "
@@ -146,6 +158,7 @@ Command acl_add_command() {
 Command acl_delete_command() {
     return {
         .name = "acl delete",
+        .run = acl_delete,
         .summary = "Delete ACLs",
         .description =
             "Takes the options of `dlog acl add` and deletes the ACLs that they describe. An "
@@ -166,6 +179,7 @@ Command acl_list_command() {
     options.insert(options.end(), {json_option(), bootstrap_option(), timeout_option()});
     return {
         .name = "acl list",
+        .run = acl_list,
         .summary = "List ACLs",
         .options = std::move(options),
         .examples = {{"dlog acl list", "List all ACLs"},
@@ -199,6 +213,7 @@ Command acl_test_command() {
          timeout_option()});
     return {
         .name = "acl test",
+        .run = acl_test,
         .summary = "Test a user's access and show the deciding ACL",
         .description =
             "Exits with 1 if an operation is denied. Super users and the owner of a node's data "
@@ -213,6 +228,7 @@ Command acl_test_command() {
 Command role_create_command() {
     return {
         .name = "role create",
+        .run = role_create,
         .summary = "Create roles",
         .description = "ACLs for Role:NAME apply to all members of the role.",
         .arguments = {{.name = "ROLE", .documentation = "the role's name", .is_repeated = true}},
@@ -226,6 +242,7 @@ Command role_create_command() {
 Command role_delete_command() {
     return {
         .name = "role delete",
+        .run = role_delete,
         .summary = "Delete roles and their ACLs",
         .arguments = {{.name = "ROLE", .documentation = "the role's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -236,15 +253,18 @@ Command role_delete_command() {
 Command role_list_command() {
     return {
         .name = "role list",
+        .run = role_list,
         .summary = "List roles and their members",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog role list", "List all roles"}},
     };
 }
 
-Command role_members_command(const char* name, const char* summary, std::vector<Example> examples) {
+Command role_members_command(const char* name, Handler handler, const char* summary,
+                             std::vector<Example> examples) {
     return {
         .name = name,
+        .run = handler,
         .summary = summary,
         .arguments = {{.name = "ROLE", .documentation = "the role's name"},
                       {.name = "MEMBER",
@@ -259,6 +279,7 @@ Command role_members_command(const char* name, const char* summary, std::vector<
 Command whoami_command() {
     return {
         .name = "whoami",
+        .run = whoami,
         .summary = "Show the authenticated user",
         .description =
             "Shows your principal, authentication method and roles, and the connection's "
@@ -269,27 +290,10 @@ Command whoami_command() {
     };
 }
 
-Command tunnel_command() {
-    return {
-        .name = "tunnel",
-        .summary = "Manage WireGuard peers, or connect through a tunnel",
-        .description =
-            "Runs the program dlog-tunnel. `dlog tunnel --help` lists its commands, and `dlog "
-            "tunnel COMMAND\n--help` their options. Start the nodes with --wireguard HOST:PORT "
-            "first.",
-        .arguments = {{.name = "COMMAND",
-                       .documentation =
-                           "A command, such as add, list, remove or connect, and its arguments.",
-                       .is_repeated = true}},
-        .examples = {{"dlog tunnel add ann --output ann.conf", "Let a new key authenticate as ann"},
-                     {"dlog tunnel connect ann.conf", "Offer the cluster on local ports"},
-                     {"dlog tunnel remove ann", "Revoke the key, and end its connections"}},
-    };
-}
-
 Command token_create_command() {
     return {
         .name = "token create",
+        .run = token_create,
         .summary = "Create a delegation token",
         .description =
             "A token lets a program act for a user for a limited time. It is a SCRAM user name and "
@@ -320,6 +324,7 @@ Command token_create_command() {
 Command token_list_command() {
     return {
         .name = "token list",
+        .run = token_list,
         .summary = "List delegation tokens",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog token list --profile prod",
@@ -327,9 +332,11 @@ Command token_list_command() {
     };
 }
 
-Command token_change_command(const char* name, const char* summary, Example example) {
+Command token_change_command(const char* name, Handler handler, const char* summary,
+                             Example example) {
     return {
         .name = name,
+        .run = handler,
         .summary = summary,
         .arguments = {{.name = "ID", .documentation = "the token's id", .is_repeated = true}},
         .options = {bootstrap_option(), timeout_option()},
@@ -373,6 +380,7 @@ Argument capability_argument() {
 Command capability_issue_command() {
     return {
         .name = "capability issue",
+        .run = capability_issue,
         .summary = "Issue a token with a part of your privileges",
         .description =
             "Prints a macaroon, which Kafka clients present by OAUTHBEARER. It depends on a new "
@@ -394,6 +402,7 @@ Command capability_issue_command() {
 Command capability_narrow_command() {
     return {
         .name = "capability narrow",
+        .run = capability_narrow,
         .summary = "Add caveats to a capability, offline",
         .description =
             "Prints a capability that permits only what both the old one and the options permit.",
@@ -407,6 +416,7 @@ Command capability_narrow_command() {
 Command capability_inspect_command() {
     return {
         .name = "capability inspect",
+        .run = capability_inspect,
         .summary = "Show a capability's caveats, offline",
         .description =
             "Only a node can verify the signature. To revoke it, pass the token id to "
@@ -417,12 +427,37 @@ Command capability_inspect_command() {
     };
 }
 
+Command compliance_report_command() {
+    return {
+        .name = "compliance report",
+        .run = compliance_report,
+        .summary = "Check a cluster against the technical controls of regulations",
+        .description =
+            "Covers SOC 2, HIPAA, GDPR, SEC 17a-4 and 21 CFR Part 11, and exits with 1 if a check "
+            "fails. It needs\na super user. The report is not a certification.",
+        .arguments = {},
+        .options = {{.name = "framework",
+                     .value_name = "NAME",
+                     .documentation = "Check only this framework. Repeatable.",
+                     .choices = "soc2|hipaa|gdpr|sec17a4|part11",
+                     .is_repeated = true},
+                    {.name = "topic-prefix",
+                     .value_name = "PREFIX",
+                     .documentation = "Check only the topics whose names start with this."},
+                    json_option(),
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog compliance report", "Check all frameworks"},
+                     {"dlog compliance report --framework sec17a4 --topic-prefix trades",
+                      "Check the regulated topics"}},
+    };
+}
+
 }  // namespace
 
 std::vector<Command> access_commands() {
     return {
         whoami_command(),
-        tunnel_command(),
         user_add_command(),
         user_delete_command(),
         user_list_command(),
@@ -433,21 +468,22 @@ std::vector<Command> access_commands() {
         role_create_command(),
         role_delete_command(),
         role_list_command(),
-        role_members_command("role grant", "Grant a role to users and groups",
+        role_members_command("role grant", role_grant, "Grant a role to users and groups",
                              {{"dlog role grant analyst ann Group:bi", "Add a user and a group"}}),
-        role_members_command("role revoke", "Revoke a role from users and groups",
+        role_members_command("role revoke", role_revoke, "Revoke a role from users and groups",
                              {{"dlog role revoke analyst ann", "Applies from Ann's next request"}}),
         token_create_command(),
         token_list_command(),
         token_change_command(
-            "token renew", "Renew delegation tokens",
+            "token renew", token_renew, "Renew delegation tokens",
             {"dlog token renew ID --profile prod", "Renew a token, usually for a day"}),
-        token_change_command("token expire", "Expire delegation tokens immediately",
+        token_change_command("token expire", token_expire, "Expire delegation tokens immediately",
                              {"dlog token expire ID --profile prod",
                               "Also revokes its capabilities. SCRAM sessions stay open"}),
         capability_issue_command(),
         capability_narrow_command(),
-        capability_inspect_command()};
+        capability_inspect_command(),
+        compliance_report_command()};
 }
 
 }  // namespace dlog::cli

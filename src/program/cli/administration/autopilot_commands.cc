@@ -1,11 +1,14 @@
 // Definitions of the `autopilot` commands.
-#include "cli/program/command_parts.h"
+#include "cli/administration/autopilot.h"
+#include "cli/administration/commands.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
 std::vector<Command> autopilot_commands() {
     return {
         {.name = "autopilot",
+         .run = autopilot_status,
          .summary = "Show the autopilot's proposals, problems and latest decisions",
          .description =
              "The autopilot replaces lost replicas, balances the nodes, splits and merges "
@@ -23,6 +26,7 @@ std::vector<Command> autopilot_commands() {
                       {"dlog autopilot -n 500 --json | jq '.decisions[].reason'",
                        "Print the reasons of the latest decisions"}}},
         {.name = "autopilot mode",
+         .run = autopilot_mode,
          .summary = "Turn the autopilot off, or let it propose or act",
          .description = "Moves that have started continue in any mode.",
          .arguments = {{.name = "MODE", .documentation = "off, propose (the default) or act"}},

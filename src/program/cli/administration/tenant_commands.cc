@@ -1,5 +1,7 @@
 // Definitions of the command `tenant`.
-#include "cli/program/command_parts.h"
+#include "cli/administration/commands.h"
+#include "cli/administration/tenant.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -22,6 +24,7 @@ Option tenant_config_option() {
 Command tenant_create_command() {
     return {
         .name = "tenant create",
+        .run = tenant_create,
         .summary = "Create a tenant with its database and its administrator",
         .description =
             "The topics, groups, users and roles of the tenant `acme` have names that begin with "
@@ -47,6 +50,7 @@ Command tenant_create_command() {
 Command tenant_list_command() {
     return {
         .name = "tenant list",
+        .run = tenant_list,
         .summary = "List the tenants and their usage",
         .arguments = {},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -57,6 +61,7 @@ Command tenant_list_command() {
 Command tenant_describe_command() {
     return {
         .name = "tenant describe",
+        .run = tenant_describe,
         .summary = "Show a tenant's usage and limits",
         .arguments = {tenant_argument()},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -67,6 +72,7 @@ Command tenant_describe_command() {
 Command tenant_alter_command() {
     return {
         .name = "tenant alter",
+        .run = tenant_alter,
         .summary = "Change a tenant's limits",
         .description = "A limit below the current usage deletes nothing, but prevents growth.",
         .arguments = {tenant_argument()},
@@ -87,6 +93,7 @@ Command tenant_alter_command() {
 Command tenant_delete_command() {
     return {
         .name = "tenant delete",
+        .run = tenant_delete,
         .summary = "Delete a tenant with all its data and users",
         .description =
             "It fails, and deletes nothing, if a topic has a retention lock or a legal hold.",

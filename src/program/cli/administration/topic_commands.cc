@@ -1,5 +1,10 @@
 // Definitions of the `topic`, `config`, `group` and `quota` commands.
-#include "cli/program/command_parts.h"
+#include "cli/administration/commands.h"
+#include "cli/administration/config.h"
+#include "cli/administration/group.h"
+#include "cli/administration/quota.h"
+#include "cli/administration/topic.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -18,6 +23,7 @@ Option rule_option() {
 Command topic_create_command() {
     return {
         .name = "topic create",
+        .run = topic_create,
         .summary = "Create topics",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the new topic's name",
@@ -55,6 +61,7 @@ Command topic_create_command() {
 Command topic_list_command() {
     return {
         .name = "topic list",
+        .run = topic_list,
         .summary = "List topics",
         .options = {{.name = "all", .letter = 'a', .documentation = "Include internal topics."},
                     {.name = "dropped",
@@ -70,6 +77,7 @@ Command topic_list_command() {
 Command topic_describe_command() {
     return {
         .name = "topic describe",
+        .run = topic_describe,
         .summary = "Show partitions, offsets and settings of topics",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -78,133 +86,10 @@ Command topic_describe_command() {
     };
 }
 
-/// See kafka/internal_topics.h.
-Option internal_option() {
-    return {.name = "internal",
-            .documentation = "Allow this on internal topics, such as __consumer_offsets."};
-}
-
-std::vector<Option> topic_import_options() {
-    return {
-        {.name = "key",
-         .value_name = "COLUMNS",
-         .documentation = "The primary key of a new table, as in id or region,id.",
-         .is_repeated = true},
-        {.name = "dry-run",
-         .documentation = "Print the columns and check the rows, but write nothing."},
-        {.name = "rejects",
-         .value_name = "FILE",
-         .documentation = "Write bad rows to this CSV file, and import the others."},
-        {.name = "type",
-         .value_name = "COLUMN=TYPE",
-         .documentation = "Cast a column to this type, which may round. Repeatable.",
-         .is_repeated = true},
-        {.name = "sample",
-         .value_name = "ROWS",
-         .documentation = "Infer types from this many rows of each file, or from all.",
-         .default_value = "50000"},
-        {.name = "format",
-         .value_name = "FORMAT",
-         .documentation = "The format of the files.",
-         .default_value = "auto",
-         .choices = "auto|csv|json|parquet|arrow"},
-        {.name = "path",
-         .value_name = "PATH",
-         .documentation = "JSON: the members that lead to the array of rows, as in data.items."},
-        {.name = "delimiter",
-         .value_name = "CHARACTER",
-         .documentation = "CSV: the field delimiter. By default, it is detected."},
-        {.name = "header",
-         .value_name = "BOOLEAN",
-         .documentation =
-             "CSV: whether the first row names the columns. By default, it is detected.",
-         .choices = "true|false"},
-        {.name = "null",
-         .value_name = "TEXT",
-         .documentation = "CSV: read this text as NULL, like an empty field."},
-        {.name = "date-order",
-         .value_name = "ORDER",
-         .documentation = "How to read a date such as 01/02/2026. With iso, it is text.",
-         .default_value = "auto",
-         .choices = "auto|dmy|mdy|iso"},
-        bootstrap_option(),
-        statement_timeout_option()};
-}
-
-Command topic_import_command() {
-    return {
-        .name = "topic import",
-        .summary = "Import CSV, JSON, Parquet or Arrow files into a table",
-        .description =
-            "Creates the table with the types that the files have, or appends to it. The files may "
-            "be compressed\nwith gzip or zstd. Either all rows are imported or none. See "
-            "docs/import.md.",
-        .arguments = {{.name = "TOPIC", .documentation = "the table to create or append to"},
-                      {.name = "FILE",
-                       .documentation =
-                           "a file, a glob pattern, a directory of Parquet files, or - "
-                           "for standard input",
-                       .is_repeated = true}},
-        .options = topic_import_options(),
-        .examples = {{"dlog topic import flights flights.csv", "Create a table from a file"},
-                     {"dlog topic import users users.json --key id", "Give it a primary key"},
-                     {"dlog topic import quakes quakes.geojson --path features --dry-run",
-                      "Show the columns of an array inside a document"},
-                     {"dlog topic import logs '2026-*.jsonl.gz' --rejects bad.csv",
-                      "Import many files, and set bad rows aside"}},
-    };
-}
-
-Command topic_export_command() {
-    return {
-        .name = "topic export",
-        .summary = "Export a topic to local Parquet files",
-        .description =
-            "The files are a consistent snapshot. They contain the topic's columns (or _value, if "
-            "it declares\nnone), plus _partition, _offset, _timestamp, _key and _headers. Keys and "
-            "values are strings; invalid\nUTF-8 is escaped, as in \\xFF. Tables with a PRIMARY KEY "
-            "and views export their rows.\nTo import the files, run dlog topic import orders "
-            "orders/.\nAn export is not a backup: it omits undeclared fields, and values that "
-            "do not fit their column.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
-        .options = {{.name = "to",
-                     .value_name = "DIR",
-                     .documentation = "The output directory; required. It is created if missing."},
-                    {.name = "overwrite",
-                     .documentation = "Replace an earlier export in the directory."},
-                    {.name = "records-per-file",
-                     .value_name = "N",
-                     .documentation = "Split a partition into files of about this many records.",
-                     .default_value = "1000000"},
-                    bootstrap_option(),
-                    statement_timeout_option()},
-        .examples = {{"dlog topic export orders --to orders/",
-                      "Export for DuckDB, pandas or Spark"},
-                     {"dlog topic export orders --to orders/ --overwrite",
-                      "Replace the previous export"}},
-    };
-}
-
-Command topic_infer_command() {
-    return {
-        .name = "topic infer",
-        .summary = "Infer SQL columns from a topic's records",
-        .description =
-            "Samples the newest 10,000 JSON object records, and prints a column and type for each "
-            "field,\nas `dlog topic import` infers them. Columns that are declared already stay as "
-            "they are.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic to sample"}},
-        .options = {{.name = "apply", .documentation = "Add the new columns to the topic."},
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog topic infer orders", "Print the inferred columns"},
-                     {"dlog topic infer orders --apply", "Apply them to the topic"}},
-    };
-}
-
 Command topic_delete_command() {
     return {
         .name = "topic delete",
+        .run = topic_delete,
         .summary = "Delete topics and their data",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
         .options = {{.name = "if-exists", .documentation = "Succeed if the topic does not exist."},
@@ -217,115 +102,10 @@ Command topic_delete_command() {
     };
 }
 
-Command topic_erase_command() {
-    return {
-        .name = "topic erase",
-        .summary = "Delete records from a partition",
-        .description =
-            "--before deletes all records before an offset. --record is for compacted topics: it "
-            "writes a\ntombstone for that record's key, so that compaction removes every record "
-            "with the key.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
-        .options = {{.name = "partition",
-                     .letter = 'p',
-                     .value_name = "N",
-                     .documentation = "The partition to delete from.",
-                     .default_value = "0"},
-                    {.name = "before",
-                     .value_name = "OFFSET|end",
-                     .documentation = "Delete all records before this offset."},
-                    {.name = "record",
-                     .value_name = "OFFSET",
-                     .documentation = "Delete the key of the record at this offset."},
-                    internal_option(),
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog topic erase orders --partition 2 --before 1200",
-                      "Delete offsets below 1200 in partition 2"},
-                     {"dlog topic erase customers --record 57",
-                      "Delete the key of the record at offset 57"}},
-    };
-}
-
-Command topic_rewind_command() {
-    return {
-        .name = "topic rewind",
-        .summary = "Revert tables or compacted topics to an earlier time",
-        .description =
-            "For each key changed since then, appends its old value, or a tombstone if it had "
-            "none. The command\nshows the changes, prompts for confirmation and writes them in one "
-            "transaction. Nothing is deleted,\nso another rewind can undo it. It fails if "
-            "compaction or retention may have removed old values.",
-        .arguments = {{.name = "TOPIC",
-                       .documentation = "the topics to rewind together",
-                       .is_repeated = true}},
-        .options =
-            {{.name = "to",
-              .value_name = "TIME",
-              .documentation =
-                  "The target time: 2026-11-22T20:00:00Z, or relative to now: -90s, -15m, -1h."},
-             {.name = "record-time",
-              .documentation = "Compare --to with record timestamps instead of commit timestamps. "
-                               "This can divide a transaction."},
-             {.name = "to-offset",
-              .value_name = "OFFSET",
-              .documentation = "Undo the record at this offset and all later ones."},
-             {.name = "partition",
-              .letter = 'p',
-              .value_name = "N",
-              .documentation = "Rewind only this partition."},
-             {.name = "max-memory-mb",
-              .value_name = "N",
-              .documentation =
-                  "The memory limit for changed keys. Each key uses its size plus about 200 bytes.",
-              .default_value = "1024"},
-             {.name = "dry-run", .documentation = "Show the changes without writing them."},
-             {.name = "yes", .letter = 'y', .documentation = "Skip confirmation."},
-             json_option(),
-             bootstrap_option(),
-             timeout_option()},
-        .examples = {{"dlog topic rewind prices --to -15m", "Undo the last 15 minutes"},
-                     {"dlog topic rewind customers orders --to 2026-11-22T20:00:00Z --dry-run",
-                      "Preview a rewind of two related tables"},
-                     {"dlog topic rewind settings --to-offset 120 --yes",
-                      "Undo offset 120 and later, without confirmation"}},
-    };
-}
-
-Command topic_repartition_command() {
-    return {
-        .name = "topic repartition",
-        .summary = "Copy a topic to a new topic with a different partition count",
-        .description =
-            "Creates NEW with the settings of OLD and copies each committed record to its key's "
-            "partition. After\ncatching up, it cuts over: it blocks writes to OLD and copies the "
-            "rest. Do not write to NEW before\nthat. If interrupted, run it again; it resumes "
-            "without duplicating records.",
-        .arguments = {{.name = "OLD", .documentation = "the topic to copy"},
-                      {.name = "NEW", .documentation = "the new topic's name"}},
-        .options = {{.name = "partitions",
-                     .letter = 'p',
-                     .value_name = "N",
-                     .documentation = "The number of partitions of NEW; required."},
-                    {.name = "takeover",
-                     .documentation = "Block writes to OLD and copy the remaining records.",
-                     .is_on_by_default = true},
-                    {.name = "assume-retention",
-                     .documentation =
-                         "Continue if the oldest records of OLD are deleted. NEW keeps them until "
-                         "they expire, so do not use this if records are being erased."},
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy and cut over"},
-                     {"dlog topic repartition users users2 --partitions 8 --no-takeover",
-                      "Copy now, and cut over in a later run"}},
-    };
-}
-
 Command topic_alter_command() {
     return {
         .name = "topic alter",
+        .run = topic_alter,
         .summary = "Change topic settings, or add partitions or replicas",
         .description =
             "A topic's settings change atomically, without a restart. Partitions are added "
@@ -375,6 +155,7 @@ Command topic_alter_command() {
 Command topic_split_command() {
     return {
         .name = "topic split",
+        .run = topic_split,
         .summary = "Split a partition's range of keys in half",
         .description =
             "Seals the partition, and opens two new ones for its keys. Producers and consumers "
@@ -390,6 +171,7 @@ Command topic_split_command() {
 Command topic_merge_command() {
     return {
         .name = "topic merge",
+        .run = topic_merge,
         .summary = "Merge two partitions with adjacent ranges of keys",
         .description =
             "Seals both partitions, and opens a new one for their keys. `dlog topic describe` "
@@ -433,6 +215,7 @@ Option config_client_metrics() {
 Command config_subscriptions_command() {
     return {
         .name = "config subscriptions",
+        .run = config_subscriptions,
         .summary = "List the client metrics subscriptions",
         .description =
             "A subscription makes Kafka clients push their metrics into dlog_metrics. Create one "
@@ -446,6 +229,7 @@ Command config_subscriptions_command() {
 Command config_get_command() {
     return {
         .name = "config get",
+        .run = config_get,
         .summary = "Show settings of a topic, a group or a node",
         .description =
             "Without KEY, shows the settings that differ from their defaults. Each value is shown "
@@ -475,6 +259,7 @@ Command config_get_command() {
 Command config_set_command() {
     return {
         .name = "config set",
+        .run = config_set,
         .summary = "Change settings of a topic, a group or a node without a restart",
         .description =
             "All topic settings can be changed. For a node, only the settings that topics inherit "
@@ -512,6 +297,7 @@ Command config_set_command() {
 Command group_list_command() {
     return {
         .name = "group list",
+        .run = group_list,
         .summary = "List consumer, share and streams groups",
         .options = {{.name = "state",
                      .value_name = "STATE",
@@ -529,6 +315,7 @@ Command group_list_command() {
 Command group_describe_command() {
     return {
         .name = "group describe",
+        .run = group_describe,
         .summary = "Show members, offsets and lag of consumer groups",
         .arguments = {{.name = "GROUP", .documentation = "the group's id", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -539,6 +326,7 @@ Command group_describe_command() {
 Command group_reset_command() {
     return {
         .name = "group reset",
+        .run = group_reset,
         .summary = "Reset the offsets of a consumer group",
         .description =
             "The group must have no members. Without --topic, all of its committed offsets are "
@@ -572,6 +360,7 @@ Command group_reset_command() {
 Command group_delete_command() {
     return {
         .name = "group delete",
+        .run = group_delete,
         .summary = "Delete consumer groups and their offsets",
         .arguments = {{.name = "GROUP", .documentation = "the group's id", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -596,6 +385,7 @@ std::vector<Option> quota_options(bool is_list) {
 Command quota_list_command() {
     return {
         .name = "quota list",
+        .run = quota_list,
         .summary = "List client quotas",
         .description =
             "Lists all quotas, or only those of the given user, client id or IP address.",
@@ -608,6 +398,7 @@ Command quota_list_command() {
 Command quota_set_command() {
     return {
         .name = "quota set",
+        .run = quota_set,
         .summary = "Set client quotas",
         .description =
             "The keys are Kafka's, plus request_rate:\n  producer_byte_rate        bytes per "
@@ -633,6 +424,7 @@ Command quota_set_command() {
 Command quota_delete_command() {
     return {
         .name = "quota delete",
+        .run = quota_delete,
         .summary = "Delete client quotas",
         .arguments = {{.name = "KEY",
                        .documentation = "the quotas to delete; all by default",
@@ -647,18 +439,15 @@ Command quota_delete_command() {
 
 }  // namespace
 
-std::vector<Command> administration_commands() {
-    return {topic_create_command(),      topic_list_command(),
-            topic_describe_command(),    topic_alter_command(),
-            topic_split_command(),       topic_merge_command(),
-            topic_infer_command(),       topic_import_command(),
-            topic_export_command(),      topic_delete_command(),
-            topic_erase_command(),       topic_rewind_command(),
-            topic_repartition_command(), config_get_command(),
-            config_set_command(),        config_subscriptions_command(),
-            group_list_command(),        group_describe_command(),
-            group_reset_command(),       group_delete_command(),
-            quota_list_command(),        quota_set_command(),
+std::vector<Command> topic_commands() {
+    return {topic_create_command(),   topic_list_command(),
+            topic_describe_command(), topic_alter_command(),
+            topic_split_command(),    topic_merge_command(),
+            topic_delete_command(),   config_get_command(),
+            config_set_command(),     config_subscriptions_command(),
+            group_list_command(),     group_describe_command(),
+            group_reset_command(),    group_delete_command(),
+            quota_list_command(),     quota_set_command(),
             quota_delete_command()};
 }
 

@@ -1,5 +1,7 @@
 // Definitions of the `txn` commands.
-#include "cli/program/command_parts.h"
+#include "cli/administration/commands.h"
+#include "cli/administration/transaction.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -8,6 +10,7 @@ namespace {
 Command txn_list_command() {
     return {
         .name = "txn list",
+        .run = txn_list,
         .summary = "List transactional ids and the state of their last transaction",
         .options = {{.name = "state",
                      .value_name = "STATE",
@@ -33,6 +36,7 @@ Command txn_list_command() {
 Command txn_describe_command() {
     return {
         .name = "txn describe",
+        .run = txn_describe,
         .summary = "Show a transaction's producer, age and partitions",
         .arguments = {{.name = "ID", .documentation = "transactional ids", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
@@ -43,6 +47,7 @@ Command txn_describe_command() {
 Command txn_find_hanging_command() {
     return {
         .name = "txn find-hanging",
+        .run = txn_find_hanging,
         .summary = "Find hanging transactions",
         .description =
             "A hanging transaction is open in a partition but unknown to its coordinator, and "
@@ -65,6 +70,7 @@ Command txn_find_hanging_command() {
 Command txn_abort_command() {
     return {
         .name = "txn abort",
+        .run = txn_abort,
         .summary = "Abort a transaction",
         .description =
             "With a transactional id, the producer is fenced and must be restarted.\nWith --topic, "

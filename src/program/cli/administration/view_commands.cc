@@ -1,5 +1,7 @@
 // Definitions of the `view` commands.
-#include "cli/program/command_parts.h"
+#include "cli/administration/commands.h"
+#include "cli/administration/view.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -8,6 +10,7 @@ namespace {
 Command view_list_command() {
     return {
         .name = "view list",
+        .run = view_list,
         .summary = "List views and continuous queries, with their state and lag",
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog view list", "List all views"},
@@ -19,6 +22,7 @@ Command view_list_command() {
 Command view_describe_command() {
     return {
         .name = "view describe",
+        .run = view_describe,
         .summary = "Show a view's refresh mode, lag and errors",
         .description =
             "The lag is the number of input offsets that the view has not read; it may be two "

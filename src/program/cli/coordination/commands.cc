@@ -1,5 +1,6 @@
 // Definitions of the commands `id`, `counter`, `lease` and `lock`.
-#include "cli/program/command_parts.h"
+#include "cli/coordination/handlers.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -46,10 +47,12 @@ std::vector<Option> grant_options(std::string wait_ms) {
 
 std::vector<Command> id_commands() {
     return {{.name = "id next",
+             .run = id_next,
              .summary = "Print unique 64-bit Snowflake ids",
              .options = {range_count_option()},
              .examples = {{"dlog id next --count 3", "Print three ids"}}},
             {.name = "id timestamp",
+             .run = id_timestamp,
              .summary = "Print unique timestamps of the transactions' clock, in nanoseconds",
              .options = {range_count_option(),
                          {.name = "after",
@@ -58,6 +61,7 @@ std::vector<Command> id_commands() {
                           .default_value = "0"}},
              .examples = {{"dlog id timestamp", "Print one timestamp"}}},
             {.name = "counter next",
+             .run = counter_next,
              .summary = "Print the next values of a counter",
              .description = "The counter is an SQL sequence, which is created if it is missing.",
              .arguments = {{.name = "NAME", .documentation = "the name of the sequence"}},
@@ -69,28 +73,33 @@ std::vector<Command> lease_commands() {
     const Argument token{.name = "TOKEN", .documentation = "the fencing token of the grant"};
     return {
         {.name = "lease acquire",
+         .run = lease_acquire,
          .summary = "Acquire a lease, and print its fencing token",
          .description = "It exits with 1 if another holder has the lease.",
          .arguments = {lease_name_argument()},
          .options = grant_options("0"),
          .examples = {{"dlog lease acquire report --ttl-ms 60000", "Acquire it for a minute"}}},
         {.name = "lease renew",
+         .run = lease_renew,
          .summary = "Start a lease's TTL again",
          .arguments = {lease_name_argument(), token},
          .options = {lease_table_option()},
          .examples = {{"dlog lease renew report $token", "Renew a lease"}}},
         {.name = "lease release",
+         .run = lease_release,
          .summary = "End a lease",
          .arguments = {lease_name_argument(), token},
          .options = {lease_table_option()},
          .examples = {{"dlog lease release report $token", "Release a lease"}}},
         {.name = "lease describe",
+         .run = lease_describe,
          .summary = "Print the holder of a lease, or the leader of an election, as JSON",
          .description = "It exits with 1 if there is none. To list all leases, query the table.",
          .arguments = {lease_name_argument()},
          .options = {lease_table_option()},
          .examples = {{"dlog lease describe report", "Show who holds a lease"}}},
         {.name = "lease create-table",
+         .run = lease_create_table,
          .summary = "Create a lease table",
          .description = "Each table has its own ACLs. Its partitions spread the leases over nodes.",
          .arguments = {{.name = "TOPIC", .documentation = "the name of the table"}},
@@ -100,6 +109,7 @@ std::vector<Command> lease_commands() {
                       .default_value = "1"}},
          .examples = {{"dlog lease create-table jobs --partitions 8", "Create the table jobs"}}},
         {.name = "lock",
+         .run = hold_lock,
          .summary = "Hold a lock while a command runs, or until Ctrl-C",
          .description =
              "It waits for the lock, and keeps renewing it. The command gets the fencing token in\n"
@@ -125,6 +135,7 @@ std::vector<Command> coordination_commands() {
         command.options.insert(command.options.end(), {bootstrap_option(), timeout_option()});
     all.insert(all.begin() + 2,
                {.name = "id decode",
+                .run = id_decode,
                 .summary = "Print the time, generator and sequence number of a Snowflake id",
                 .arguments = {{.name = "ID", .documentation = "a Snowflake id"}},
                 .examples = {{"dlog id decode 900000000000000000", "Decode an id"}}});

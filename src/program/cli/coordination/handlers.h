@@ -1,8 +1,11 @@
 /// The commands `id`, `counter`, `lease` and `lock`.
 #pragma once
 
+#include <vector>
+
 namespace dlog::cli {
 
+struct Command;
 struct Invocation;
 
 [[nodiscard]] int id_next(const Invocation& invocation);
@@ -15,5 +18,7 @@ struct Invocation;
 [[nodiscard]] int lease_describe(const Invocation& invocation);
 [[nodiscard]] int lease_create_table(const Invocation& invocation);
 [[nodiscard]] int hold_lock(const Invocation& invocation);
+
+[[nodiscard]] std::vector<Command> coordination_commands();
 
 }  // namespace dlog::cli

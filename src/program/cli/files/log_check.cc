@@ -466,14 +466,15 @@ std::string check_json(const CheckReport& report, bool is_quiet) {
            '\n';
 }
 
-std::expected<CheckReport, std::string> check_dir(const std::string& dir) {
+std::expected<CheckReport, std::string> check_dir(const std::string& dir,
+                                                  std::span<const KnownFile> known) {
     DLOG_TRY_ASSIGN(FoundFiles found, find_files(dir));
     CheckReport report;
     report.partitions = found.partitions.size();
     check_missing_files(dir, found.others, report);
     read_markers(dir, found, report);
     for (const std::string& path : found.others) {
-        const FileCondition file = check_other_file(path);
+        const FileCondition file = check_other_file(path, known);
         if (file.state == FileState::kValid) continue;
         report.findings.push_back({path, 0, file.text, file.state == FileState::kCorrupt});
     }

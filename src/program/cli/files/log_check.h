@@ -3,8 +3,11 @@
 
 #include <cstdint>
 #include <expected>
+#include <span>
 #include <string>
 #include <vector>
+
+#include "cli/files/other_files.h"
 
 namespace dlog::cli {
 
@@ -37,6 +40,7 @@ struct CheckReport {
 /// Checks all files under `dir` as the next startup will see them, that is, after
 /// storage/swap_recovery.h has repaired any interrupted compaction. Returns an error if the check
 /// cannot start.
-[[nodiscard]] std::expected<CheckReport, std::string> check_dir(const std::string& dir);
+[[nodiscard]] std::expected<CheckReport, std::string> check_dir(
+    const std::string& dir, std::span<const KnownFile> known = {});
 
 }  // namespace dlog::cli

@@ -1,6 +1,5 @@
 #include "cli/files/other_files.h"
 
-#include <algorithm>
 #include <array>
 #include <filesystem>
 #include <string_view>
@@ -10,8 +9,6 @@
 #include "base/bytes.h"
 #include "cli/files/segment_scan.h"
 #include "consensus/raft/journal.h"
-#include "ledger/signed_file.h"
-#include "ledger/tree_files.h"
 #include "node/data_directory.h"
 #include "port/stored_twice.h"
 #include "proof/keys.h"
@@ -25,9 +22,6 @@ namespace dlog::cli {
 namespace {
 
 constexpr std::uint64_t kFileBytesMax = std::uint64_t{1} << 30;
-
-/// Validates a file's contents. Returns a description of the problem, or an empty string.
-using Check = std::string (*)(ByteView bytes);
 
 std::string fault_of_meta(ByteView bytes) {
     const auto meta = node::decode_node_meta(bytes);
@@ -52,16 +46,6 @@ std::string fault_of_key(ByteView bytes) {
     return key ? std::string() : key.error().reason;
 }
 
-std::string fault_of_edge(ByteView bytes) {
-    if (ledger::decode_edge(bytes)) return {};
-    return "is corrupt; the node rebuilds the Merkle tree from the log";
-}
-
-std::string fault_of_signed_file(ByteView bytes) {
-    const auto file = ledger::parse_signed_file(as_text(bytes));
-    return file ? std::string() : file.error();
-}
-
 std::string fault_of_clock(ByteView bytes) {
     if (storage::decode_clock_file(bytes)) return {};
     return "is corrupt; the node starts only if the other copy is intact";
@@ -80,21 +64,15 @@ std::string no_fault(ByteView /*bytes*/) {
     return {};
 }
 
-struct KnownFile {
-    std::string_view begin;
-    std::string_view end;
-    Check check;
-    bool is_stored_twice = false;
-};
-
 constexpr std::array kKnownFiles = {
     KnownFile{"meta", "", fault_of_meta, true},
     KnownFile{"witness.key", "", fault_of_key},
     KnownFile{"groups-", ".journal", fault_of_journal, true},
     KnownFile{"", ".keyring", fault_of_keyring},
     KnownFile{storage::kClockFilePrefix, storage::kClockFileSuffix, fault_of_clock, true},
-    KnownFile{"edge.tree", "", fault_of_edge},
-    KnownFile{"signed.tree", "", fault_of_signed_file},
+    // The proofs feature has checks for these two files.
+    KnownFile{"edge.tree", "", no_fault},
+    KnownFile{"signed.tree", "", no_fault},
     // `dlog audit` verifies these files against the records.
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
@@ -109,6 +87,13 @@ bool is_named(std::string_view name, const KnownFile& file) {
     if (file.end.empty()) return name == file.begin;
     return name.size() > file.begin.size() + file.end.size() && name.starts_with(file.begin) &&
            name.ends_with(file.end);
+}
+
+const KnownFile* find_known_file(std::span<const KnownFile> files, std::string_view name) {
+    for (const KnownFile& file : files) {
+        if (is_named(port::original_of(name), file)) return &file;
+    }
+    return nullptr;
 }
 
 /// Whether the file needs no check, because the node recreates it or uses it only while running.
@@ -127,7 +112,7 @@ std::string_view take_name(std::string_view& path) {
 
 }  // namespace
 
-FileCondition check_other_file(const std::string& path) {
+FileCondition check_other_file(const std::string& path, std::span<const KnownFile> files) {
     std::string_view rest = path;
     const std::string_view name = take_name(rest);
     const std::string_view dir = take_name(rest);
@@ -141,10 +126,9 @@ FileCondition check_other_file(const std::string& path) {
         return {.state = FileState::kLeftover,
                 .text = "contains corrupt data that was set aside earlier and is never read"};
     }
-    const auto* const known = std::ranges::find_if(kKnownFiles, [&](const KnownFile& file) {
-        return is_named(port::original_of(name), file);
-    });
-    if (known == kKnownFiles.end()) {
+    const KnownFile* known = find_known_file(files, name);
+    if (known == nullptr) known = find_known_file(kKnownFiles, name);
+    if (known == nullptr) {
         return {.state = FileState::kUnknown, .text = "is not a dlog file and was not checked"};
     }
     if (known->check == no_fault) return {};

@@ -2,7 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
+#include <string_view>
+
+#include "base/bytes.h"
 
 namespace dlog::cli {
 
@@ -18,7 +22,17 @@ struct FileCondition {
     std::string text = {};  ///< describes the problem; empty if there is none
 };
 
-/// Validates the file as node startup would (docs/formats/data-directory.md).
-[[nodiscard]] FileCondition check_other_file(const std::string& path);
+struct KnownFile {
+    std::string_view begin;
+    std::string_view end;
+    /// Validates a file's contents. Returns a description of the problem, or an empty string.
+    std::string (*check)(ByteView bytes);
+    bool is_stored_twice = false;
+};
+
+/// Validates the file as node startup would (docs/formats/data-directory.md). `files` take
+/// precedence over the built-in checks.
+[[nodiscard]] FileCondition check_other_file(const std::string& path,
+                                             std::span<const KnownFile> files);
 
 }  // namespace dlog::cli

@@ -16,9 +16,9 @@ std::string first_word(const std::string& name) {
 }
 
 /// Returns the top-level command names.
-std::vector<std::string> first_words() {
+std::vector<std::string> first_words(std::span<const Command> commands) {
     std::vector<std::string> words;
-    for (const Command& command : commands()) {
+    for (const Command& command : commands) {
         std::string word = first_word(command.name);
         if (std::find(words.begin(), words.end(), word) == words.end()) {
             words.push_back(std::move(word));
@@ -29,9 +29,9 @@ std::vector<std::string> first_words() {
 }
 
 /// Returns the subcommand names of `dlog WORD`.
-std::vector<std::string> second_words(const std::string& word) {
+std::vector<std::string> second_words(std::span<const Command> commands, const std::string& word) {
     std::vector<std::string> words;
-    for (const Command& command : commands()) {
+    for (const Command& command : commands) {
         if (command.name.starts_with(word + " ")) {
             words.push_back(command.name.substr(word.size() + 1));
         }
@@ -59,16 +59,17 @@ bool has_second_words(const Command& command) {
 
 /// Returns the shell `case` pattern for a command. It allows an option as the second word, as in
 /// `dlog mirror --from`.
-std::string case_label(const Command& command) {
+std::string case_label(std::span<const Command> commands, const Command& command) {
     const std::string label = "        '" + command.name + "'";
-    return second_words(command.name).empty() ? label : label + "|'" + command.name + " -'*";
+    return second_words(commands, command.name).empty() ? label
+                                                        : label + "|'" + command.name + " -'*";
 }
 
 /// Returns the bash `case` branches that complete each command's options and their values.
-std::string bash_cases() {
+std::string bash_cases(std::span<const Command> commands) {
     std::string out;
-    for (const Command& command : commands()) {
-        out += case_label(command) + ")\n            case \"$previous\" in\n";
+    for (const Command& command : commands) {
+        out += case_label(commands, command) + ")\n            case \"$previous\" in\n";
         for (const Option& option : command.options) {
             if (option.choices.empty()) continue;
             out += "                --" + option.name + ") COMPREPLY=($(compgen -W '" +
@@ -80,26 +81,27 @@ std::string bash_cases() {
     return out;
 }
 
-std::string bash_script() {
+std::string bash_script(std::span<const Command> commands) {
     std::string out =
         "# bash completion for dlog\n_dlog() {\n"
         "    local current=\"${COMP_WORDS[COMP_CWORD]}\" previous=\"${COMP_WORDS[COMP_CWORD-1]}\"\n"
         "    local options='' command=\"${COMP_WORDS[1]}\"\n"
         "    if [ \"$COMP_CWORD\" -eq 1 ]; then\n"
         "        COMPREPLY=($(compgen -W '" +
-        joined(first_words(), " ") +
+        joined(first_words(commands), " ") +
         " --help --version' -- \"$current\")); return\n    fi\n    case \"$command\" in\n";
-    for (const std::string& word : first_words()) {
-        if (second_words(word).empty()) continue;
+    for (const std::string& word : first_words(commands)) {
+        if (second_words(commands, word).empty()) continue;
         out += "        " + word + ")\n            if [ \"$COMP_CWORD\" -eq 2 ]; then\n" +
-               "                COMPREPLY=($(compgen -W '" + joined(second_words(word), " ") +
+               "                COMPREPLY=($(compgen -W '" +
+               joined(second_words(commands, word), " ") +
                "' -- \"$current\")); return\n            fi\n" +
                "            command=\"$command ${COMP_WORDS[2]}\" ;;\n";
     }
     out +=
         "        completion) COMPREPLY=($(compgen -W 'bash zsh fish' -- \"$current\")); return "
         ";;\n";
-    out += "    esac\n    case \"$command\" in\n" + bash_cases() + "    esac\n";
+    out += "    esac\n    case \"$command\" in\n" + bash_cases(commands) + "    esac\n";
     out +=
         "    if [[ \"$current\" == -* ]]; then\n"
         "        COMPREPLY=($(compgen -W \"$options\" -- \"$current\"))\n"
@@ -139,21 +141,22 @@ std::string zsh_arguments(const Command& command) {
     return out + " \\\n                '*:file:_files'";
 }
 
-std::string zsh_script() {
+std::string zsh_script(std::span<const Command> commands) {
     std::string out =
         "#compdef dlog\n_dlog() {\n    local command=\"$words[2]\"\n"
         "    if (( CURRENT == 2 )); then compadd -- " +
-        joined(first_words(), " ") + " --help --version; return; fi\n    case \"$command\" in\n";
-    for (const std::string& word : first_words()) {
-        if (second_words(word).empty()) continue;
+        joined(first_words(commands), " ") +
+        " --help --version; return; fi\n    case \"$command\" in\n";
+    for (const std::string& word : first_words(commands)) {
+        if (second_words(commands, word).empty()) continue;
         out += "        " + word + ") if (( CURRENT == 3 )); then compadd -- " +
-               joined(second_words(word), " ") +
+               joined(second_words(commands, word), " ") +
                "; return; fi; command=\"$command $words[3]\"; shift words; (( CURRENT-- )) ;;\n";
     }
     out += "        completion) compadd -- bash zsh fish; return ;;\n    esac\n";
     out += "    shift words; (( CURRENT-- ))\n    case \"$command\" in\n";
-    for (const Command& command : commands()) {
-        out += case_label(command) + ")\n            " + zsh_arguments(command) + " ;;\n";
+    for (const Command& command : commands) {
+        out += case_label(commands, command) + ")\n            " + zsh_arguments(command) + " ;;\n";
     }
     out +=
         "    esac\n}\nif [ \"$funcstack[1]\" = _dlog ]; then _dlog \"$@\"; else compdef _dlog "
@@ -170,18 +173,18 @@ std::string fish_condition(const Command& command) {
     return condition;
 }
 
-std::string fish_script() {
+std::string fish_script(std::span<const Command> commands) {
     std::string out = "# fish completion for dlog\n";
-    for (const std::string& word : first_words()) {
+    for (const std::string& word : first_words(commands)) {
         out += "complete -c dlog -n __fish_use_subcommand -a " + word + "\n";
-        const std::vector<std::string> second = second_words(word);
+        const std::vector<std::string> second = second_words(commands, word);
         if (second.empty()) continue;
         out += "complete -c dlog -f -n '__fish_seen_subcommand_from " + word +
                "; and not __fish_seen_subcommand_from " + joined(second, " ") + "' -a '" +
                joined(second, " ") + "'\n";
     }
     out += "complete -c dlog -f -n '__fish_seen_subcommand_from completion' -a 'bash zsh fish'\n";
-    for (const Command& command : commands()) {
+    for (const Command& command : commands) {
         for (const Option& option : command.options) {
             out += "complete -c dlog -n '" + fish_condition(command) + "' -l ";
             out += option.is_on_by_default ? "no-" + option.name : option.name;
@@ -196,10 +199,11 @@ std::string fish_script() {
 
 }  // namespace
 
-std::optional<std::string> completion_script(std::string_view shell) {
-    if (shell == "bash") return bash_script();
-    if (shell == "zsh") return zsh_script();
-    if (shell == "fish") return fish_script();
+std::optional<std::string> completion_script(std::span<const Command> commands,
+                                             std::string_view shell) {
+    if (shell == "bash") return bash_script(commands);
+    if (shell == "zsh") return zsh_script(commands);
+    if (shell == "fish") return fish_script(commands);
     return std::nullopt;
 }
 

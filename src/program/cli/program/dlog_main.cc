@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "cli/program/features.h"
 #include "cli/program/run.h"
 #include "server/executable.h"
 
@@ -14,5 +15,5 @@ int main(int argc, char** argv) {
     std::signal(SIGPIPE, SIG_IGN);
     dlog::server::prepare_bundled_libraries();
     const std::vector<std::string> words(argv + 1, argv + argc);
-    return dlog::cli::run(words, kDlogCommit);
+    return dlog::cli::run(words, dlog::cli::feature_commands(), kDlogCommit);
 }

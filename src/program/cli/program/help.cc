@@ -1,8 +1,10 @@
 #include "cli/program/help.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "base/split.h"
 #include "cli/command.h"
 #include "cli/table.h"
 
@@ -16,19 +18,19 @@ namespace {
 
 constexpr std::size_t kLineWidth = 100;
 
-/// The top-level commands, grouped by subject.
+/// The top-level commands, grouped by subject. Those of absent features are not shown.
 constexpr std::pair<const char*, const char*> kSubjects[] = {
-    {"Nodes and clusters", "serve, demo, cluster, autopilot, federation, config, log"},
-    {"Topics and records", "topic, produce, consume, group, txn"},
-    {"SQL and schemas", "sql, view, schema, registry"},
-    {"Pipelines and actors", "function, trigger, actor"},
-    {"Coordination", "id, counter, lease, lock"},
-    {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
-    {"Security", "user, acl, role, tenant, token, capability, quota, whoami, tunnel"},
-    {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
-    {"Data protection", "backup, mirror, tier, encryption, compliance"},
-    {"Monitoring", "top, alerts, bench"},
-    {"Client setup", "login, logout, profile, completion"}};
+    {"Nodes and clusters", "serve demo cluster autopilot federation config log"},
+    {"Topics and records", "topic produce consume group txn"},
+    {"SQL and schemas", "sql view schema registry"},
+    {"Pipelines and actors", "function trigger actor"},
+    {"Coordination", "id counter lease lock"},
+    {"Key-value, graph, RDF", "kv table cypher graph sparql facts"},
+    {"Security", "user acl role tenant token capability quota whoami tunnel"},
+    {"Proofs and erasure", "prove notarize verify audit witness forget"},
+    {"Data protection", "backup mirror tier encryption compliance"},
+    {"Monitoring", "top alerts bench"},
+    {"Client setup", "login logout profile completion"}};
 
 constexpr char kOverviewStart[] = R"(dlog: a log database for Kafka and PostgreSQL clients
 
@@ -99,14 +101,27 @@ void append_option(std::string& out, const Option& option, std::size_t indent) {
 
 }  // namespace
 
-std::string program_help(std::string_view family) {
+bool has_command(std::span<const Command> commands, std::string_view name) {
+    return std::ranges::any_of(commands, [&](const Command& command) {
+        return command.name == name || command.name.substr(0, command.name.find(' ')) == name;
+    });
+}
+
+std::string program_help(std::span<const Command> commands, std::string_view family) {
     std::vector<std::vector<std::string>> rows;
     if (family.empty()) {
-        for (const auto& [subject, names] : kSubjects) rows.push_back({subject, names});
+        for (const auto& [subject, words] : kSubjects) {
+            std::string names;
+            for (const std::string_view word : split_at(words, ' ')) {
+                if (has_command(commands, word))
+                    names.append(names.empty() ? "" : ", ").append(word);
+            }
+            if (!names.empty()) rows.push_back({subject, names});
+        }
         return kOverviewStart + table_text(std::move(rows)) + kOverviewEnd;
     }
     const std::string start = family == kAllCommands ? "" : std::string(family) + " ";
-    for (const Command& command : commands()) {
+    for (const Command& command : commands) {
         if (command.name.starts_with(start) || command.name == family)
             rows.push_back({command.name, command.summary});
     }

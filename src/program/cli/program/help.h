@@ -2,20 +2,25 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
+#include "cli/command.h"
+
 namespace dlog::cli {
 
-struct Command;
+/// Whether a command has this name, or this first word.
+[[nodiscard]] bool has_command(std::span<const Command> commands, std::string_view name);
 
 /// Lists the commands whose first word is `family`, or all for `kAllCommands`. If `family` is
 /// empty, returns an overview by subject that fits on one screen.
-[[nodiscard]] std::string program_help(std::string_view family);
+[[nodiscard]] std::string program_help(std::span<const Command> commands, std::string_view family);
 [[nodiscard]] std::string command_help(const Command& command);
 [[nodiscard]] std::string version_text(std::string_view commit);
 
 /// Returns the completion script for "bash", "zsh" or "fish", and nullopt for other shells.
-[[nodiscard]] std::optional<std::string> completion_script(std::string_view shell);
+[[nodiscard]] std::optional<std::string> completion_script(std::span<const Command> commands,
+                                                           std::string_view shell);
 
 }  // namespace dlog::cli

@@ -7,7 +7,9 @@
 #include <set>
 
 #include "cli/command.h"
+#include "cli/program/command_table.h"
 #include "cli/program/help.h"
+#include "cli/testing_commands.h"
 
 namespace dlog::cli {
 
@@ -15,14 +17,19 @@ namespace {
 
 using Words = std::vector<std::string>;
 
+const CommandSet& own_table() {
+    static const CommandSet table = command_table({});
+    return table;
+}
+
 Invocation parsed(const Words& words) {
-    const auto invocation = parse(words);
+    const auto invocation = parse(own_table(), words);
     REQUIRE_MESSAGE(invocation.has_value(), invocation.error().message);
     return *invocation;
 }
 
 std::string refused(const Words& words) {
-    const auto invocation = parse(words);
+    const auto invocation = parse(own_table(), words);
     REQUIRE(!invocation.has_value());
     return invocation.error().message;
 }
@@ -89,7 +96,7 @@ TEST_CASE("errors name what was meant") {
           "unknown command \"topic crate\"; did you mean dlog topic create?");
     CHECK(refused({"topic"}) ==
           "`dlog topic` needs one of: create list describe alter split merge infer import export "
-          "delete erase rewind repartition");
+          "delete erase rewind");
     CHECK(refused({"consume", "t", "--folow"}) == "unknown option --folow; did you mean --follow?");
     CHECK(refused({"topic", "list", "--bootstrap-server", "x"}) ==
           "unknown option --bootstrap-server; did you mean --bootstrap?");
@@ -110,33 +117,36 @@ TEST_CASE("help is asked for in any of the usual ways") {
     CHECK(parsed({"consume", "--help"}).kind == Invocation::Kind::kHelp);
     CHECK(parsed({"topic", "--help"}).family == "topic");
     CHECK(parsed({"help", "topic"}).family == "topic");
-    CHECK(program_help("topic").find("\n  topic create ") != std::string::npos);
-    CHECK(program_help("topic").find("\n  consume ") == std::string::npos);
+    CHECK(program_help(own_table().commands, "topic").find("\n  topic create ") !=
+          std::string::npos);
+    CHECK(program_help(own_table().commands, "topic").find("\n  consume ") == std::string::npos);
     CHECK(parsed({"--version"}).kind == Invocation::Kind::kVersion);
     CHECK(refused({"help", "fly"}).starts_with("unknown command"));
 }
 
-TEST_CASE("every command has a summary, examples that parse, and help that names all its options") {
-    for (const Command& command : commands()) {
+TEST_CASE("every command is well defined, and has help that names all its options") {
+    check_definitions(own_table(), true);
+    for (const Command& command : own_table().commands) {
         CAPTURE(command.name);
-        CHECK(!command.summary.empty());
-        CHECK(!command.examples.empty());
         const std::string help = command_help(command);
         for (const Option& option : command.options) {
             CAPTURE(option.name);
             CHECK(help.find(option.name) != std::string::npos);
-            CHECK(!option.documentation.empty());
         }
-        CHECK(program_help(kAllCommands).contains("\n  " + command.name + "  "));
+        CHECK(program_help(own_table().commands, kAllCommands)
+                  .contains("\n  " + command.name + "  "));
     }
 }
 
 TEST_CASE("the overview fits on one screen, and names every command under one subject") {
-    const std::string overview = program_help({});
-    CHECK(std::ranges::count(overview, '\n') < 24);
+    std::vector<Command> all;
     std::set<std::string> first_words;
-    for (const Command& command : commands())
-        first_words.insert(command.name.substr(0, command.name.find(' ')));
+    for (const std::string_view name : help_order()) {
+        all.push_back({.name = std::string(name)});
+        first_words.emplace(name.substr(0, name.find(' ')));
+    }
+    const std::string overview = program_help(all, {});
+    CHECK(std::ranges::count(overview, '\n') < 24);
     for (const std::string& word : first_words)
         CHECK_MESSAGE(
             (overview.contains(' ' + word + ',') || overview.contains(", " + word + '\n')), word);
@@ -144,37 +154,31 @@ TEST_CASE("the overview fits on one screen, and names every command under one su
 
 TEST_CASE("a renamed command is still found by its earlier name") {
     CHECK(parsed({"cluster", "rescue", "--dry-run"}).command->name == "cluster recover");
-    CHECK(parsed({"mirror", "takeover", "--to", "west"}).command->name == "mirror failover");
-    CHECK(parsed({"help", "mirror", "return"}).command->name == "mirror failback");
 }
 
-TEST_CASE("no command has two options of one name or letter") {
-    for (const Command& command : commands()) {
-        std::vector<Option> all = command.options;
-        all.insert(all.end(), common_options().begin(), common_options().end());
-        for (std::size_t i = 0; i < all.size(); ++i) {
-            for (std::size_t j = i + 1; j < all.size(); ++j) {
-                CAPTURE(all[i].name);
-                CHECK(all[i].name != all[j].name);
-                CHECK((all[i].letter == 0 || all[i].letter != all[j].letter));
-            }
-        }
-    }
+TEST_CASE("a feature's commands take their places in the help, and extend other commands") {
+    const CommandSet table =
+        command_table({{.commands = {{.name = "topic repartition"}, {.name = "demo"}},
+                        .extensions = {{.command = "log check", .options = {{.name = "deep"}}}}}});
+    CHECK(table.commands[1].name == "demo");
+    CHECK(parse(table, Words{"topic"}).error().message.ends_with("rewind repartition"));
+    CHECK(parse(table, Words{"log", "check", "data", "--deep"}).has_value());
+    CHECK_FALSE(program_help(table.commands, {}).contains("Pipelines"));
 }
 
 TEST_CASE("completion scripts name every command and option and are right for their shell") {
     for (const std::string shell : {"bash", "zsh", "fish"}) {
         CAPTURE(shell);
-        const auto script = completion_script(shell);
+        const auto script = completion_script(own_table().commands, shell);
         REQUIRE(script.has_value());
-        for (const Command& command : commands()) {
+        for (const Command& command : own_table().commands) {
             for (const Option& option : command.options) {
                 CHECK(script->find(option.name) != std::string::npos);
             }
         }
         CHECK(shell_accepts(shell, *script));
     }
-    CHECK_FALSE(completion_script("powershell").has_value());
+    CHECK_FALSE(completion_script(own_table().commands, "powershell").has_value());
 }
 
 TEST_CASE("whole numbers are checked against their limits") {

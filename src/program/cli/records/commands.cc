@@ -1,36 +1,17 @@
-// Definitions of the commands that produce, consume, benchmark and monitor.
-#include "cli/program/command_parts.h"
+// Definitions of the commands that write, read and erase records.
+#include "cli/records/commands.h"
+#include "cli/options.h"
+#include "cli/records/consume.h"
+#include "cli/records/erase.h"
+#include "cli/records/forget.h"
+#include "cli/records/produce.h"
+#include "cli/records/rewind.h"
 
 namespace dlog::cli {
 
 namespace {
 
 // Producer options shared by `produce`, `bench produce` and `bench e2e`.
-
-Option acks_option() {
-    return {.name = "acks",
-            .value_name = "0|1|all",
-            .documentation =
-                "The acknowledgement to wait for: none (0), the leader (1), or a quorum of "
-                "replicas (all).",
-            .default_value = "all",
-            .choices = "0|1|all"};
-}
-
-Option compression_option() {
-    return {.name = "compression",
-            .letter = 'z',
-            .value_name = "CODEC",
-            .documentation = "The compression codec.",
-            .default_value = "none",
-            .choices = "none|gzip|snappy|lz4|zstd"};
-}
-
-Option idempotent_option() {
-    return {.name = "idempotent",
-            .documentation = "Use idempotent writes, so that retries cannot create duplicates.",
-            .is_on_by_default = true};
-}
 
 std::vector<Option> produce_options() {
     return {
@@ -82,6 +63,7 @@ std::vector<Option> produce_options() {
 Command produce_command() {
     return {
         .name = "produce",
+        .run = produce,
         .summary = "Write records from standard input or files to a topic",
         .description =
             "Each line becomes a record. On a terminal, a progress line shows the count and rate "
@@ -158,6 +140,7 @@ std::vector<Option> consume_options() {
 Command consume_command() {
     return {
         .name = "consume",
+        .run = consume,
         .summary = "Read records from topics",
         .description =
             "Without --follow, stops at the end offsets that the topics had when the command "
@@ -186,139 +169,10 @@ Command consume_command() {
     };
 }
 
-Option bench_records(std::string count, std::string documentation) {
-    return {.name = "records",
-            .letter = 'n',
-            .value_name = "N",
-            .documentation = std::move(documentation),
-            .default_value = std::move(count)};
-}
-
-Option bench_quiet() {
-    return {.name = "quiet", .letter = 'q', .documentation = "Print only the summary at the end."};
-}
-
-/// The options that `bench produce` and `bench e2e` share.
-std::vector<Option> bench_sending(std::string size, std::string rate, std::string linger) {
-    return {{.name = "size",
-             .letter = 's',
-             .value_name = "BYTES",
-             .documentation = "The size of each record's value.",
-             .default_value = std::move(size)},
-            {.name = "rate",
-             .letter = 'r',
-             .value_name = "N",
-             .documentation = std::move(rate),
-             .default_value = "0"},
-            acks_option(),
-            compression_option(),
-            {.name = "batch-size",
-             .value_name = "BYTES",
-             .documentation = "Send a batch as soon as it reaches this size.",
-             .default_value = "262144"},
-            {.name = "linger-ms",
-             .value_name = "N",
-             .documentation = "How long a batch waits for more records.",
-             .default_value = std::move(linger)},
-            idempotent_option()};
-}
-
-void append(std::vector<Option>& options, std::vector<Option> more) {
-    for (Option& option : more) options.push_back(std::move(option));
-}
-
-Command bench_produce_command() {
-    Command command{
-        .name = "bench produce",
-        .summary = "Measure producer throughput and latency",
-        .description =
-            "Writes the same records on every run, and reports throughput and latency every second "
-            "and at the\nend. Latency runs from a record's scheduled send time to its "
-            "acknowledgement. One MB is 10^6 bytes\nof keys and values.",
-        .arguments = {{.name = "TOPIC",
-                       .documentation = "the topic to write to; created if it does not exist"}},
-        .options = {bench_records("1000000", "The number of records to write.")},
-        .examples = {{"dlog bench produce load --size 100", "Measure maximum throughput"},
-                     {"dlog bench produce load -n 60000 --rate 1000 --linger-ms 0",
-                      "Measure latency at 1,000 records per second"},
-                     {"dlog bench produce load -z zstd --compressible 50 --partitions 8 --json",
-                      "Write compressed records to 8 partitions"}}};
-    append(command.options, bench_sending("1000", "Records per second; 0 is unlimited.", "5"));
-    append(
-        command.options,
-        {{.name = "partitions",
-          .value_name = "N",
-          .documentation = "The number of partitions, if the topic is created.",
-          .default_value = "1"},
-         {.name = "partition",
-          .letter = 'p',
-          .value_name = "N",
-          .documentation = "Write to this partition only."},
-         {.name = "key-count",
-          .value_name = "N",
-          .documentation = "The number of distinct keys; 0 for no keys.",
-          .default_value = "0"},
-         {.name = "compressible",
-          .value_name = "PERCENT",
-          .documentation = "The share of each value that is a repeated byte; the rest is random.",
-          .default_value = "0"},
-         {.name = "seed",
-          .value_name = "N",
-          .documentation = "The random seed for the records.",
-          .default_value = "1"},
-         bench_quiet(),
-         json_option(),
-         bootstrap_option(),
-         timeout_option()});
-    return command;
-}
-
-Command bench_consume_command() {
-    return {
-        .name = "bench consume",
-        .summary = "Measure consumer throughput",
-        .description =
-            "Reads a topic from the beginning to its current end, validates every batch and counts "
-            "the records.\nOne MB is 10^6 bytes of keys and values.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic to read"}},
-        .options = {bench_records("", "Stop after this many records."), bench_quiet(),
-                    json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog bench consume load", "Read the whole topic"},
-                     {"dlog bench consume load -n 1000000 --json", "Read a million records"}},
-    };
-}
-
-Command bench_e2e_command() {
-    Command command{
-        .name = "bench e2e",
-        .summary = "Measure end-to-end latency from producer to consumer",
-        .description =
-            "Writes to and reads from one partition in the same process. Without --rate, each "
-            "record is sent when\nthe previous one arrives. Latency runs from a record's scheduled "
-            "send time to its delivery.",
-        .arguments = {{.name = "TOPIC",
-                       .documentation = "the topic to write to; created if it does not exist"}},
-        .options = {bench_records("10000", "The number of records to send.")},
-        .examples = {{"dlog bench e2e latency", "Send one record at a time"},
-                     {"dlog bench e2e latency --rate 1000 --acks 1 -n 60000",
-                      "Send 1,000 records per second for a minute"}}};
-    append(command.options,
-           bench_sending("100", "Records per second; 0 sends one at a time.", "0"));
-    append(command.options, {{.name = "partition",
-                              .letter = 'p',
-                              .value_name = "N",
-                              .documentation = "The partition to write to and read from.",
-                              .default_value = "0"},
-                             bench_quiet(),
-                             json_option(),
-                             bootstrap_option(),
-                             timeout_option()});
-    return command;
-}
-
 Command forget_command() {
     return {
         .name = "forget",
+        .run = forget,
         .summary = "Make a key's values permanently unreadable (crypto-shredding)",
         .description =
             "Destroys the encryption key of these values on every node. The topic must have been "
@@ -342,46 +196,89 @@ Command forget_command() {
     };
 }
 
-Command top_command() {
+Command topic_erase_command() {
     return {
-        .name = "top",
-        .summary = "Monitor nodes, topics, groups and requests",
+        .name = "topic erase",
+        .run = topic_erase,
+        .summary = "Delete records from a partition",
         .description =
-            "On a terminal, shows a live screen: q quits and ? lists the other keys. Otherwise, "
-            "prints the tables\nat each refresh. Rates are measured between two refreshes:\n  "
-            "records/s  records written, from log end offsets\n  in/s       bytes written, from a "
-            "node's metrics or the growth of a topic's files\n  out/s      bytes read, from a "
-            "node's metrics\n  read/s     records committed by consumer groups\n  lag/s      "
-            "change in consumer group lag; negative when the group is catching up\nThe in/s, out/s "
-            "and cpu columns of nodes, and request latencies, require --http.",
-        .options = {{.name = "interval",
-                     .letter = 'i',
-                     .value_name = "SECONDS",
-                     .documentation = "The refresh interval.",
-                     .default_value = "1"},
-                    {.name = "iterations",
-                     .letter = 'n',
+            "--before deletes all records before an offset. --record is for compacted topics: it "
+            "writes a\ntombstone for that record's key, so that compaction removes every record "
+            "with the key.",
+        .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
+        .options = {{.name = "partition",
+                     .letter = 'p',
                      .value_name = "N",
-                     .documentation = "Exit after N refreshes; 0 is unlimited.",
+                     .documentation = "The partition to delete from.",
                      .default_value = "0"},
-                    {.name = "http",
-                     .value_name = "[ID=]HOST:PORT",
-                     .documentation = "A node's /metrics address (--http of `dlog serve`). With "
-                                      "several nodes, repeat it and give each node's ID.",
-                     .is_repeated = true},
-                    {.name = "json", .documentation = "Print a JSON object per refresh."},
+                    {.name = "before",
+                     .value_name = "OFFSET|end",
+                     .documentation = "Delete all records before this offset."},
+                    {.name = "record",
+                     .value_name = "OFFSET",
+                     .documentation = "Delete the key of the record at this offset."},
+                    internal_option(),
+                    json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog top --http 127.0.0.1:9644", "Refresh every second"},
-                     {"dlog top -n 1 --json", "Print one JSON report"}},
+        .examples = {{"dlog topic erase orders --partition 2 --before 1200",
+                      "Delete offsets below 1200 in partition 2"},
+                     {"dlog topic erase customers --record 57",
+                      "Delete the key of the record at offset 57"}},
+    };
+}
+
+Command topic_rewind_command() {
+    return {
+        .name = "topic rewind",
+        .run = topic_rewind,
+        .summary = "Revert tables or compacted topics to an earlier time",
+        .description =
+            "For each key changed since then, appends its old value, or a tombstone if it had "
+            "none. The command\nshows the changes, prompts for confirmation and writes them in one "
+            "transaction. Nothing is deleted,\nso another rewind can undo it. It fails if "
+            "compaction or retention may have removed old values.",
+        .arguments = {{.name = "TOPIC",
+                       .documentation = "the topics to rewind together",
+                       .is_repeated = true}},
+        .options =
+            {{.name = "to",
+              .value_name = "TIME",
+              .documentation =
+                  "The target time: 2026-11-22T20:00:00Z, or relative to now: -90s, -15m, -1h."},
+             {.name = "record-time",
+              .documentation = "Compare --to with record timestamps instead of commit timestamps. "
+                               "This can divide a transaction."},
+             {.name = "to-offset",
+              .value_name = "OFFSET",
+              .documentation = "Undo the record at this offset and all later ones."},
+             {.name = "partition",
+              .letter = 'p',
+              .value_name = "N",
+              .documentation = "Rewind only this partition."},
+             {.name = "max-memory-mb",
+              .value_name = "N",
+              .documentation =
+                  "The memory limit for changed keys. Each key uses its size plus about 200 bytes.",
+              .default_value = "1024"},
+             {.name = "dry-run", .documentation = "Show the changes without writing them."},
+             {.name = "yes", .letter = 'y', .documentation = "Skip confirmation."},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog topic rewind prices --to -15m", "Undo the last 15 minutes"},
+                     {"dlog topic rewind customers orders --to 2026-11-22T20:00:00Z --dry-run",
+                      "Preview a rewind of two related tables"},
+                     {"dlog topic rewind settings --to-offset 120 --yes",
+                      "Undo offset 120 and later, without confirmation"}},
     };
 }
 
 }  // namespace
 
 std::vector<Command> record_commands() {
-    return {produce_command(),       consume_command(),   forget_command(), bench_produce_command(),
-            bench_consume_command(), bench_e2e_command(), top_command()};
+    return {topic_erase_command(), topic_rewind_command(), produce_command(), consume_command(),
+            forget_command()};
 }
 
 }  // namespace dlog::cli

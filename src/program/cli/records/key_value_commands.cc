@@ -1,5 +1,6 @@
 // Definitions of the `kv` commands.
-#include "cli/program/command_parts.h"
+#include "cli/options.h"
+#include "cli/records/key_values.h"
 
 namespace dlog::cli {
 
@@ -37,6 +38,7 @@ Option version_option() {
 std::vector<Command> key_value_commands() {
     return {
         {.name = "kv get",
+         .run = kv_get,
          .summary = "Print the values of keys",
          .description = "With several keys, prints one tab-separated key and value per line.",
          .arguments = {table_argument(),
@@ -46,6 +48,7 @@ std::vector<Command> key_value_commands() {
          .examples = {{"dlog kv get users 7", "Read the current value"},
                       {"dlog kv get users 7 --at -1h", "Read the value as of an hour ago"}}},
         {.name = "kv put",
+         .run = kv_put,
          .summary = "Write a key's value",
          .description = "Prints the new version. If another client has changed the key, a write "
                         "with --if-version or\n--if-absent fails, and changes nothing.",
@@ -62,12 +65,14 @@ std::vector<Command> key_value_commands() {
          .examples = {{"dlog kv put users 7 '{\"name\":\"ann\"}'", "Write a value"},
                       {"dlog kv put locks leader node-1 --if-absent", "Acquire a lock"}}},
         {.name = "kv erase",
+         .run = kv_erase,
          .summary = "Delete a key",
          .description = "",
          .arguments = {table_argument(), key_argument()},
          .options = {version_option(), json_option(), bootstrap_option(), timeout_option()},
          .examples = {{"dlog kv erase users 7", "Delete key 7"}}},
         {.name = "kv scan",
+         .run = kv_scan,
          .summary = "Print all keys and values, or those with a prefix",
          .description = "Prints one tab-separated key and value per line, in key order.",
          .arguments = {table_argument(),
@@ -78,6 +83,7 @@ std::vector<Command> key_value_commands() {
                      timeout_option()},
          .examples = {{"dlog kv scan settings web.", "List keys with the prefix web."}}},
         {.name = "kv watch",
+         .run = kv_watch,
          .summary = "Print a key's value now and whenever it changes",
          .description = "Runs until Ctrl-C.",
          .arguments = {table_argument(), key_argument()},

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "base/quotes.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "cli/exit_code.h"
@@ -260,22 +259,14 @@ port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
     co_return kOk;
 }
 
-/// Wraps a SPARQL query or update in a SQL statement on the --facts table.
-std::string in_sparql(const Invocation& invocation, const std::string& text) {
-    // File output needs a SELECT for COPY. Otherwise use CALL, which also allows updates.
-    const bool is_file = !rows::format_named(invocation.option("format"));
-    std::string sql = is_file ? "FROM sparql(" : "CALL sparql(";
-    sql += in_quotes(invocation.option("facts"), '\'') + ", " + in_quotes(text, '\'');
-    const std::string at = invocation.option("at");
-    if (at.starts_with('-'))
-        sql += ", at => now() - " + in_quotes(at.substr(1), '\'') + "::INTERVAL";
-    else if (!at.empty())
-        sql += ", at => " + in_quotes(at, '\'') + "::TIMESTAMPTZ";
-    if (invocation.is_on("terms")) sql += ", terms => true";
-    return sql + ")";
+std::expected<SqlScript, std::string> plain_script(const Invocation& invocation,
+                                                   std::vector<std::string> texts) {
+    return SqlScript{.texts = std::move(texts), .database = invocation.option("database")};
 }
 
-int run_texts(const Invocation& invocation, bool is_sparql) {
+}  // namespace
+
+int run_as_sql(const Invocation& invocation, SqlTranslator translate) {
     const bool is_typed = ::isatty(STDIN_FILENO) == 1 && ::isatty(STDOUT_FILENO) == 1;
     SqlPlan plan;
     if (const auto format = rows::format_named(invocation.option("format"))) {
@@ -290,16 +281,12 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
     }
     auto texts = texts_of(invocation, !is_typed);
     if (!texts) return tell(kUsage, texts.error());
-    const bool is_shell = texts->empty();
-    if (is_shell && is_sparql) return tell(kUsage, "specify a query: -c \"SELECT ...\"");
-    if (is_sparql) {
-        plan.uses_record_time = invocation.is_on("record-time");
-        if (plan.uses_record_time && invocation.option("at").empty())
-            return tell(kUsage, "--record-time needs --at");
-        for (std::string& text : *texts) text = in_sparql(invocation, text);
-    }
-    if (!is_sparql) plan.database = invocation.option("database");
-    if (!is_shell) plan.texts = *std::move(texts);
+    auto script = translate(invocation, *std::move(texts));
+    if (!script) return tell(kUsage, script.error());
+    const bool is_shell = script->texts.empty();
+    plan.uses_record_time = script->uses_record_time;
+    plan.database = std::move(script->database);
+    if (!is_shell) plan.texts = std::move(script->texts);
     const bool is_table =
         plan.file_format.empty() &&
         (plan.style.format == rows::Format::kTable || plan.style.format == rows::Format::kExpanded);
@@ -310,14 +297,8 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
         is_shell);
 }
 
-}  // namespace
-
 int sql(const Invocation& invocation) {
-    return run_texts(invocation, false);
-}
-
-int sparql(const Invocation& invocation) {
-    return run_texts(invocation, true);
+    return run_as_sql(invocation, plain_script);
 }
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-#include "cli/backup/destination.h"
+#include "cli/stores/destination.h"
 
 #include <unistd.h>
 
@@ -8,11 +8,8 @@
 #include <optional>
 #include <utility>
 
-#include "base/hybrid_conversions.h"
-#include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "base/time_text.h"
 #include "cli/encryption_key.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
@@ -20,6 +17,7 @@
 #include "objects/location.h"
 #include "objects/open.h"
 #include "port/clock.h"
+#include "protocol/copy_client.h"
 #include "reactor/reactor.h"
 #include "server/cloud_launcher.h"
 #include "server/encryption.h"
@@ -29,7 +27,7 @@ namespace dlog::cli {
 namespace {
 
 /// Prints notes to standard error, plus a progress line if it is a terminal.
-class ProgressLine final : public backup::Observer {
+class ProgressLine final : public stored::Observer {
   public:
     ProgressLine(const port::Clock& clock, bool is_shown) : clock_(clock), is_shown_(is_shown) {}
 
@@ -95,14 +93,14 @@ std::optional<std::filesystem::path> find_link(const std::filesystem::path& top)
     return std::nullopt;
 }
 
-port::Task<void> run_backup_body(const port::Ports* ports, const Invocation* invocation,
-                                 BackupBody body, int* exit_code) {
+port::Task<void> run_store_body(const port::Ports* ports, const Invocation* invocation,
+                                StoreBody body, int* exit_code) {
     *exit_code = co_await run_on_destination(ports, invocation, std::move(body));
 }
 
 }  // namespace
 
-int tell_error(const backup::Error& error) {
+int tell_error(const stored::Error& error) {
     const std::string hint = error.hint.empty() ? "" : "\n  " + error.hint;
     if (!error.of_cluster) return tell(kFailed, error.text + hint);
     const int exit_code = tell(*error.of_cluster);
@@ -136,13 +134,13 @@ std::expected<void, std::string> check_no_links(const Invocation& invocation) {
 }
 
 port::Task<int> run_on_destination(const port::Ports* ports, const Invocation* invocation,
-                                   BackupBody body) {
+                                   StoreBody body) {
     objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
     const auto store = co_await open_destination(*ports, invocation->arguments.front(),
                                                  master_keys_of(*invocation), {.clouds = &clouds});
     if (!store) co_return tell_error(store.error());
     ProgressLine progress(ports->clock, ::isatty(STDERR_FILENO) == 1);
-    const BackupResult output = co_await body({*ports, **store, progress});
+    const StoreResult output = co_await body({*ports, **store, progress});
     co_await clouds.stop();
     progress.clear();
     if (!output) co_return tell_error(output.error());
@@ -151,11 +149,11 @@ port::Task<int> run_on_destination(const port::Ports* ports, const Invocation* i
     co_return is_written ? output->exit_code : kFailed;
 }
 
-int run_alone(const Invocation& invocation, BackupBody body) {
+int run_alone(const Invocation& invocation, StoreBody body) {
     int exit_code = kFailed;
     reactor::Reactor reactor({.core_count = 1, .compute_threads = 4});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return run_backup_body(&ports, &invocation, body, &exit_code);
+        return run_store_body(&ports, &invocation, body, &exit_code);
     });
     reactor.stop();
     return exit_code;
@@ -163,51 +161,10 @@ int run_alone(const Invocation& invocation, BackupBody body) {
 
 port::Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterBody body) {
     client::ClusterConfig config = session.cluster.config();
-    config.connection.client_id = transfer::kCopyClientId;
+    config.connection.client_id = protocol::kCopyClientId;
     client::Cluster cluster(session.cluster.ports(), std::move(config));
     co_return co_await run_on_destination(
-        &session.ports, invocation, [&](backup::Destination at) { return body(at, cluster); });
-}
-
-BackupTotals totals_of(const backup::Manifest& manifest) {
-    BackupTotals totals;
-    for (const backup::SavedTopic& topic : manifest.topics) {
-        totals.partition_count += topic.partitions.size();
-        for (const backup::SavedPartition& partition : topic.partitions) {
-            for (const backup::Segment& segment : partition.segments) {
-                totals.record_count += static_cast<std::uint64_t>(segment.contents.record_count);
-            }
-        }
-    }
-    const std::string own_dir = backup::dir_of(manifest.id);
-    for (const backup::File* const file : manifest.files()) {
-        totals.size_bytes += file->size_bytes;
-        if (file->name.starts_with(own_dir)) totals.own_bytes += file->size_bytes;
-    }
-    return totals;
-}
-
-std::string summary_json(const backup::Manifest& manifest, bool is_finished) {
-    const BackupTotals totals = totals_of(manifest);
-    const auto name_of = [](const auto& topic) { return json_string(topic.definition.name); };
-    const bool has_snapshot = manifest.snapshot_time > HybridTime{};
-    return json_object(
-        {{"id", json_string(manifest.id)},
-         {"started_at", json_string(utc_text(manifest.started_at))},
-         {"finished_at", is_finished ? json_string(utc_text(manifest.written_at)) : "null"},
-         {"snapshot",
-          has_snapshot ? json_string(utc_text(timestamp_of(manifest.snapshot_time))) : "null"},
-         {"cluster", json_string(manifest.cluster_id)},
-         {"scope", json_string(manifest.scope)},
-         {"topics", json_array(manifest.topics, name_of)},
-         {"incomplete", json_array(manifest.incomplete, json_string)},
-         {"partitions", std::to_string(totals.partition_count)},
-         {"records", std::to_string(totals.record_count)},
-         {"groups", std::to_string(manifest.groups.size())},
-         {"bytes", std::to_string(totals.size_bytes)},
-         {"new_bytes", std::to_string(totals.own_bytes)},
-         {"secrets", json_bool(manifest.has_secrets)},
-         {"whole_transactions", json_bool(manifest.has_whole_transactions)}});
+        &session.ports, invocation, [&](stored::Destination at) { return body(at, cluster); });
 }
 
 }  // namespace dlog::cli

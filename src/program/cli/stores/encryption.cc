@@ -1,23 +1,22 @@
-/// `dlog encryption`: lists and rotates the data keys of a data directory, a tier or backups.
-#include "server/encryption.h"
+#include "cli/stores/encryption.h"
 
 #include <filesystem>
 
-#include "backup/destination.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "base/time_text.h"
-#include "cli/backup/backup.h"
-#include "cli/backup/destination.h"
 #include "cli/command.h"
 #include "cli/encryption_key.h"
 #include "cli/exit_code.h"
+#include "cli/options.h"
+#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "objects/location.h"
 #include "objects/open.h"
 #include "reactor/reactor.h"
 #include "server/cloud_launcher.h"
+#include "server/encryption.h"
 
 namespace dlog::cli {
 
@@ -27,24 +26,15 @@ bool is_rotation(const Invocation& invocation) {
     return invocation.command->name == "encryption rotate";
 }
 
-/// Fails only if the location's newest backup has another format. Damage must not stop a rotation.
-port::Task<backup::Result<void>> check_backup_format(backup::Destination at) {
-    const auto all = co_await backup::list_backups(at);
-    if (!all || all->empty()) co_return {};
-    const auto newest = co_await backup::read_manifest(at, all->back());
-    if (!newest && newest.error().is_other_format) co_return std::unexpected(newest.error());
-    co_return {};
-}
-
-using KeysResult = backup::Result<envelope::DataKeysPtr>;
+using KeysResult = stored::Result<envelope::DataKeysPtr>;
 
 port::Task<KeysResult> load_or_rotate(port::Ports ports, const Invocation* invocation,
-                                      objects::CloudProcess* clouds) {
-    if (is_rotation(*invocation)) {
-        const auto backups = co_await open_destination(
+                                      RotationCheck check, objects::CloudProcess* clouds) {
+    if (check != nullptr) {
+        const auto opened = co_await open_destination(
             ports, invocation->arguments.front(), master_keys_of(*invocation), {.clouds = clouds});
-        backup::Observer silent;
-        if (backups) DLOG_CO_TRY(co_await check_backup_format({ports, **backups, silent}));
+        stored::Observer silent;
+        if (opened) DLOG_CO_TRY(co_await check({ports, **opened, silent}));
     }
     DLOG_CO_TRY_ASSIGN(
         objects::StorePtr store,
@@ -57,9 +47,10 @@ port::Task<KeysResult> load_or_rotate(port::Ports ports, const Invocation* invoc
     co_return co_await keys->load(atrest::KeyStore::Mode::kRead);
 }
 
-port::Task<void> run_on_keys(port::Ports ports, const Invocation* invocation, KeysResult* keys) {
+port::Task<void> run_on_keys(port::Ports ports, const Invocation* invocation, RotationCheck check,
+                             KeysResult* keys) {
     objects::CloudProcess clouds(ports, server::cloud_launcher(ports));
-    *keys = co_await load_or_rotate(ports, invocation, &clouds);
+    *keys = co_await load_or_rotate(ports, invocation, check, &clouds);
     co_await clouds.stop();
 }
 
@@ -78,9 +69,50 @@ std::string data_keys_text(const std::vector<envelope::DataKey>& keys, bool is_j
     return table_text(std::move(rows));
 }
 
+int encryption_keys(const Invocation& invocation) {
+    return run_encryption(invocation, nullptr);
+}
+
+Argument key_location_argument() {
+    return {.name = "LOCATION",
+            .documentation = "a node's data directory, a backup destination, or the URL of a tier"};
+}
+
+Command encryption_status_command() {
+    return {
+        .name = "encryption status",
+        .run = encryption_keys,
+        .takes_encryption_key = true,
+        .summary = "List the data keys of a data directory or an object store",
+        .description = "Exits with 1 unless the location is encrypted and the master key opens it.",
+        .arguments = {key_location_argument()},
+        .options = {json_option()},
+        .examples = {{"dlog encryption status /var/lib/dlog --encryption-key aws-kms:alias/dlog",
+                      "Check that a node could restart with this key"}},
+    };
+}
+
+Command encryption_rotate_command() {
+    return {
+        .name = "encryption rotate",
+        .run = encryption_keys,
+        .takes_encryption_key = true,
+        .summary = "Add a data key, and wrap all data keys with the current master key",
+        .description =
+            "No data is rewritten, and nodes can keep running. The first master key must be in "
+            "their\nencryption.key. If the command is interrupted, run it again.",
+        .arguments = {key_location_argument()},
+        .options = {json_option()},
+        .examples = {{"dlog encryption rotate /var/lib/dlog --encryption-key aws-kms:alias/dlog",
+                      "Rotate the keys of one node"},
+                     {"dlog encryption rotate backups --encryption-key file:new.key,file:old.key",
+                      "Move backups to another master key"}},
+    };
+}
+
 }  // namespace
 
-int encryption_keys(const Invocation& invocation) {
+int run_encryption(const Invocation& invocation, RotationCheck check) {
     const auto location = objects::parse_location(invocation.arguments.front());
     if (is_rotation(invocation) && location && location->scheme.empty()) {
         auto safe = check_same_owner(location->text + '/' + std::string(atrest::kKeysPrefix));
@@ -93,12 +125,17 @@ int encryption_keys(const Invocation& invocation) {
     }
     KeysResult keys;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
-    reactor.run_and_wait(
-        CoreId(0), [&](port::Ports& ports) { return run_on_keys(ports, &invocation, &keys); });
+    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
+        return run_on_keys(ports, &invocation, check, &keys);
+    });
     reactor.stop();
     if (!keys) return tell_error(keys.error());
     if (*keys == nullptr) return tell(kFailed, invocation.arguments.front() + " is not encrypted");
     return write_out(data_keys_text((*keys)->all(), invocation.is_on("json"))) ? kOk : kFailed;
+}
+
+std::vector<Command> encryption_commands() {
+    return {encryption_status_command(), encryption_rotate_command()};
 }
 
 }  // namespace dlog::cli

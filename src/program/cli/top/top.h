@@ -3,8 +3,11 @@
 
 namespace dlog::cli {
 
+struct Command;
 struct Invocation;
 
 int top(const Invocation& invocation);
+
+[[nodiscard]] Command top_command();
 
 }  // namespace dlog::cli

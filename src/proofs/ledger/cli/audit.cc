@@ -1,4 +1,4 @@
-#include "cli/proofs/audit.h"
+#include "ledger/cli/audit.h"
 
 #include <algorithm>
 #include <string>
@@ -11,13 +11,13 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
-#include "cli/proofs/audit_directory.h"
-#include "cli/proofs/auditor.h"
-#include "cli/proofs/log_keys.h"
-#include "cli/proofs/state_files.h"
-#include "cli/proofs/trust.h"
 #include "cli/session.h"
 #include "http/client.h"
+#include "ledger/cli/audit_directory.h"
+#include "ledger/cli/auditor.h"
+#include "ledger/cli/log_keys.h"
+#include "ledger/cli/state_files.h"
+#include "ledger/cli/trust.h"
 #include "port/entropy.h"
 #include "port/net.h"
 #include "proof/keys.h"

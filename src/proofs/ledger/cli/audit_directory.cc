@@ -1,4 +1,4 @@
-#include "cli/proofs/audit_directory.h"
+#include "ledger/cli/audit_directory.h"
 
 #include <unistd.h>
 
@@ -19,11 +19,11 @@
 #include "cli/files/segment_scan.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
-#include "cli/proofs/file_audit.h"
-#include "cli/proofs/state_files.h"
-#include "cli/proofs/trust.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "ledger/cli/file_audit.h"
+#include "ledger/cli/state_files.h"
+#include "ledger/cli/trust.h"
 #include "ledger/signed_file.h"
 #include "proof/key_chain.h"
 #include "proof/lines.h"

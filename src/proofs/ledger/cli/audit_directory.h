@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "cli/proofs/auditor.h"
+#include "ledger/cli/auditor.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "cli/proofs/auditor.h"
+#include "ledger/cli/auditor.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "cli/proofs/old_records.h"
 #include "leaves/batch_leaves.h"
+#include "ledger/cli/old_records.h"
 #include "proof/consistency_proof.h"
 #include "proof/tiles.h"
 

@@ -1,5 +1,13 @@
 // Definitions of the commands that get receipts and verify logs.
-#include "cli/program/command_parts.h"
+#include "ledger/cli/commands.h"
+#include "cli/files/commands.h"
+#include "cli/options.h"
+#include "ledger/cli/audit.h"
+#include "ledger/cli/log_keys.h"
+#include "ledger/cli/proofs.h"
+#include "ledger/cli/witness.h"
+#include "ledger/signed_file.h"
+#include "ledger/tree_files.h"
 
 namespace dlog::cli {
 
@@ -19,6 +27,7 @@ Command prove_command() {
                         .value_name = "FILE",
                         .documentation = "Write the receipt to this file."};
     return {.name = "prove",
+            .run = prove,
             .summary = "Get a receipt (inclusion proof) for a record",
             .description =
                 "The topic must have been created with verification=true. A receipt proves that "
@@ -30,6 +39,7 @@ Command prove_command() {
 
 Command notarize_command() {
     return {.name = "notarize",
+            .run = notarize,
             .summary = "Get a receipt that proves a file exists now",
             .description =
                 "Writes the file's BLAKE3 hash to a verified topic and gets a receipt. The file is "
@@ -51,6 +61,7 @@ Command notarize_command() {
 Command verify_command() {
     return {
         .name = "verify",
+        .run = verify,
         .summary = "Verify a receipt offline",
         .description =
             "Exits with 0 if the receipt proves its record. With FILE, the record must also "
@@ -67,16 +78,14 @@ Command verify_command() {
                          "signed too. If you also give node keys, a "
                          "majority of those nodes must have countersigned.",
                      .is_repeated = true},
-                    keys_option(),
-                    {.name = "genesis",
-                     .value_name = "FILE",
-                     .documentation =
-                         "The trusted genesis file, for a federated topic's receipt."}},
+                    keys_option()},
         .examples = {{"dlog verify contract.pdf.receipt contract.pdf", "Verify a notarized file"}}};
 }
 
 Command audit_command() {
     return {.name = "audit",
+            .run = audit,
+            .takes_encryption_key = true,
             .summary = "Verify independently that a log is append-only",
             .description =
                 "Stores the log's signed checkpoint. Each run checks that the log extends it, that "
@@ -119,6 +128,7 @@ Command audit_command() {
 
 Command witness_command() {
     return {.name = "witness",
+            .run = witness,
             .summary = "Run a witness that cosigns log checkpoints",
             .description =
                 "Implements c2sp.org/tlog-witness for clusters that list it in proofs.witnesses. "
@@ -145,11 +155,47 @@ Command witness_command() {
                           "Run on an independent party's machine"}}};
 }
 
-}  // namespace
-
-std::vector<Command> proof_commands() {
-    return {prove_command(), notarize_command(), verify_command(), audit_command(),
-            witness_command()};
+Command cluster_rotate_key_command() {
+    return {
+        .name = "cluster rotate-key",
+        .run = rotate_key,
+        .summary = "Rotate the signing key of verified topics",
+        .description =
+            "The old and new keys cross-sign each other, so verifiers that trust the old key need "
+            "no changes.\nExisting receipts remain valid. Verifiers that require an ML-DSA "
+            "signature need the new ML-DSA key.",
+        .options = {bootstrap_option(), timeout_option()},
+        .examples = {{"dlog cluster rotate-key", "Rotate yearly, or if the key may have leaked"}},
+    };
 }
 
+std::string fault_of_edge(ByteView bytes) {
+    if (ledger::decode_edge(bytes)) return {};
+    return "is corrupt; the node rebuilds the Merkle tree from the log";
+}
+
+std::string fault_of_signed_file(ByteView bytes) {
+    const auto file = ledger::parse_signed_file(as_text(bytes));
+    return file ? std::string() : file.error();
+}
+
+int check_with_trees(const Invocation& invocation) {
+    constexpr KnownFile kTreeFiles[] = {{"edge.tree", "", fault_of_edge},
+                                        {"signed.tree", "", fault_of_signed_file}};
+    return check_data_directory(invocation, kTreeFiles);
+}
+
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::proofs {
+
+cli::CommandSet commands() {
+    return {.commands = {cli::prove_command(), cli::notarize_command(), cli::verify_command(),
+                         cli::audit_command(), cli::witness_command(),
+                         cli::cluster_rotate_key_command()},
+            .extensions = {{.command = "log check", .run = cli::check_with_trees}}};
+}
+
+}  // namespace dlog::proofs

@@ -1,4 +1,4 @@
-#include "cli/proofs/file_audit.h"
+#include "ledger/cli/file_audit.h"
 
 #include <algorithm>
 #include <optional>

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cli/proofs/auditor.h"
-#include "cli/proofs/stored_leaves.h"
+#include "ledger/cli/auditor.h"
+#include "ledger/cli/stored_leaves.h"
 #include "proof/tree.h"
 
 namespace dlog::cli {

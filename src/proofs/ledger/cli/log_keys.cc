@@ -1,4 +1,4 @@
-#include "cli/proofs/log_keys.h"
+#include "ledger/cli/log_keys.h"
 
 #include <utility>
 

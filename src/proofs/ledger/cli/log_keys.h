@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/proofs/auditor.h"
+#include "ledger/cli/auditor.h"
 #include "port/task.h"
 #include "proof/checkpoint.h"
 #include "proof/keys.h"

@@ -1,4 +1,4 @@
-#include "cli/proofs/old_records.h"
+#include "ledger/cli/old_records.h"
 
 #include <algorithm>
 #include <bit>

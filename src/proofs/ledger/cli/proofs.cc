@@ -1,4 +1,4 @@
-#include "cli/proofs/proofs.h"
+#include "ledger/cli/proofs.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -18,12 +18,12 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
-#include "cli/proofs/trust.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
 #include "client/proofs.h"
+#include "ledger/cli/trust.h"
 #include "proof/receipt.h"
 #include "sealing/sealed_value.h"
 

@@ -1,4 +1,4 @@
-#include "cli/proofs/state_files.h"
+#include "ledger/cli/state_files.h"
 
 #include <cstdint>
 #include <filesystem>
@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cli/proofs/log_keys.h"
 #include "cli/read_text.h"
 #include "files/new_file.h"
+#include "ledger/cli/log_keys.h"
 #include "proof/lines.h"
 
 namespace dlog::cli {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/proofs/auditor.h"
+#include "ledger/cli/auditor.h"
 #include "proof/checkpoint.h"
 
 namespace dlog::cli {

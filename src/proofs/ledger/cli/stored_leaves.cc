@@ -1,4 +1,4 @@
-#include "cli/proofs/stored_leaves.h"
+#include "ledger/cli/stored_leaves.h"
 
 #include <algorithm>
 #include <filesystem>

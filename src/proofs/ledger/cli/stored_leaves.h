@@ -10,7 +10,7 @@
 
 #include "base/ids.h"
 #include "cli/files/segment_scan.h"
-#include "cli/proofs/auditor.h"
+#include "ledger/cli/auditor.h"
 #include "proof/leaf.h"
 #include "record/reader.h"
 

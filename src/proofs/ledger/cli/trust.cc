@@ -1,4 +1,4 @@
-#include "cli/proofs/trust.h"
+#include "ledger/cli/trust.h"
 
 #include "base/text.h"
 #include "cli/parse.h"

@@ -1,4 +1,4 @@
-#include "cli/proofs/witness.h"
+#include "ledger/cli/witness.h"
 
 #include <memory>
 #include <optional>
@@ -9,10 +9,10 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
-#include "cli/proofs/trust.h"
-#include "cli/proofs/witness_service.h"
 #include "cli/session.h"
 #include "http/server.h"
+#include "ledger/cli/trust.h"
+#include "ledger/cli/witness_service.h"
 #include "ledger/key_file.h"
 #include "port/disk.h"
 #include "port/disk_failure.h"

@@ -1,4 +1,4 @@
-#include "cli/proofs/witness_service.h"
+#include "ledger/cli/witness_service.h"
 
 #include <cstdint>
 #include <utility>

@@ -1,7 +1,9 @@
 // Definitions of the `registry` commands.
 #include <utility>
 
-#include "cli/program/command_parts.h"
+#include "cli/options.h"
+#include "registry/cli/commands.h"
+#include "registry/cli/handlers.h"
 
 namespace dlog::cli {
 
@@ -15,6 +17,7 @@ Argument subject_argument(std::string documentation, bool is_required) {
 Command registry_list_command() {
     return {
         .name = "registry list",
+        .run = registry_list,
         .summary = "List the subjects of the schema registry",
         .options = {{.name = "deleted", .documentation = "Include soft-deleted subjects."},
                     json_option()},
@@ -25,6 +28,7 @@ Command registry_list_command() {
 Command registry_describe_command() {
     return {
         .name = "registry describe",
+        .run = registry_describe,
         .summary = "Show a subject's compatibility level, mode and versions",
         .arguments = {subject_argument("by default, show the global settings", false)},
         .options = {json_option()},
@@ -35,6 +39,7 @@ Command registry_describe_command() {
 Command registry_get_command() {
     return {
         .name = "registry get",
+        .run = registry_get,
         .summary = "Print a registered schema",
         .arguments = {subject_argument("the subject, unless --id is given", false),
                       {.name = "VERSION",
@@ -50,6 +55,7 @@ Command registry_get_command() {
 Command registry_register_command() {
     return {
         .name = "registry register",
+        .run = registry_register,
         .summary = "Register an Avro, Protobuf or JSON schema",
         .description = "Adds a version to the subject, unless the subject already has this schema.",
         .arguments = {subject_argument("TOPIC-value or TOPIC-key, for a topic's records", true),
@@ -73,6 +79,7 @@ Command registry_register_command() {
 Command registry_alter_command() {
     return {
         .name = "registry alter",
+        .run = registry_alter,
         .summary = "Set the compatibility level or the mode",
         .description = "The value `default` removes the setting.",
         .arguments = {subject_argument("by default, change the global setting", false)},
@@ -92,6 +99,7 @@ Command registry_alter_command() {
 Command registry_delete_command() {
     return {
         .name = "registry delete",
+        .run = registry_delete,
         .summary = "Delete a subject, or one of its versions",
         .description = "A soft-deleted schema keeps its id, so existing records stay readable.",
         .arguments = {subject_argument("the subject", true),
@@ -104,8 +112,6 @@ Command registry_delete_command() {
         .examples = {{"dlog registry delete orders-value 3", "Withdraw a version"}},
     };
 }
-
-}  // namespace
 
 std::vector<Command> registry_commands() {
     std::vector<Command> all = {registry_list_command(),  registry_describe_command(),
@@ -120,4 +126,14 @@ std::vector<Command> registry_commands() {
     return all;
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::registry {
+
+cli::CommandSet commands() {
+    return {.commands = cli::registry_commands()};
+}
+
+}  // namespace dlog::registry

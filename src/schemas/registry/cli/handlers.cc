@@ -1,4 +1,4 @@
-#include "cli/registry/commands.h"
+#include "registry/cli/handlers.h"
 
 #include <string>
 #include <utility>
@@ -13,9 +13,9 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
-#include "cli/registry/rest_client.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "registry/cli/rest_client.h"
 
 namespace dlog::cli {
 

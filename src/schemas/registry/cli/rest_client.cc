@@ -1,4 +1,4 @@
-#include "cli/registry/rest_client.h"
+#include "registry/cli/rest_client.h"
 
 #include <utility>
 

@@ -1,5 +1,7 @@
 // Definitions of the `actor` commands.
-#include "cli/program/command_parts.h"
+#include "actors/cli/commands.h"
+#include "actors/cli/handlers.h"
+#include "cli/options.h"
 
 namespace dlog::cli {
 
@@ -24,6 +26,7 @@ std::vector<Argument> actor_message_arguments() {
 
 Command actor_list_command() {
     return {.name = "actor list",
+            .run = actor_list,
             .summary = "List actor types, with their hosts, lag, restarts and dead letters",
             .options = {{.name = "all",
                          .documentation = "Also list the node's own actors: partitions, live "
@@ -36,6 +39,7 @@ Command actor_list_command() {
 
 Command actor_describe_command() {
     return {.name = "actor describe",
+            .run = actor_describe,
             .summary = "Show the shards of an actor type, or the state of one actor",
             .description =
                 "A shard is running, starting, rebalancing, unassigned or failed. The "
@@ -55,8 +59,10 @@ Command actor_describe_command() {
                          {"dlog actor describe accounts ann --history", "Show earlier states"}}};
 }
 
-Command actor_signal_command(const std::string& verb, std::string summary, std::string effect) {
+Command actor_signal_command(const std::string& verb, Handler handler, std::string summary,
+                             std::string effect) {
     return {.name = "actor " + verb,
+            .run = handler,
             .summary = summary,
             .description = std::move(effect) + "\nThe command does not wait for the host.",
             .arguments = {actor_type_argument(), actor_key_argument()},
@@ -67,13 +73,12 @@ Command actor_signal_command(const std::string& verb, std::string summary, std::
             .examples = {{"dlog actor " + verb + " accounts ann", summary}}};
 }
 
-}  // namespace
-
 std::vector<Command> actor_commands() {
     std::vector<Command> all = {
         actor_list_command(),
         actor_describe_command(),
         {.name = "actor ask",
+         .run = actor_ask,
          .summary = "Send a request to an actor, and print its reply",
          .description = "It prints the handler's result as JSON, and exits with 1 if the reply is "
                         "an error. After a\ntimeout the request stays in the mailbox, and may "
@@ -87,15 +92,17 @@ std::vector<Command> actor_commands() {
          .examples = {{"dlog actor ask accounts ann Deposit '{\"amount\":30}'",
                        "Deposit 30, and print the result"}}},
         {.name = "actor tell",
+         .run = actor_tell,
          .summary = "Send a message to an actor, without waiting for a reply",
          .arguments = actor_message_arguments(),
          .examples = {{"dlog actor tell accounts ann Deposit '{\"amount\":30}'", "Deposit 30"}}},
-        actor_signal_command("restart", "Restart an actor and its children",
+        actor_signal_command("restart", actor_restart, "Restart an actor and its children",
                              "They keep their committed state. Stopped actors run again."),
-        actor_signal_command("stop", "Stop an actor and its children",
+        actor_signal_command("stop", actor_stop, "Stop an actor and its children",
                              "Until a restart, their messages become dead letters, and their "
                              "timers wait."),
         {.name = "actor replay",
+         .run = actor_replay,
          .summary = "Move an actor type's dead letters back to its mailbox",
          .description = "Each dead letter is replayed exactly once, and then deleted. A replayed "
                         "request gets no reply.\nA message that fails again becomes a new dead "
@@ -109,4 +116,14 @@ std::vector<Command> actor_commands() {
     return all;
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::actors {
+
+cli::CommandSet commands() {
+    return {.commands = cli::actor_commands()};
+}
+
+}  // namespace dlog::actors

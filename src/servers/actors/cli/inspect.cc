@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/cli/handlers.h"
 #include "actors/describe.h"
 #include "actors/topics.h"
 #include "base/json.h"
@@ -12,12 +13,12 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "cli/actors/commands.h"
+#include "cli/command.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "deployments/node_actors.h"
+#include "client/admin/node_actors.h"
 
 namespace dlog::cli {
 
@@ -33,17 +34,18 @@ std::string actor_cell(const std::string& text) {
     return text.empty() ? "-" : text;
 }
 
-std::string node_actors_text(const std::vector<deployments::NodeActor>& all) {
+std::string node_actors_text(const std::vector<client::NodeActor>& all) {
     ActorTable rows = {{"kind", "name", "status", "leader", "lag", "error"}};
-    for (const deployments::NodeActor& one : all) {
+    for (const client::NodeActor& one : all) {
         rows.push_back({one.kind, one.name, one.status, actor_number(one.leader),
                         actor_number(one.lag), actor_cell(one.error)});
     }
     return table_text(std::move(rows));
 }
 
-port::Task<int> list_actor_types(Session& session, bool is_json, bool wants_all) {
+port::Task<int> list_actor_types(Session& session, const Invocation* invocation) {
     using actors::Shard;
+    const bool is_json = invocation->is_on("json");
     const auto names = co_await actors::list_types(session.cluster);
     if (!names) co_return tell(names.error());
     int exit_code = kOk;
@@ -64,11 +66,12 @@ port::Task<int> list_actor_types(Session& session, bool is_json, bool wants_all)
                         std::to_string(type->total(&Shard::dead_letters))});
     }
     std::string text = is_json ? json_array(values) : table_text(std::move(rows));
-    if (wants_all) {
-        const auto own = co_await deployments::find_node_actors(session.cluster);
+    if (invocation->is_on("all")) {
+        const auto own =
+            co_await client::find_node_actors(session.cluster, invocation->table->node_actors);
         if (!own) co_return tell(own.error());
-        text = is_json ? json_object({{"types", text},
-                                      {"node", json_array(*own, deployments::node_actor_json)}})
+        text = is_json ? json_object(
+                             {{"types", text}, {"node", json_array(*own, client::node_actor_json)}})
                        : text + '\n' + node_actors_text(*own);
     }
     static_cast<void>(write_out(is_json ? text + '\n' : text));
@@ -149,9 +152,8 @@ port::Task<int> print_actor_history(Session& session, std::string type, std::str
 }  // namespace
 
 int actor_list(const Invocation& invocation) {
-    return run_session(invocation, [&](Session& session) {
-        return list_actor_types(session, invocation.is_on("json"), invocation.is_on("all"));
-    });
+    return run_session(invocation,
+                       [&](Session& session) { return list_actor_types(session, &invocation); });
 }
 
 int actor_describe(const Invocation& invocation) {

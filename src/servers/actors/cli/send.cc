@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "actors/caller.h"
+#include "actors/cli/handlers.h"
 #include "actors/describe.h"
 #include "actors/replay.h"
 #include "actors/topics.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "cli/actors/commands.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

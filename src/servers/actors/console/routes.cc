@@ -1,4 +1,4 @@
-#include "console/actor_routes.h"
+#include "actors/console/routes.h"
 
 #include <optional>
 #include <string>
@@ -10,7 +10,7 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "console/change_request.h"
-#include "deployments/node_actors.h"
+#include "console/context.h"
 #include "port/stop_signal.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
@@ -48,20 +48,21 @@ port::Task<RouteResult<http::Response>> replay_actor_type(const Request* request
     co_return web::json_response(replayed->json());
 }
 
-}  // namespace
-
-port::Task<http::Response> get_node_actors(const Request* request) {
-    if (request->at) {
-        co_return web::json_rejection(400, "The list of the node's actors has no history.",
-                                      "Omit the parameter at.");
-    }
-    const auto all = co_await deployments::find_node_actors(request->cluster);
-    if (!all) co_return web::rejection_of(all.error());
-    co_return web::json_response(json_array(*all, deployments::node_actor_json));
-}
-
+/// `POST /v1/actors/TYPE/replay`, in the format of `dlog actor replay --json`.
 port::Task<http::Response> post_to_actor_type(const Request* request) {
     return either(replay_actor_type(request));
 }
 
+constexpr Endpoint kActorEndpoints[] = {{"POST", "/v1/actors/", post_to_actor_type}};
+
+}  // namespace
+
 }  // namespace dlog::console
+
+namespace dlog::actors {
+
+std::vector<web::Route> console_routes(console::Console& console) {
+    return console.routes_of(console::kActorEndpoints);
+}
+
+}  // namespace dlog::actors

@@ -2,15 +2,13 @@
 /// endpoints of topics and groups.
 #pragma once
 
-#include "console/context.h"
-#include "http/response.h"
-#include "port/task.h"
+#include <vector>
 
-namespace dlog::console {
+#include "console/console.h"
+#include "web/route.h"
 
-/// `GET /v1/node-actors`: the member `node` of `dlog actor list --all --json`.
-[[nodiscard]] port::Task<http::Response> get_node_actors(const Request* request);
-/// `POST /v1/actors/TYPE/replay`, in the format of `dlog actor replay --json`.
-[[nodiscard]] port::Task<http::Response> post_to_actor_type(const Request* request);
+namespace dlog::actors {
 
-}  // namespace dlog::console
+[[nodiscard]] std::vector<web::Route> console_routes(console::Console& console);
+
+}  // namespace dlog::actors

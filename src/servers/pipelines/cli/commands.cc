@@ -1,5 +1,8 @@
 // Definitions of the `function` and `trigger` commands.
-#include "cli/program/command_parts.h"
+#include "pipelines/cli/commands.h"
+#include "cli/options.h"
+#include "deployments/describe.h"
+#include "pipelines/cli/handlers.h"
 
 namespace dlog::cli {
 
@@ -26,6 +29,7 @@ std::vector<Option> with_pipeline_options(std::vector<Option> own) {
 Command function_deploy_command() {
     return {
         .name = "function deploy",
+        .run = function_deploy,
         .summary = "Deploy or replace a WebAssembly function",
         .description =
             "The function runs with your privileges, and transforms each input record exactly "
@@ -53,6 +57,7 @@ Command function_deploy_command() {
 Command trigger_create_command() {
     return {
         .name = "trigger create",
+        .run = trigger_create,
         .summary = "Send the records that match a rule to a topic, function or webhook",
         .description =
             "The trigger runs with your privileges. Topics and functions get each record exactly "
@@ -76,11 +81,13 @@ Command trigger_create_command() {
     };
 }
 
-Command pipeline_command(const std::string& kind, const std::string& verb, std::string summary,
-                         std::string description, std::vector<Option> options = {}) {
+Command pipeline_command(const std::string& kind, const std::string& verb, Handler handler,
+                         std::string summary, std::string description,
+                         std::vector<Option> options = {}) {
     options.insert(options.end(), {bootstrap_option(), timeout_option()});
     const std::string name = kind + ' ' + verb;
     return {.name = name,
+            .run = handler,
             .summary = summary,
             .description = std::move(description),
             .arguments = {{.name = "NAME", .documentation = "the " + kind}},
@@ -90,29 +97,29 @@ Command pipeline_command(const std::string& kind, const std::string& verb, std::
 
 void add_pipeline_commands(const std::string& kind, std::vector<Command>& all) {
     all.push_back({.name = kind + " list",
+                   .run = pipeline_list,
                    .summary = "List " + kind + "s, with their state and lag",
                    .options = {json_option(), bootstrap_option(), timeout_option()},
                    .examples = {{"dlog " + kind + " list", "List all " + kind + 's'},
                                 {"dlog " + kind + " list --json | jq '.[] | select(.error)'",
                                  "List the failing ones and their errors"}}});
     all.push_back(pipeline_command(
-        kind, "logs", "Print the log of a " + kind,
+        kind, "logs", pipeline_logs, "Print the log of a " + kind,
         "The log has the latest 1000 changes of state, errors and lines of output.",
         {{.name = "follow", .letter = 'f', .documentation = "Keep printing new lines."},
          json_option()}));
-    all.push_back(pipeline_command(kind, "pause", "Stop a " + kind + ", and keep its progress",
+    all.push_back(pipeline_command(kind, "pause", pipeline_pause,
+                                   "Stop a " + kind + ", and keep its progress",
                                    "Records that are being processed are still delivered."));
     all.push_back(pipeline_command(
-        kind, "resume", "Continue a paused " + kind,
+        kind, "resume", pipeline_resume, "Continue a paused " + kind,
         "A restored " + kind + " is paused, and so is a mirrored one after a failover.",
         {{.name = "force",
           .documentation = "Resume a copy that is not at one snapshot with its input and outputs. "
                            "It may repeat or skip records."}}));
-    all.push_back(pipeline_command(kind, "delete", "Delete a " + kind,
+    all.push_back(pipeline_command(kind, "delete", pipeline_delete, "Delete a " + kind,
                                    "Its progress and log are deleted too. Its output stays."));
 }
-
-}  // namespace
 
 std::vector<Command> pipeline_commands() {
     std::vector<Command> all = {function_deploy_command()};
@@ -122,4 +129,15 @@ std::vector<Command> pipeline_commands() {
     return all;
 }
 
+}  // namespace
+
 }  // namespace dlog::cli
+
+namespace dlog::pipelines {
+
+cli::CommandSet commands() {
+    return {.commands = cli::pipeline_commands(),
+            .node_actors = {deployments::find_pipeline_actors}};
+}
+
+}  // namespace dlog::pipelines

@@ -1,4 +1,4 @@
-#include "cli/pipelines/commands.h"
+#include "pipelines/cli/handlers.h"
 
 #include <string>
 #include <utility>

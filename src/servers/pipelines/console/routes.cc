@@ -1,6 +1,7 @@
-#include "console/pipeline_routes.h"
+#include "pipelines/console/routes.h"
 
 #include "base/json.h"
+#include "console/context.h"
 #include "deployments/describe.h"
 #include "deployments/state_topic.h"
 #include "web/json_response.h"
@@ -15,8 +16,7 @@ http::Response reject_pipeline_history() {
                                "Omit the parameter at.");
 }
 
-}  // namespace
-
+/// `GET /v1/pipelines`, in the format of `dlog function list --json`.
 port::Task<http::Response> get_pipelines(const Request* request) {
     if (request->at) co_return reject_pipeline_history();
     const auto all = co_await deployments::describe_all(request->cluster, "");
@@ -24,6 +24,7 @@ port::Task<http::Response> get_pipelines(const Request* request) {
     co_return web::json_response(json_array(*all, [](const auto& one) { return one.json(); }));
 }
 
+/// `GET /v1/pipelines/TOPIC`: the log of a function or trigger, oldest line first.
 port::Task<http::Response> get_pipeline_log(const Request* request) {
     if (request->at) co_return reject_pipeline_history();
     const auto found = co_await deployments::find_deployment(request->cluster, request->rest);
@@ -33,4 +34,18 @@ port::Task<http::Response> get_pipeline_log(const Request* request) {
     co_return web::json_response(json_array(state->log, deployments::log_entry_json));
 }
 
+constexpr Endpoint kPipelineEndpoints[] = {{"GET", "/v1/pipelines", get_pipelines},
+                                           {"GET", "/v1/pipelines/", get_pipeline_log}};
+
+}  // namespace
+
 }  // namespace dlog::console
+
+namespace dlog::pipelines {
+
+std::vector<web::Route> console_routes(console::Console& console) {
+    console.add_node_actors(deployments::find_pipeline_actors);
+    return console.routes_of(console::kPipelineEndpoints);
+}
+
+}  // namespace dlog::pipelines

@@ -1,0 +1,90 @@
+#include "cli/program/serve_command.h"
+
+#include <string_view>
+#include <vector>
+
+#include "cli/exit_code.h"
+#include "cli/parse.h"
+#include "cli/session.h"
+#include "server/config.h"
+#include "server/config_keys.h"
+#include "server/serve.h"
+
+extern char** environ;
+
+namespace dlog::cli {
+
+namespace {
+
+std::vector<server::NamedValue> environment() {
+    std::vector<server::NamedValue> variables;
+    for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
+        const std::string_view text = *variable;
+        const std::size_t equals = text.find('=');
+        if (equals == std::string_view::npos) continue;
+        variables.emplace_back(text.substr(0, equals), text.substr(equals + 1));
+    }
+    return variables;
+}
+
+int serve(const Invocation& invocation) {
+    std::vector<server::NamedValue> flags;
+    for (const auto& [name, value] : invocation.options) {
+        if (name != "print-config") flags.emplace_back(name, value);
+    }
+    const auto config = server::load_config(flags, environment());
+    if (!config) return tell(kUsage, config.error().message);
+    if (invocation.is_on("print-config")) {
+        for (const std::string& warning : config->warnings) static_cast<void>(tell(kOk, warning));
+        return write_out(config->as_toml()) ? kOk : kFailed;
+    }
+    switch (server::serve(*config)) {
+        case server::ServeOutcome::kStopped:
+            return kOk;
+        case server::ServeOutcome::kBadConfig:
+            return kUsage;
+        case server::ServeOutcome::kFailed:
+            return kFailed;
+    }
+    return kFailed;
+}
+
+std::vector<Option> config_options() {
+    std::vector<Option> options;
+    for (const server::ConfigKey& key : server::config_keys()) {
+        options.push_back({.name = server::flag_name(key.name),
+                           .value_name = std::string(key.value_name),
+                           .documentation = std::string(key.documentation),
+                           .default_value = std::string(key.default_value),
+                           .choices = std::string(key.choices)});
+    }
+    options.push_back({.name = "print-config",
+                       .documentation = "Print the effective configuration as TOML and exit."});
+    return options;
+}
+
+}  // namespace
+
+Command serve_command() {
+    return {
+        .name = "serve",
+        .run = serve,
+        .summary = "Run a node (the default command)",
+        .description =
+            "Runs a node until SIGTERM, SIGINT or SIGHUP; a second signal stops it "
+            "immediately.\nEach setting can be a flag, an environment variable (DLOG_ plus the "
+            "name in uppercase, '_' for '-')\nor a key in the TOML file given with --config ('.' "
+            "for '-'; see docs/operations.md).\nFlags override the environment, which overrides "
+            "the file.",
+        .options = config_options(),
+        .examples = {{"dlog --data-dir /var/lib/dlog", "Listen on 127.0.0.1:9092"},
+                     {"dlog serve --listen 0.0.0.0:9092 --advertise db1.example.org:9092",
+                      "Accept connections from other machines"},
+                     {"DLOG_LOG_RETENTION_HOURS=24 dlog serve --config node.toml",
+                      "Load settings from a file, and override one"},
+                     {"dlog serve --config node.toml --print-config",
+                      "Show the effective settings and their sources"}},
+    };
+}
+
+}  // namespace dlog::cli
