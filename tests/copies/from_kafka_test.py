@@ -35,7 +35,8 @@ public class Names {
 
 
 def test_the_page_leads_to_settings_that_exist():
-    ours = {flag.replace("-", ".") for flag in re.findall(r"^ +--([a-z0-9-]+)", dlog("help", "serve").stdout, re.M)}
+    flags = re.findall(r"^ +--([a-z0-9-]+)", dlog("serve", "--help-all").stdout, re.M)
+    ours = {flag.replace("-", ".") for flag in flags}
     assert len(SAME_NAMES) > 50 and len(ROWS) > 20
     assert {*SAME_NAMES, *(name for _, names in ROWS for name in names)} - ours == set()
     assert [name for pattern in OTHER_NAMES for name in fnmatch.filter(ours, pattern)] == []

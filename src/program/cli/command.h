@@ -26,6 +26,8 @@ struct Option {
     bool is_repeated = false;
     /// A switch that is on by default; `--no-name` turns it off.
     bool is_on_by_default = false;
+    /// Only `--help-all` shows it.
+    bool is_advanced = false;
 };
 
 /// A positional argument.

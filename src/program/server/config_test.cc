@@ -59,7 +59,7 @@ TEST_CASE("an unknown key of the file is refused with its line and the nearest k
     const auto far = apply_toml(config, "[weather]\nin.spring = \"mild\"\n", "node.toml");
     REQUIRE(!far.has_value());
     CHECK(far.error().message ==
-          "node.toml:2: unknown key \"weather.in.spring\"; `dlog serve --help` lists all keys");
+          "node.toml:2: unknown key \"weather.in.spring\"; `dlog serve --help-all` lists all keys");
 }
 
 TEST_CASE("a value of the wrong type or out of range is refused with its place") {

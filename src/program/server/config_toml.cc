@@ -33,7 +33,7 @@ struct Reader {
         if (!nearest.empty()) {
             message += "; did you mean \"" + std::string(nearest) + "\"?";
         } else {
-            message += "; `dlog serve --help` lists all keys";
+            message += "; `dlog serve --help-all` lists all keys";
         }
         return {std::move(message)};
     }

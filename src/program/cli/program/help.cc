@@ -130,7 +130,7 @@ std::string program_help(std::span<const Command> commands, std::string_view fam
            "COMMAND` shows a command's options and examples.\n";
 }
 
-std::string command_help(const Command& command) {
+std::string command_help(const Command& command, bool shows_all) {
     std::string out = command.summary + "\n\nUsage: " + usage_line(command) + '\n';
     if (!command.description.empty()) out += '\n' + command.description + '\n';
     if (!command.arguments.empty()) out += "\nArguments:\n";
@@ -141,7 +141,9 @@ std::string command_help(const Command& command) {
     out += table_text(std::move(arguments));
     out += "\nOptions:\n";
     constexpr std::size_t kIndent = 34;
-    for (const Option& option : command.options) append_option(out, option, kIndent);
+    for (const Option& option : command.options) {
+        if (shows_all || !option.is_advanced) append_option(out, option, kIndent);
+    }
     for (const Option& option : common_options()) append_option(out, option, kIndent);
     if (!command.examples.empty()) out += "\nExamples:\n";
     for (const Example& example : command.examples) {

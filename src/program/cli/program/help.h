@@ -16,7 +16,7 @@ namespace dlog::cli {
 /// Lists the commands whose first word is `family`, or all for `kAllCommands`. If `family` is
 /// empty, returns an overview by subject that fits on one screen.
 [[nodiscard]] std::string program_help(std::span<const Command> commands, std::string_view family);
-[[nodiscard]] std::string command_help(const Command& command);
+[[nodiscard]] std::string command_help(const Command& command, bool shows_all = false);
 [[nodiscard]] std::string version_text(std::string_view commit);
 
 /// Returns the completion script for "bash", "zsh" or "fish", and nullopt for other shells.

@@ -128,7 +128,7 @@ TEST_CASE("every command is well defined, and has help that names all its option
     check_definitions(own_table(), true);
     for (const Command& command : own_table().commands) {
         CAPTURE(command.name);
-        const std::string help = command_help(command);
+        const std::string help = command_help(command, true);
         for (const Option& option : command.options) {
             CAPTURE(option.name);
             CHECK(help.find(option.name) != std::string::npos);
@@ -150,6 +150,13 @@ TEST_CASE("the overview fits on one screen, and names every command under one su
     for (const std::string& word : first_words)
         CHECK_MESSAGE(
             (overview.contains(' ' + word + ',') || overview.contains(", " + word + '\n')), word);
+}
+
+TEST_CASE("the help of serve fits two screens, and points to the other settings") {
+    const std::string help = command_help(*parsed({"serve", "--help"}).command);
+    CHECK(std::ranges::count(help, '\n') <= 100);
+    CHECK(help.contains("--cluster-nodes"));
+    CHECK(help.contains("--help-all"));
 }
 
 TEST_CASE("a renamed command is still found by its earlier name") {

@@ -1,10 +1,13 @@
 #include "cli/program/serve_command.h"
 
+#include <algorithm>
 #include <string_view>
 #include <vector>
 
+#include "base/split.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/program/help.h"
 #include "cli/session.h"
 #include "server/config.h"
 #include "server/config_keys.h"
@@ -28,6 +31,8 @@ std::vector<server::NamedValue> environment() {
 }
 
 int serve(const Invocation& invocation) {
+    if (invocation.is_on("help-all"))
+        return write_out(command_help(*invocation.command, true)) ? kOk : kFailed;
     std::vector<server::NamedValue> flags;
     for (const auto& [name, value] : invocation.options) {
         if (name != "print-config") flags.emplace_back(name, value);
@@ -49,17 +54,28 @@ int serve(const Invocation& invocation) {
     return kFailed;
 }
 
+/// The settings that `--help` shows. It must fit two screens.
+constexpr std::string_view kMainSettings =
+    "config node.id data.dir cores log.level listen advertise postgres http otlp "
+    "anonymous.access super.users ssl.keystore.location ssl.key.location encryption.key "
+    "cluster.nodes cluster.listen cluster.secret.file rack tier backup.url sql.memory.bytes "
+    "auto.create.topics.enable num.partitions default.replication.factor min.insync.replicas "
+    "log.retention.hours";
+
 std::vector<Option> config_options() {
+    const std::vector<std::string_view> shown = split_at(kMainSettings, ' ');
     std::vector<Option> options;
     for (const server::ConfigKey& key : server::config_keys()) {
         options.push_back({.name = server::flag_name(key.name),
                            .value_name = std::string(key.value_name),
                            .documentation = std::string(key.documentation),
                            .default_value = std::string(key.default_value),
-                           .choices = std::string(key.choices)});
+                           .choices = std::string(key.choices),
+                           .is_advanced = std::ranges::count(shown, key.name) == 0});
     }
     options.push_back({.name = "print-config",
                        .documentation = "Print the effective configuration as TOML and exit."});
+    options.push_back({.name = "help-all", .documentation = "Show this help with all settings."});
     return options;
 }
 
@@ -75,7 +91,7 @@ Command serve_command() {
             "immediately.\nEach setting can be a flag, an environment variable (DLOG_ plus the "
             "name in uppercase, '_' for '-')\nor a key in the TOML file given with --config ('.' "
             "for '-'; see docs/operations.md).\nFlags override the environment, which overrides "
-            "the file.",
+            "the file.\nThese are the main settings; `dlog serve --help-all` lists all of them.",
         .options = config_options(),
         .examples = {{"dlog --data-dir /var/lib/dlog", "Listen on 127.0.0.1:9092"},
                      {"dlog serve --listen 0.0.0.0:9092 --advertise db1.example.org:9092",
