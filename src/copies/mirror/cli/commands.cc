@@ -7,7 +7,6 @@
 #include "mirror/cli/automatic.h"
 #include "mirror/cli/commands.h"
 #include "mirror/cli/handlers.h"
-#include "mirror/cli/repartition.h"
 
 namespace dlog::cli {
 

@@ -1,5 +1,3 @@
-#include "mirror/cli/handlers.h"
-
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,6 +20,7 @@
 #include "mirror/automatic/arming.h"
 #include "mirror/cli/cluster_pair.h"
 #include "mirror/cli/follow.h"
+#include "mirror/cli/handlers.h"
 #include "mirror/failback.h"
 #include "mirror/failover.h"
 #include "mirror/status.h"

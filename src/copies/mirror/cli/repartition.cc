@@ -1,5 +1,3 @@
-#include "mirror/cli/repartition.h"
-
 #include <cstdint>
 #include <cstdio>
 #include <string>
@@ -10,6 +8,7 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
+#include "mirror/cli/handlers.h"
 #include "port/clock.h"
 #include "repartition/repartition.h"
 

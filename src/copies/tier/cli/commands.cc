@@ -1,8 +1,7 @@
 // Definitions of the `tier` commands.
 #include "tier/cli/commands.h"
 #include "cli/options.h"
-#include "tier/cli/status.h"
-#include "tier/cli/tier.h"
+#include "tier/cli/handlers.h"
 
 namespace dlog::cli {
 

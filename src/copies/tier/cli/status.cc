@@ -1,5 +1,3 @@
-#include "tier/cli/status.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -15,6 +13,7 @@
 #include "cli/table.h"
 #include "client/admin/admin.h"
 #include "client/admin/tier_status.h"
+#include "tier/cli/handlers.h"
 
 namespace dlog::cli {
 

@@ -1,8 +1,7 @@
-#include "alerting/cli/alerts.h"
-
 #include <cstddef>
 #include <string>
 
+#include "alerting/cli/handlers.h"
 #include "alerting/rule_file.h"
 #include "base/result.h"
 #include "base/split.h"

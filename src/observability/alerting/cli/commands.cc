@@ -1,7 +1,6 @@
 // Definitions of `demo` and `alerts check`.
 #include "alerting/cli/commands.h"
-#include "alerting/cli/alerts.h"
-#include "alerting/cli/demo.h"
+#include "alerting/cli/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

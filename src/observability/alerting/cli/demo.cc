@@ -1,11 +1,10 @@
-#include "alerting/cli/demo.h"
-
 #include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "alerting/cli/handlers.h"
 #include "alerting/cli/shop.h"
 #include "alerting/cli/shop_topics.h"
 #include "base/joined.h"

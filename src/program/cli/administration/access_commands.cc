@@ -1,14 +1,9 @@
 // Definitions of the authentication and access control commands.
 #include <utility>
 
-#include "cli/administration/acl.h"
-#include "cli/administration/capability.h"
 #include "cli/administration/commands.h"
-#include "cli/administration/compliance.h"
-#include "cli/administration/role.h"
-#include "cli/administration/token.h"
+#include "cli/administration/handlers.h"
 #include "cli/administration/user.h"
-#include "cli/administration/whoami.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

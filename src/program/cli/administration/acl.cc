@@ -1,5 +1,3 @@
-#include "cli/administration/acl.h"
-
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -18,6 +16,7 @@
 #include "base/text.h"
 #include "cel/value.h"
 #include "cli/administration/acl_arguments.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

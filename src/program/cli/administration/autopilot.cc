@@ -1,5 +1,3 @@
-#include "cli/administration/autopilot.h"
-
 #include <string>
 #include <utility>
 #include <vector>
@@ -7,6 +5,7 @@
 #include "base/decimal.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

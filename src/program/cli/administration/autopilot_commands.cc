@@ -1,6 +1,6 @@
 // Definitions of the `autopilot` commands.
-#include "cli/administration/autopilot.h"
 #include "cli/administration/commands.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

@@ -1,5 +1,3 @@
-#include "cli/administration/capability.h"
-
 #include <chrono>
 #include <string>
 #include <utility>
@@ -11,6 +9,7 @@
 #include "base/time_text.h"
 #include "capability/capability.h"
 #include "cli/administration/acl_arguments.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"

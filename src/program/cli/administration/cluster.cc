@@ -1,5 +1,3 @@
-#include "cli/administration/cluster.h"
-
 #include <algorithm>
 #include <cstdio>
 #include <map>
@@ -12,6 +10,7 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/administration/replica_check.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"

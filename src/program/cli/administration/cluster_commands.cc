@@ -1,7 +1,7 @@
 // Definitions of the `cluster` commands.
-#include "cli/administration/cluster.h"
 #include "cli/administration/cluster_recovery.h"
 #include "cli/administration/commands.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "cli/administration/cluster.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/local_processes.h"
 #include "cli/parse.h"

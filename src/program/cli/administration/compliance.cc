@@ -1,5 +1,3 @@
-#include "cli/administration/compliance.h"
-
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -8,6 +6,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

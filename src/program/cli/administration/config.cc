@@ -1,5 +1,3 @@
-#include "cli/administration/config.h"
-
 #include <algorithm>
 #include <array>
 #include <string>
@@ -9,6 +7,7 @@
 #include "base/nearest.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

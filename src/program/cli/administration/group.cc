@@ -1,5 +1,3 @@
-#include "cli/administration/group.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -8,6 +6,7 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

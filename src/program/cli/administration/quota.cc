@@ -1,5 +1,3 @@
-#include "cli/administration/quota.h"
-
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -13,6 +11,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

@@ -1,5 +1,3 @@
-#include "cli/administration/role.h"
-
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,6 +7,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/administration/acl_arguments.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

@@ -1,5 +1,3 @@
-#include "cli/administration/tenant.h"
-
 #include <algorithm>
 #include <map>
 #include <string>
@@ -12,6 +10,7 @@
 #include "base/result.h"
 #include "base/size_text.h"
 #include "base/text.h"
+#include "cli/administration/handlers.h"
 #include "cli/administration/user.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"

@@ -1,6 +1,6 @@
 // Definitions of the command `tenant`.
 #include "cli/administration/commands.h"
-#include "cli/administration/tenant.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

@@ -1,5 +1,3 @@
-#include "cli/administration/token.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -9,6 +7,7 @@
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/administration/acl_arguments.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

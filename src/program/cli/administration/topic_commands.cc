@@ -1,9 +1,6 @@
 // Definitions of the `topic`, `config`, `group` and `quota` commands.
 #include "cli/administration/commands.h"
-#include "cli/administration/config.h"
-#include "cli/administration/group.h"
-#include "cli/administration/quota.h"
-#include "cli/administration/topic.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

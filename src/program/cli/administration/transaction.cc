@@ -1,5 +1,3 @@
-#include "cli/administration/transaction.h"
-
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -10,6 +8,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

@@ -1,6 +1,6 @@
 // Definitions of the `txn` commands.
 #include "cli/administration/commands.h"
-#include "cli/administration/transaction.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

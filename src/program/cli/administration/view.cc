@@ -1,5 +1,3 @@
-#include "cli/administration/view.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -11,6 +9,7 @@
 #include "base/split.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

@@ -1,6 +1,6 @@
 // Definitions of the `view` commands.
 #include "cli/administration/commands.h"
-#include "cli/administration/view.h"
+#include "cli/administration/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

@@ -1,11 +1,10 @@
-#include "cli/administration/whoami.h"
-
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/joined.h"
 #include "base/json.h"
+#include "cli/administration/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

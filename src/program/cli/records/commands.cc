@@ -1,11 +1,7 @@
 // Definitions of the commands that write, read and erase records.
 #include "cli/records/commands.h"
 #include "cli/options.h"
-#include "cli/records/consume.h"
-#include "cli/records/erase.h"
-#include "cli/records/forget.h"
-#include "cli/records/produce.h"
-#include "cli/records/rewind.h"
+#include "cli/records/handlers.h"
 
 namespace dlog::cli {
 

@@ -1,5 +1,3 @@
-#include "cli/records/consume.h"
-
 #include <algorithm>
 #include <string>
 #include <vector>
@@ -9,6 +7,7 @@
 #include "cli/parse.h"
 #include "cli/records/consume_plan.h"
 #include "cli/records/group_reader.h"
+#include "cli/records/handlers.h"
 #include "cli/records/partition_reader.h"
 #include "cli/session.h"
 #include "pattern/topic_pattern.h"

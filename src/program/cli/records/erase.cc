@@ -1,5 +1,3 @@
-#include "cli/records/erase.h"
-
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,6 +6,7 @@
 #include "base/result.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/records/handlers.h"
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "client/admin/delete_records.h"

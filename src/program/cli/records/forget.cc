@@ -1,5 +1,3 @@
-#include "cli/records/forget.h"
-
 #include <unistd.h>
 
 #include <cstdio>
@@ -19,6 +17,7 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/records/handlers.h"
 #include "cli/session.h"
 #include "cli/text_files.h"
 #include "client/admin/forget_keys.h"

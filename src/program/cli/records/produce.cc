@@ -1,5 +1,3 @@
-#include "cli/records/produce.h"
-
 #include <unistd.h>
 
 #include <optional>
@@ -14,6 +12,7 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
+#include "cli/records/handlers.h"
 #include "cli/records/line_source.h"
 #include "cli/session.h"
 #include "client/producer/producer.h"

@@ -1,5 +1,3 @@
-#include "cli/records/rewind.h"
-
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +16,7 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/prompt.h"
+#include "cli/records/handlers.h"
 #include "cli/records/rewinder.h"
 #include "cli/session.h"
 #include "port/clock.h"

@@ -1,10 +1,7 @@
 // Definitions of the commands that run SQL.
 #include "cli/options.h"
-#include "cli/sql/schema_file.h"
+#include "cli/sql/handlers.h"
 #include "cli/sql/sql.h"
-#include "cli/sql/topic_export.h"
-#include "cli/sql/topic_import.h"
-#include "cli/sql/topic_infer.h"
 
 namespace dlog::cli {
 

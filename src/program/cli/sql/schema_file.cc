@@ -1,5 +1,3 @@
-#include "cli/sql/schema_file.h"
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "cli/sql/handlers.h"
 #include "cli/sql/results.h"
 #include "client/admin/admin.h"
 #include "client/sql_session.h"

@@ -1,5 +1,3 @@
-#include "cli/sql/topic_export.h"
-
 #include <unistd.h>
 
 #include <algorithm>
@@ -22,6 +20,7 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
+#include "cli/sql/handlers.h"
 #include "cli/sql/results.h"
 #include "cli/sql/transfer.h"
 #include "port/clock.h"

@@ -1,5 +1,3 @@
-#include "cli/sql/topic_import.h"
-
 #include <unistd.h>
 
 #include <algorithm>
@@ -18,6 +16,7 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
+#include "cli/sql/handlers.h"
 #include "cli/sql/results.h"
 #include "cli/sql/transfer.h"
 #include "cli/table.h"

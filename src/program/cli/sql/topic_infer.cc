@@ -1,5 +1,3 @@
-#include "cli/sql/topic_infer.h"
-
 #include <algorithm>
 #include <cstdio>
 #include <string>
@@ -15,6 +13,7 @@
 #include "cli/first_value.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "cli/sql/handlers.h"
 #include "client/admin/admin.h"
 #include "client/key_reader.h"
 #include "client/sql_session.h"

@@ -1,5 +1,3 @@
-#include "ledger/cli/audit.h"
-
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -15,6 +13,7 @@
 #include "http/client.h"
 #include "ledger/cli/audit_directory.h"
 #include "ledger/cli/auditor.h"
+#include "ledger/cli/handlers.h"
 #include "ledger/cli/log_keys.h"
 #include "ledger/cli/state_files.h"
 #include "ledger/cli/trust.h"

@@ -2,10 +2,8 @@
 #include "ledger/cli/commands.h"
 #include "cli/files/commands.h"
 #include "cli/options.h"
-#include "ledger/cli/audit.h"
+#include "ledger/cli/handlers.h"
 #include "ledger/cli/log_keys.h"
-#include "ledger/cli/proofs.h"
-#include "ledger/cli/witness.h"
 #include "ledger/signed_file.h"
 #include "ledger/tree_files.h"
 

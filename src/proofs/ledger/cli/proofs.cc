@@ -1,5 +1,3 @@
-#include "ledger/cli/proofs.h"
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
@@ -23,6 +21,7 @@
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
 #include "client/proofs.h"
+#include "ledger/cli/handlers.h"
 #include "ledger/cli/trust.h"
 #include "proof/receipt.h"
 #include "sealing/sealed_value.h"

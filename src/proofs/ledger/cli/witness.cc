@@ -1,5 +1,3 @@
-#include "ledger/cli/witness.h"
-
 #include <memory>
 #include <optional>
 #include <string>
@@ -11,6 +9,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "http/server.h"
+#include "ledger/cli/handlers.h"
 #include "ledger/cli/trust.h"
 #include "ledger/cli/witness_service.h"
 #include "ledger/key_file.h"
