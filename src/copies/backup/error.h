@@ -1,39 +1,14 @@
-/// The error type of the backup module, with user-facing messages.
+/// The error type of the backup module.
 #pragma once
 
-#include <expected>
-#include <optional>
-#include <string>
-#include <utility>
-
-#include "base/result.h"
-#include "client/error.h"
-#include "objects/store.h"
+#include "transfer/stored/error.h"
 
 namespace dlog::backup {
 
-/// Client and object store errors convert implicitly, so that DLOG_CO_TRY can propagate them.
-struct Error {
-    explicit Error(std::string what, std::string next = {})
-        : text(std::move(what)), hint(std::move(next)) {}
-    Error(const client::Error& error) : text(error.text()), of_cluster(error) {}
-    Error(objects::Error error)
-        : text(std::move(error.text)), hint(std::move(error.hint)), is_of_store(true) {}
+namespace stored = transfer::stored;
 
-    /// Describes what failed and where, without a final period.
-    std::string text;
-    /// Suggests what to do next. May be empty.
-    std::string hint;
-    std::optional<client::Error> of_cluster;
-    bool is_of_store = false;
-    bool is_other_format = false;  ///< See `kFormatVersion`.
-};
-
-template <class T>
-using Result = std::expected<T, Error>;
-
-[[nodiscard]] inline std::unexpected<Error> failed(std::string text, std::string hint = {}) {
-    return std::unexpected(Error(std::move(text), std::move(hint)));
-}
+using stored::Error;
+using stored::failed;
+using stored::Result;
 
 }  // namespace dlog::backup
