@@ -44,7 +44,7 @@ include(${CMAKE_SOURCE_DIR}/cmake/wasmtime.cmake)
 include(${CMAKE_SOURCE_DIR}/cmake/fulltext.cmake)
 add_subdirectory(src)
 include(cmake/install.cmake)
-foreach(directory tests/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
+foreach(directory tests/system/sim bench/load bench/floor bench/kafka bench/client bench/models bench/proofs bench/scale
         bench/hashing bench/tiers bench/turns bench/coordination)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${directory}/CMakeLists.txt)
         add_subdirectory(${directory})

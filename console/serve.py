@@ -11,7 +11,7 @@ import urllib.parse
 
 import bundle
 
-sys.path += [str(bundle.HERE.parent / "tests" / folder) for folder in ("support", "console")]
+sys.path += [str(bundle.HERE.parent / "tests" / folder) for folder in ("support", "system/console")]
 
 RELOADER = b"""<script>
 const sum = () => fetch('sum').then((answer) => answer.text());

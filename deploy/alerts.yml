@@ -1,5 +1,5 @@
 # Alerting rules for DLog itself. `dlog --observe --alerts-rules builtin` evaluates them, and so can a Prometheus server
-# that scrapes /metrics on each node. See docs/alerts.md.
+# that scrapes /metrics on each node. See docs/guides/telemetry/alerting.md.
 groups:
 - name: dlog-nodes
   interval: 30s

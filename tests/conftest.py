@@ -1,34 +1,36 @@
-"""Options, file order and environment for all end-to-end tests."""
+"""Options, file order, environment and fixtures for all end-to-end tests."""
 
 import gc
 import os
 import pathlib
 import shutil
 import tempfile
+import uuid
 
 import pytest
+from brokers import start_broker
 
 # These files start first, so that no worker is left with a long file at the end. Measure with --durations=0.
 LONGEST_FILES = [
-    "kubernetes/operator_test.py",
-    "clients/cpp_client_test.py",
-    "clients/compaction_test.py",
-    "console/pages_test.py",
-    "clients/groups_test.py",
-    "transactions/shop_test.py",
-    "live/equality_test.py",
-    "docs/commands_test.py",
-    "copies/table_file_test.py",
-    "console/hard_cases_test.py",
-    "console/telemetry_test.py",
-    "console/routes_test.py",
-    "live/statements_test.py",
-    "scripts/build_test.py",
-    "differential/differential_test.py",
-    "faults/greedy_test.py",
-    "faults/kill_test.py",
-    "tensors/datasets_test.py",
-    "tensors/zarr_conformance_test.py",
+    "system/kubernetes/operator_test.py",
+    "sdk/cpp/cpp_client_test.py",
+    "core/kafka/compaction_test.py",
+    "system/console/pages_test.py",
+    "core/kafka/groups_test.py",
+    "sql/transactions/shop_test.py",
+    "sql/live/equality_test.py",
+    "system/docs/commands_test.py",
+    "features/tablefiles/table_file_test.py",
+    "system/console/hard_cases_test.py",
+    "system/console/telemetry_test.py",
+    "system/console/routes_test.py",
+    "sql/live/statements_test.py",
+    "system/scripts/build_test.py",
+    "sql/differential/differential_test.py",
+    "system/faults/greedy_test.py",
+    "system/faults/kill_test.py",
+    "sdk/tensors/datasets_test.py",
+    "sdk/tensors/zarr_conformance_test.py",
 ]
 
 # Once a worker has used gRPC, its fork handlers would also run in the child processes of later tests.
@@ -36,7 +38,7 @@ os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 
 def pytest_addoption(parser):
-    parser.addoption("--against", choices=["dlog", "kafka"], default="dlog", help="the broker for tests/clients")
+    parser.addoption("--against", choices=["dlog", "kafka"], default="dlog", help="what the fixture `broker` starts")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -54,6 +56,26 @@ def pytest_collection():
 def pytest_collection_modifyitems(config, items):
     ranks = {config.rootpath / name: rank for rank, name in enumerate(LONGEST_FILES)}
     items.sort(key=lambda item: ranks.get(item.path, len(ranks)))
+
+
+@pytest.fixture(scope="module")
+def broker(request, tmp_path_factory):
+    """One broker for each test file: DLog, or Apache Kafka with --against=kafka."""
+    with start_broker(request.config.getoption("--against"), tmp_path_factory.mktemp("broker")) as running:
+        yield running
+
+
+@pytest.fixture
+def own_broker(request, tmp_path):
+    """A broker that the test may stop and start."""
+    with start_broker(request.config.getoption("--against"), tmp_path) as running:
+        yield running
+
+
+@pytest.fixture
+def topic():
+    """A topic name that no other test uses."""
+    return f"t-{uuid.uuid4().hex[:12]}"
 
 
 @pytest.fixture

@@ -1,8 +1,8 @@
-"""Writes docs/functions.md: the functions of PostgreSQL and of DuckDB, and what DLog does with each.
+"""Writes docs/reference/functions.md: the functions of PostgreSQL and of DuckDB, and what DLog does with each.
 
-    function_list.py POSTGRESQL DLOG > docs/functions.md
+    function_list.py POSTGRESQL DLOG > docs/reference/functions.md
 
-Both arguments are connection strings. tests/clients/functions_test.py checks that the page is true.
+Both arguments are connection strings. tests/sql/postgres/functions_test.py checks that the page is true.
 """
 
 import collections
@@ -32,7 +32,7 @@ SYNTAX = {
 DIFFERENCES = {
     "exp": "Returns `double precision`, even for a `numeric` argument.",
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
-        "A `numeric` result is [rounded to 18 decimal places](sql.md#numeric-types-and-precision).",
+        "A `numeric` result is [rounded to 18 decimal places](../guides/sql/sql.md#numeric-types-and-precision).",
     "generate_series": "Does not accept `numeric`.",
     "date_trunc": "For a `date`, returns a `timestamp` without time zone.",
     "bit_length ntile": "Integers are `bigint`.",
@@ -53,7 +53,8 @@ INTRODUCTION = """\
 # Functions
 
 This reference lists all user-callable PostgreSQL 15 functions and all DuckDB functions, and whether DLog supports each.
-See [PostgreSQL compatibility](postgres.md#functions) for details. `tools/function_list.py` generates this page.
+See [PostgreSQL compatibility](../guides/sql/postgresql-compatibility.md#functions) for details.
+`tools/function_list.py` generates this page.
 """
 
 

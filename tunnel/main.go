@@ -1,4 +1,5 @@
-// dlog-tunnel connects clients, nodes and sites to a DLog cluster through WireGuard. The manual is docs/tunnel.md.
+// dlog-tunnel connects clients, nodes and sites to a DLog cluster through WireGuard.
+// The manual is docs/guides/cluster/wireguard-tunnel.md.
 package main
 
 import (

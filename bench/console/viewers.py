@@ -12,7 +12,7 @@ import threading
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-for path in ("tests/support", "tests/console"):
+for path in ("tests/support", "tests/system/console"):
     sys.path.insert(0, str(ROOT / path))
 
 from large_node import browser_of, fill  # noqa: E402

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-sys.path[:0] = [str(pathlib.Path(__file__).parents[2] / "tests" / name) for name in ("support", "governance")]
+sys.path[:0] = [str(pathlib.Path(__file__).parents[2] / name) for name in ("tests/support", "tests/system/governance")]
 from node import BINARY, Node, exact_cpu_s, files_below
 from protected_nodes import new_key
 

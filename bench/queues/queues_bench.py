@@ -14,7 +14,7 @@ import tempfile
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parents[2] / "tests"
-sys.path[:0] = [str(TESTS / "support"), str(TESTS / "clients")]
+sys.path[:0] = [str(TESTS / name) for name in ("support", "support/clients", "core/kafka")]
 
 import confluent_kafka  # noqa: E402
 from apache_kafka import Kafka  # noqa: E402

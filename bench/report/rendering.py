@@ -1,4 +1,4 @@
-"""Renders docs/benchmarks.md from the result files. The list of workloads only adds those that have no results."""
+"""Renders docs/reference/benchmarks.md from the result files. The list of workloads adds those without results."""
 
 import dataclasses
 import json
@@ -40,7 +40,7 @@ METHOD = f"""## Method
   distorts elapsed times most, and CPU times by up to a third.
 
 To measure again, run `./dev bench report`, or `./dev bench report NAME` for one workload. `--list` shows the
-names and durations. The raw results are the JSON files in `docs/benchmarks/`."""
+names and durations. The raw results are the JSON files in `docs/reference/benchmarks/`."""
 
 
 def read_results(directory: pathlib.Path) -> dict[str, dict]:

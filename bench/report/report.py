@@ -1,7 +1,8 @@
-"""Measures DLog beside its peers, and writes docs/benchmarks.md with its charts.
+"""Measures DLog beside its peers, and writes docs/reference/benchmarks.md with its charts.
 
-Each workload's results replace its file in docs/benchmarks/, and the page is rendered from those files. Run it as
-root, to drop the page cache, on an otherwise idle machine. DLOG_BUILD names another build directory than build/.
+Each workload's results replace its file in docs/reference/benchmarks/, and the page is rendered from those files.
+Run it as root, to drop the page cache, on an otherwise idle machine. DLOG_BUILD names another build directory than
+build/.
 """
 
 import argparse
@@ -135,7 +136,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--quick", action="store_true", help="a tiny size, one restart, one round: only a check")
     parser.add_argument("--sizes", type=json.loads, nargs=2, metavar=("SMALL", "LARGE"), help="for one workload")
     parser.add_argument("--render", action="store_true", help="measure nothing, and render the existing results")
-    parser.add_argument("--output", type=pathlib.Path, metavar="DIR", help="write to this directory instead of docs/")
+    parser.add_argument("--output", type=pathlib.Path, metavar="DIR", help="write here instead of docs/reference/")
     options = parser.parse_args()
     if unknown := [name for name in options.names if name not in WORKLOADS]:
         parser.error(f"unknown workload '{unknown[0]}'; choose from {', '.join(WORKLOADS)}")
@@ -151,7 +152,7 @@ def main() -> int:
             sizes = " and ".join(map(workload.unit.format, workload.sizes)).replace("`", "")
             print(f"{name:10} {workload.minutes:2} min  {workload.title}, beside {workload.peer}: {sizes}")
         return 0
-    output = options.output or (BUILD / "bench/report" if options.quick else ROOT / "docs")
+    output = options.output or (BUILD / "bench/report" if options.quick else ROOT / "docs/reference")
     (output / "benchmarks").mkdir(parents=True, exist_ok=True)
     names, failed = [] if options.render else options.names or list(WORKLOADS), []
     for number, name in enumerate(names, 1):

@@ -16,7 +16,7 @@ import time
 import psycopg
 from confluent_kafka import Producer
 
-sys.path[:0] = [str(pathlib.Path(__file__).parents[2] / "tests" / name) for name in ("support", "governance")]
+sys.path[:0] = [str(pathlib.Path(__file__).parents[2] / name) for name in ("tests/support", "tests/system/governance")]
 from node import children_of
 from protected_nodes import AuthenticatingNode
 from tenant_clients import User, new_tenant, usage_of

@@ -18,7 +18,7 @@ import tempfile
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path += [str(HERE.parents[1] / "tests" / name) for name in ("support", "tunnel")]
+sys.path += [str(HERE.parents[1] / "tests" / name) for name in ("support", "features/tunnel")]
 
 import sdk_builds
 from certificates import Authority

@@ -9,7 +9,7 @@ interface Entries {
   rules?: Rule[];
 }
 
-/// An audit log event, as specified in docs/security.md.
+/// An audit log event, as specified in docs/guides/cluster/security.md.
 export interface Deed {
   time: string;
   event: 'change' | 'sign-in' | 'refusal';

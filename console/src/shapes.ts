@@ -1,4 +1,5 @@
-/// The API response types (docs/console.md). A number is null if the user may not see it or no node reported it.
+/// The API response types (docs/guides/cluster/web-console.md).
+/// A number is null if the user may not see it or no node reported it.
 
 export interface Session {
   /// Null for somebody who has not signed in.

@@ -1,4 +1,4 @@
-/// Queries the trace and log tables (docs/telemetry.md).
+/// Queries the trace and log tables (docs/guides/telemetry/telemetry-ingestion.md).
 import { useState } from 'preact/hooks';
 import { type Refusal, useAnswer } from './node';
 import { quoted, sql } from './statements';

@@ -1,4 +1,4 @@
-// The Kubernetes operator for DLog. See docs/kubernetes.md.
+// The Kubernetes operator for DLog. See docs/guides/cluster/kubernetes.md.
 package main
 
 import (

@@ -19,7 +19,7 @@ func replyTo(request *dlog.Record, value string) *dlog.Record {
 	}
 }
 
-// The test plays the host, to send replies that a real one would not. tests/actors uses real hosts.
+// The test plays the host, to send replies that a real one would not. tests/features/actors uses real hosts.
 func TestAnAskGetsOnlyItsOwnCommittedReply(t *testing.T) {
 	client, ctx := connect(t), t.Context()
 	ann := client.Actor("cells", "ann")

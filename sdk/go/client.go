@@ -1,5 +1,6 @@
 // Package dlog is the Go client for DLog: records, key-value tables, SQL, Cypher, SPARQL, facts and receipts behind
-// one address and one set of credentials. It is a thin layer over franz-go and pgx. The guide is docs/go.md.
+// one address and one set of credentials. It is a thin layer over franz-go and pgx.
+// The guide is docs/guides/applications/go-client.md.
 //
 // Every error is an [*Error] that matches one of the Err variables, except those that a caller's own function
 // returns. A call whose context has no deadline gets [Config.Timeout] or [Config.QueryTimeout]. Only consumers,

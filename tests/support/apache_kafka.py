@@ -1,7 +1,7 @@
 """The real Apache Kafka (combined brokers and controllers, KRaft) on loopback, from the jars in .cache/jars/broker.
 
-The peer of bench/kafka, and what tests/clients run against with --against=kafka, to show that a test asks for nothing
-that Kafka itself does not do.
+The peer of bench/kafka, and what tests/core/kafka runs against with --against=kafka, to show that a test asks for
+nothing that Kafka itself does not do.
 """
 
 import concurrent.futures

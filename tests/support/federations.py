@@ -17,7 +17,7 @@ TOPIC = "trades"
 
 def cometbft() -> list[str]:
     """CometBFT 1.0.1. It is built at its first use, which takes some minutes."""
-    return built("cometbft", ROOT / "tests/federation/cometbft", "github.com/cometbft/cometbft/cmd/cometbft")
+    return built("cometbft", ROOT / "tests/features/federation/cometbft", "github.com/cometbft/cometbft/cmd/cometbft")
 
 
 def new_key(path: pathlib.Path) -> str:

@@ -18,7 +18,7 @@ from waiting import PATIENCE_S, eventually
 
 CACHE = ROOT / ".cache"
 UNPACKED = CACHE / "unpacked"
-MODULES = ROOT / "tests" / "telemetry"
+MODULES = ROOT / "tests/features/telemetry"
 
 
 def debian(name: str) -> list[str]:
@@ -38,7 +38,7 @@ def go() -> str | None:
 
 
 def built(name: str, module: str, package: str, *flags: str) -> list[str]:
-    """The command of a Go package in a module of tests/telemetry. It is built again when its sources change."""
+    """The command of a Go package in a module of tests/features/telemetry. It is rebuilt when its sources change."""
     folder = MODULES / module
     sources = [folder / "go.mod", *sorted((folder / package).glob("*.go"))]
     # By content, because a checkout gives every file a new time.

@@ -55,7 +55,7 @@ def kind_of(file: pathlib.Path) -> str | None:
 
 def check(root: pathlib.Path) -> list[str]:
     places, headers = collections.defaultdict(list), collections.defaultdict(list)
-    for file in tree.files(root, ".cc", ".h", under="src") + tree.files(root, ".cc", ".h", under="tests/sim"):
+    for file in tree.files(root, ".cc", ".h", under="src") + tree.files(root, ".cc", ".h", under="tests/system/sim"):
         module, kind = module_of(root, file), kind_of(file)
         private, public = names(root / file)
         if file.suffix == ".h":

@@ -20,7 +20,8 @@ BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build"))
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev package", description="Builds packages. See docs/install.md.")
+    parser = argparse.ArgumentParser(prog="./dev package",
+                                     description="Builds packages. See docs/guides/cluster/install.md.")
     parser.add_argument("kinds", nargs="*", metavar="KIND", help="only these: " + " ".join(KINDS))
     parser.add_argument(
         "--from", dest="build", type=pathlib.Path, default=BUILD / "release", metavar="DIR",

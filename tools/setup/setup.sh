@@ -217,7 +217,7 @@ step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console
 if [ $packages = test ]; then
     install_wheels
     install_jars copy clients console-tools frameworks broker sdk
-    compile_go tests/clients/go sdk/go
+    compile_go tests/support/clients/go sdk/go
 fi
 case $level in
 full | bench)

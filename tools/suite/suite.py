@@ -21,7 +21,7 @@ from outcome import Outcome
 
 EXAMPLES = """examples:
   ./test                      what must pass at every commit
-  ./test clients docs         only these groups
+  ./test kafka docs           only these groups
   ./test --full --minutes 30  the slices of the long tests whose last run is oldest
 
 The public conformance suites run from the directory DLOG_SUITES, and are skipped without it (CONTRIBUTING.md)."""
@@ -65,7 +65,7 @@ def disk_shortage() -> str:
     """Returns an empty string if the tests' nodes have enough disk space."""
     directory = tempfile.gettempdir()
     total_mb, _, free_mb = (size >> 20 for size in shutil.disk_usage(directory))
-    # A node writes no column file with less than this free (docs/columns.md).
+    # A node writes no column file with less than this free (docs/guides/sql/columnar-storage.md).
     needed_mb = min(2048, total_mb // 10) + TEST_DATA_MB
     if free_mb >= needed_mb:
         return ""

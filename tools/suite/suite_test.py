@@ -1,5 +1,6 @@
 """The test runner counts what ran, and chooses and records slices."""
 
+import collections
 import subprocess
 
 import groups
@@ -39,16 +40,16 @@ def test_doctest_cases_are_counted_by_what_ran_now(tmp_path):
 
 def test_pytest_cases_are_counted_and_the_reason_for_a_skip_is_recorded(tmp_path, monkeypatch):
     monkeypatch.setattr(programs, "ROOT", tmp_path)
-    (tmp_path / "tests/clients").mkdir(parents=True)
+    (tmp_path / "tests/cli").mkdir(parents=True)
     (tmp_path / "tests/pytest.ini").touch()
-    (tmp_path / "tests/clients/some_test.py").write_text(
+    (tmp_path / "tests/cli/some_test.py").write_text(
         "import os, pytest\n"
         "def test_passes(): pass\n"
         "def test_skips(): pytest.skip('needs root')\n"
         "def test_is_late(): raise TimeoutError('late')\n"
     )
-    outcome = programs.pytest("tests/clients")
-    assert outcome.failures == ["clients/some_test.py::test_is_late - TimeoutError: late"]
+    outcome = programs.pytest("tests/cli")
+    assert outcome.failures == ["cli/some_test.py::test_is_late - TimeoutError: late"]
     suite.GROUPS["some"] = Group("", 1, Outcome)
     suite.record("some", "a", outcome, 1)
     assert history.read(suite.HISTORY)["some"].result == "1 passed, 1 failed, 1 skipped; needs root"
@@ -115,7 +116,13 @@ def test_some_slice_runs_the_long_tests_of_each_directory(monkeypatch):
             group.run()
     selected = {programs.ROOT / word for call in calls for word in call if word.startswith("tests/")}
     assert all(path.exists() for path in selected)
-    assert [file for file in programs.ROOT.glob("tests/*/*_test.py") if not {file, file.parent} & selected] == []
+    assert [file for file in programs.ROOT.glob("tests/**/*_test.py") if not {file, file.parent} & selected] == []
+
+
+def test_the_names_of_test_modules_are_unique():
+    """pytest imports them into one namespace."""
+    names = collections.Counter(file.name for file in programs.ROOT.glob("tests/**/*_test.py"))
+    assert [name for name, count in names.items() if count > 1] == []
 
 
 def test_every_fuzz_target_has_seeds():

@@ -1,4 +1,4 @@
-# docs/kubernetes.md is the guide. A Cluster resource of the operator accepts these values in spec.values.
+# docs/guides/cluster/kubernetes.md is the guide. A Cluster resource of the operator accepts these values in spec.values.
 
 # The image from `./dev package`, in your registry. Required.
 image: ""
@@ -16,7 +16,7 @@ storage:
   # Empty selects the default storage class.
   className: ""
 
-# Tiered storage: docs/tiered-storage.md.
+# Tiered storage: docs/guides/cluster/tiered-storage.md.
 tier:
   # The object store, such as s3://bucket/prefix. Empty disables tiered storage.
   url: ""
@@ -28,7 +28,7 @@ resources:
     cpu: "1"
     memory: 4Gi
 
-# Node settings by their names in docs/operations.md, such as log.retention.hours. A change restarts the nodes.
+# Node settings by their names in docs/guides/cluster/operations.md, such as log.retention.hours. A change restarts the nodes.
 # They become the pod's arguments, so they must not contain secrets.
 config: {}
 # Super users in addition to admin.

@@ -95,7 +95,7 @@ func (r *clusterRun) advance(ctx context.Context) (plan.Step, error) {
 func (r *clusterRun) reportZones() {
 	if nodes := r.state.NodesWithoutRack(); len(nodes) > 0 {
 		r.setCondition("ZoneAware", false, "ZoneLabelMissing", fmt.Sprintf("replica placement ignores the zones of "+
-			"nodes %v, whose pods lack the label topology.kubernetes.io/zone: see docs/kubernetes.md", nodes))
+			"nodes %v, whose pods lack the label topology.kubernetes.io/zone: see docs/guides/cluster/kubernetes.md", nodes))
 	} else {
 		r.setCondition("ZoneAware", true, "ZonesKnown", "each node's rack is its zone")
 	}

@@ -1,4 +1,4 @@
-"""A standalone node grows into a cluster with its data directory, as docs/cluster.md describes."""
+"""A standalone node grows into a cluster with its data directory, as docs/guides/cluster/clusters.md describes."""
 
 import contextlib
 

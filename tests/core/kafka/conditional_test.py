@@ -1,4 +1,4 @@
-"""Conditional records (docs/conditional-records.md) from real clients: a header names the offset of the key."""
+"""Conditional records from real clients (docs/guides/models/conditional-records.md)."""
 
 import threading
 

@@ -19,7 +19,7 @@ from waiting import PATIENCE_S
 
 pytestmark = pytest.mark.full
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SPECIFICATION = ROOT / ".cache/npm/node_modules/@bufbuild/cel-spec/dist/esm/testdata/conformance.js"
 SUITES = "basic comparisons conversions fields fp_math integer_math lists logic macros parse plumbing string timestamps"
 PROTOBUF = re.compile(r"TestAllTypes|google\.protobuf\.(?!Timestamp|Duration)|\w\{")

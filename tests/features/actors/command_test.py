@@ -161,8 +161,8 @@ def test_a_replay_passes_the_letters_that_it_must_leave(actor, client, name):
 
 @pytest.mark.full
 def test_the_commands_of_the_guide_do_what_it_says(own_node, tmp_path):
-    console = runpy.run_path(str(ROOT / "tests/docs/console.py"))
-    section = (ROOT / "docs/actors.md").read_text().partition("## Command line")[2]
+    console = runpy.run_path(str(ROOT / "tests/system/docs/console.py"))
+    section = (ROOT / "docs/guides/sql/actors.md").read_text().partition("## Command line")[2]
     steps = console["steps"](section.partition("-->")[2].partition("\n## ")[0])
     assert steps
     environment = os.environ | {"PATH": f"{BINARY.parent}:{os.environ['PATH']}", "DLOG_BOOTSTRAP": own_node.address}

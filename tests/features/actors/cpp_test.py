@@ -300,9 +300,9 @@ def test_a_cpp_supervisor_restarts_python_children(client, name, strategy, resta
 
 
 def test_the_example_of_the_guide_prints_what_it_shows(node, prefix, tmp_path):
-    (example,) = re.findall(r"(?ms)^```cpp\n(.*?)^```", (ROOT / "docs/actors.md").read_text())
+    (example,) = re.findall(r"(?ms)^```cpp\n(.*?)^```", (ROOT / "docs/guides/sql/actors.md").read_text())
     (tmp_path / "main.cc").write_text(example)
-    project = (ROOT / "tests/actors/cpp/CMakeLists.txt").read_text()
+    project = (ROOT / "tests/features/actors/cpp/CMakeLists.txt").read_text()
     (tmp_path / "CMakeLists.txt").write_text(project.replace(" patterns.cc", ""))
     program = cpp_client_test.build(tmp_path, prefix) / "actors"
     assert subprocess.check_output([program, node.address], text=True, timeout=2 * PATIENCE_S) == "70\n"

@@ -289,9 +289,9 @@ def test_a_caller_waits_while_the_mailbox_is_full(client, name):
 
 
 def test_the_examples_of_the_guide_print_what_it_shows(node):
-    guide = (ROOT / "docs/actors.md").read_text()
+    guide = (ROOT / "docs/guides/sql/actors.md").read_text()
     text = re.sub(r"(?m)^```.*", "", guide).replace('"127.0.0.1:9092"', f'"{node.address}", timeout={PATIENCE_S}')
-    examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/actors.md", 0)
+    examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/guides/sql/actors.md", 0)
     result = doctest.DocTestRunner(verbose=False, optionflags=doctest.FAIL_FAST).run(examples)
     assert (result.failed, result.attempted) == (0, guide.count("\n>>> "))
 

@@ -1,4 +1,4 @@
-"""The actor examples print what their comments show, and docs/actor-patterns.md quotes them exactly."""
+"""The actor examples print what their comments show, and docs/guides/sql/actor-patterns.md quotes them exactly."""
 
 import doctest
 import functools
@@ -40,5 +40,5 @@ def test_the_guide_quotes_the_examples(language, files):
         return re.sub(r"(?m)^ +", "", text)
 
     programs = unindented("".join(example.read_text() for example in (ROOT / "examples").glob(files)))
-    excerpts = re.findall(f"(?s)```{language}\n(.*?)```", (ROOT / "docs/actor-patterns.md").read_text())
+    excerpts = re.findall(f"(?s)```{language}\n(.*?)```", (ROOT / "docs/guides/sql/actor-patterns.md").read_text())
     assert excerpts and [each for each in excerpts if unindented(each) not in programs] == []

@@ -1,4 +1,4 @@
-"""docs/move-from-kafka.md: its steps with the real Apache Kafka, and its lists of settings."""
+"""docs/guides/cluster/migrate-from-kafka.md: its steps with the real Apache Kafka, and its lists of settings."""
 
 import fnmatch
 import json
@@ -15,7 +15,7 @@ from node import ROOT, Node
 from waiting import eventually
 
 NAME = re.compile(r"`([a-z0-9.*]+)`")
-PAGE = (ROOT / "docs" / "move-from-kafka.md").read_text()
+PAGE = (ROOT / "docs/guides/cluster/migrate-from-kafka.md").read_text()
 SAME, _, TABLE = PAGE.partition("### Settings with the same name")[2].partition("| Kafka setting | DLog equivalent |")
 SAME_NAMES = [name for name in NAME.findall(SAME) if name != "*"]
 ROWS = [[NAME.findall(cell) for cell in line.split("|")[1:3]] for line in TABLE.strip().splitlines()[1:]]
@@ -49,7 +49,7 @@ def test_the_page_has_each_of_kafkas_settings_once(tmp_path):
     listed = {pattern: fnmatch.filter(brokers, pattern) for pattern in SAME_NAMES + OTHER_NAMES}
     assert [pattern for pattern, names in listed.items() if not names] == []
     assert sorted(name for names in listed.values() for name in names) == sorted(brokers)
-    compatibility = (ROOT / "docs" / "kafka-compatibility.md").read_text()
+    compatibility = (ROOT / "docs/reference/kafka-compatibility.md").read_text()
     assert topics and [name for name in topics if f"| `{name}` |" not in compatibility] == []
 
 

@@ -1,4 +1,4 @@
-"""If somebody changes the files of a stopped node, the party that docs/proofs.md names finds it."""
+"""Changes to a stopped node's files are detected by the party that docs/guides/verification/merkle-proofs.md names."""
 
 import os
 import pathlib

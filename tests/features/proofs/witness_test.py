@@ -7,7 +7,7 @@ import shutil
 import subprocess
 
 import pytest
-from drivers import HERE, built_with_go
+from drivers import built_with_go
 from node import BINARY, Node, free_port
 from proofs_test import done, fetch, key_at, log_url, make_topic, produce, run
 from waiting import PATIENCE_S, eventually
@@ -130,8 +130,8 @@ def test_a_witness_signs_no_second_history(node, tmp_path):
 
 
 def others() -> str:
-    """The program of tests/clients/tlog, whose parts others have written."""
-    return built_with_go("probe-tlog", HERE / "tlog")
+    """The program of tests/features/proofs/tlog, whose parts others have written."""
+    return built_with_go("probe-tlog", pathlib.Path(__file__).with_name("tlog"))
 
 
 def wait_for_size(url: str, size: int) -> None:

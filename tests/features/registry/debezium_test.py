@@ -1,4 +1,4 @@
-"""The guide of docs/cdc.md, with PostgreSQL, and with Kafka Connect and Debezium from Maven."""
+"""The guide of docs/guides/sql/change-data-capture.md, with PostgreSQL, Kafka Connect and Debezium."""
 
 import functools
 import os
@@ -20,7 +20,7 @@ import console
 pytestmark = pytest.mark.full
 
 PLUGIN = CACHE / "jars" / "debezium"
-GUIDE = (ROOT / "docs/cdc.md").read_text().split("\n## ")[1]
+GUIDE = (ROOT / "docs/guides/sql/change-data-capture.md").read_text().split("\n## ")[1]
 TYPES = """id int, at timestamptz, day date, price numeric(12,3), amount numeric, ms timestamp(3), us timestamp,
     clock time, span interval, token uuid, doc jsonb, bytes bytea, flag boolean, real8 float8, list int[], big text,
     PRIMARY KEY (id, at)"""

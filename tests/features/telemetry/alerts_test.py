@@ -216,7 +216,7 @@ def test_the_shipped_rules_and_the_dashboard_name_only_what_nodes_write(tmp_path
                 assert labels <= known[metric], expression
             query(port, expression)
         eventually(lambda: {rule["health"] for rule in rules_of(port)}, "all rules are evaluated", equals={"ok"})
-        page = (ROOT / "docs/alerts.md").read_text()
+        page = (ROOT / "docs/guides/telemetry/alerting.md").read_text()
         told = re.findall(r"^dlog_alerts_\w+", ask(port, "/metrics")[1], re.MULTILINE)
         assert set(re.findall(r"dlog_alerts_\w+", page)) == set(told)
 

@@ -234,9 +234,10 @@ def test_the_view_follows_the_log():
 
 @pytest.mark.full
 def test_the_scripts_of_prometheus_pass():
-    """The Go module in tests/telemetry/prometheus pins their version and checksum."""
+    """The Go module in tests/features/telemetry/prometheus pins their version and checksum."""
     download = [go(), "mod", "download", "-json", "github.com/prometheus/prometheus"]
-    module = json.loads(subprocess.check_output(download, cwd=ROOT / "tests/telemetry/prometheus", timeout=600))
+    pinned = ROOT / "tests/features/telemetry/prometheus"
+    module = json.loads(subprocess.check_output(download, cwd=pinned, timeout=600))
     scripts = pathlib.Path(module["Dir"]) / "promql/promqltest/testdata"
     command = [BINARY.parent / "src/test_promql", "--test-case=Prometheus' scripts pass"]
     environment = os.environ | {"DLOG_PROMQL_SCRIPTS": str(scripts)}

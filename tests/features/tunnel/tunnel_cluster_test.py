@@ -10,7 +10,8 @@ from tunnels import TOPIC, Connected, Networks, Running, TunnelCluster, psql, ru
 from waiting import PATIENCE_S, eventually
 
 pytestmark = pytest.mark.full
-JAVA_LOAD = ["java", *SHORT_LIVED_JVM, "-cp", ROOT / ".cache/jars/clients/*", ROOT / "tests/faults/java/Load.java"]
+JAVA_LOAD = ["java", *SHORT_LIVED_JVM, "-cp", ROOT / ".cache/jars/clients/*",
+             ROOT / "tests/system/faults/java/Load.java"]
 
 
 def survive_faults(cluster: TunnelCluster, networks: Networks, bootstrap: str, shells: list, rekey) -> None:

@@ -1,4 +1,4 @@
-"""Runs the commands of docs/tunnel.md with their own ports, in the network namespaces of a server and a laptop."""
+"""Runs the commands of docs/guides/cluster/wireguard-tunnel.md in the network namespaces of a server and a laptop."""
 
 import contextlib
 import re
@@ -15,7 +15,8 @@ SERVERS = {"dlog serve --data-dir": "gateway is ready", "dlog tunnel connect": "
 
 
 def test_the_commands_of_the_page_succeed(tmp_path):
-    blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/tunnel.md").read_text(), re.MULTILINE | re.DOTALL)
+    page = (ROOT / "docs/guides/cluster/wireguard-tunnel.md").read_text()
+    blocks = re.findall(r"^```sh\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     server, client, stock, peers, mesh, site, options = (block.splitlines() for block in blocks)
     environment = ENVIRONMENT | {"PATH": f"{program().parent}:{ENVIRONMENT['PATH']}"}
     with Networks() as networks, contextlib.ExitStack() as stack:

@@ -1,4 +1,4 @@
-"""The node's side of the WireGuard tunnel, with the tests in the gateway's role. tests/tunnel runs the real one."""
+"""The node's side of the WireGuard tunnel, with the tests in the gateway's role. gateway_test.py runs the real one."""
 
 import contextlib
 import os

@@ -17,14 +17,16 @@ import confluent_kafka.admin
 import pyarrow
 import pytest
 from brokers import start_broker
-from drivers import CACHE, CLIENTS, CODECS, Program, built_by_one, run
+from drivers import CACHE, CLIENTS, CODECS, HERE, Program, built_by_one, run
 from members import Member, join, wait_for
 from node import BINARY, BUILD, ROOT, Node
 from proofs_test import done, forge, make_topic, produce
 from selection import one_by_default
 from waiting import PATIENCE_S, eventually
 
-HERE = pathlib.Path(__file__).parent
+GUIDES = ("docs/guides/applications/cpp-client.md", "docs/guides/models/key-value-store.md",
+          "docs/guides/verification/merkle-proofs.md")
+PROGRAMS = pathlib.Path(__file__).with_name("programs")
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
@@ -73,7 +75,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None", 
 @pytest.mark.full
 def test_optimised_programs_build_and_run(prefix, broker, topic):
     build(ROOT / "examples/cpp", prefix, "Release")
-    client = Cpp(build(HERE / "cpp", prefix, "Release") / "probe")
+    client = Cpp(build(PROGRAMS, prefix, "Release") / "probe")
     client.produce(broker, make(client, broker, topic), "none", COUNT)
     assert client.consume(broker, topic, COUNT) == EXPECTED
 
@@ -89,7 +91,8 @@ def test_each_header_compiles_alone_and_without_a_warning(prefix, tmp_path, comp
 def test_the_guide_names_every_library_that_a_program_links(prefix):
     targets = next(prefix.rglob("dlog-targets.cmake")).read_text()
     linked = re.search(r'INTERFACE_LINK_LIBRARIES "(.*)"', targets)[1].replace("-l:lib", "").replace(".a", "")
-    named = re.search(r"The libraries (.*) must be installed", (ROOT / "docs/client.md").read_text())[1]
+    guide = (ROOT / "docs/guides/applications/cpp-client.md").read_text()
+    named = re.search(r"The libraries (.*) must be installed", guide)[1]
     assert set(re.findall(r"\w+", named)) - {"and"} == set(linked.split(";")) - {"Threads::Threads"}
 
 
@@ -103,7 +106,7 @@ class Cpp(Program):
 
 @pytest.fixture(scope="module")
 def client(prefix) -> Cpp:
-    return Cpp(build(HERE / "cpp", prefix) / "probe")
+    return Cpp(build(PROGRAMS, prefix) / "probe")
 
 
 @pytest.fixture(scope="module")
@@ -610,7 +613,7 @@ def test_a_whole_log_is_compared_with_what_was_signed(client, tmp_path):
 
 def test_the_guide_shows_what_the_examples_do():
     examples = [plain(path.read_text()) for path in (ROOT / "examples/cpp").glob("*.cc")]
-    guide = "".join((ROOT / f"docs/{page}.md").read_text() for page in ("client", "keyvalue", "proofs"))
+    guide = "".join((ROOT / page).read_text() for page in GUIDES)
     blocks = re.findall(r"^```cpp\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
     assert len(blocks) > 10
     for block in blocks:

@@ -7,7 +7,7 @@ from node import ROOT
 from sdk_builds import GO, execute
 from waiting import PATIENCE_S
 
-GUIDE = (ROOT / "docs/go.md").read_text()
+GUIDE = (ROOT / "docs/guides/applications/go-client.md").read_text()
 
 
 def go_test(*arguments, cwd=GO):
@@ -27,7 +27,7 @@ def test_all_go_tests_pass_under_the_race_detector():
 def test_vet_and_gofmt_are_clean():
     execute("go", "vet", "./...", cwd=GO)
     goroot = execute("go", "env", "GOROOT", cwd=GO).strip()  # The set-up's wheel puts only `go` on the PATH.
-    others = [ROOT / directory for directory in ("tests/sdk", "tests/actors", "bench/sdk", "examples/go")]
+    others = [ROOT / directory for directory in ("tests/sdk", "tests/features/actors", "bench/sdk", "examples/go")]
     assert execute(f"{goroot}/bin/gofmt", "-l", GO, *others, cwd=GO) == ""
 
 

@@ -8,7 +8,7 @@ from node import ROOT
 from sdk_builds import JAVA, SHORT_LIVED_JVM, execute, java_class_path, java_program, javac
 from waiting import PATIENCE_S
 
-GUIDE = (ROOT / "docs/java.md").read_text()
+GUIDE = (ROOT / "docs/guides/applications/java-client.md").read_text()
 
 
 def junit(class_path, *selection):

@@ -90,7 +90,7 @@ def create_topics(client):
 @pytest.mark.full
 def test_each_language_reads_what_the_others_wrote_through_a_failover(run, prefix, tmp_path):
     commands = [go_program(PEERS / "peer.go", tmp_path), java_program(PEERS / "Peer.java", tmp_path)]
-    cpp = build(ROOT / "tests/clients/cpp", prefix)
+    cpp = build(ROOT / "tests/sdk/cpp/programs", prefix)
     subprocess.run(["cmake", "--build", cpp, "--target", "peer"], check=True, timeout=PATIENCE_S)
     authority = Authority(tmp_path)
     login = {"user": "ann", "password": PASSWORD, "ca": authority.certificate, "timeout": PATIENCE_S}

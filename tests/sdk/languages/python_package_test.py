@@ -9,13 +9,13 @@ import pytest
 from node import BINARY, ROOT
 
 PACKAGE = ROOT / "sdk/python"
-GUIDE = (ROOT / "docs/python.md").read_text()
+GUIDE = (ROOT / "docs/guides/applications/python-client.md").read_text()
 
 
 def test_the_examples_of_the_guide_print_what_it_shows(own_node, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     text = re.sub(r"(?m)^```.*", "", GUIDE).replace("127.0.0.1:9092", own_node.address)
-    examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/python.md", 0)
+    examples = doctest.DocTestParser().get_doctest(text, {}, "guide", "docs/guides/applications/python-client.md", 0)
     result = doctest.DocTestRunner(verbose=False, optionflags=doctest.ELLIPSIS | doctest.FAIL_FAST).run(examples)
     assert (result.failed, result.attempted) == (0, GUIDE.count("\n>>> "))
 

@@ -36,7 +36,7 @@ FAILURES = (dlog.UnavailableError, dlog.OutcomeUnknownError, dlog.ConflictError)
 @pytest.fixture(scope="module")
 def command_of(prefix, tmp_path_factory):
     builders = {
-        "cpp": lambda: [build(ROOT / "tests/clients/cpp", prefix) / "follow"],
+        "cpp": lambda: [build(ROOT / "tests/sdk/cpp/programs", prefix) / "follow"],
         "python": lambda: [sys.executable, PEERS / "follow.py"],
         "go": lambda: go_program(PEERS / "follow.go", tmp_path_factory.mktemp("go")),
         "java": lambda: java_program(PEERS / "Follow.java", tmp_path_factory.mktemp("java")),

@@ -1,4 +1,7 @@
-"""The examples of docs/training.md. They fork, so they run in a process that has no threads of other frameworks."""
+"""The examples of docs/guides/applications/training.md.
+
+They fork, so they run in a process that has no threads of other frameworks.
+"""
 
 import doctest
 import functools
@@ -21,7 +24,7 @@ def test_the_tutorial_prints_what_it_shows(own_node, tmp_path):
         if not importlib.util.find_spec(framework):
             pytest.skip(f"{framework} is missing: run ./dev setup ml")
     options = json.dumps(own_node.options | {"timeout": PATIENCE_S})
-    command = [sys.executable, __file__, ROOT / "docs/training.md", options]
+    command = [sys.executable, __file__, ROOT / "docs/guides/applications/training.md", options]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=5 * PATIENCE_S)
     assert done.returncode == 0, done.stdout + done.stderr
 

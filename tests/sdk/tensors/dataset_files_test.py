@@ -15,7 +15,7 @@ from node import ROOT
 
 
 def test_the_examples_of_the_guide_print_what_it_shows(node, tmp_path, monkeypatch):
-    guide = (ROOT / "docs/tensors.md").read_text()
+    guide = (ROOT / "docs/guides/applications/tensors.md").read_text()
     monkeypatch.setattr(dlog, "connect", node.connect)
     monkeypatch.chdir(tmp_path)
     examples = doctest.DocTestParser().get_doctest(re.sub(r"(?m)^```.*", "", guide), {}, "guide", "tensors.md", 0)

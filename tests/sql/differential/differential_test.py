@@ -78,7 +78,7 @@ def report(topics: psycopg.Connection, make_other, types: tuple, choices: dict[s
     found = f"{difference.left}\nand not\n{difference.right}" if difference else "right this time: try again"
     return (
         f"{statements};\n\nThe last statement's answer is\n{found}\n\n"
-        f"Again: DLOG_SEED={seed} DLOG_SEEDS=1 .venv/bin/python -m pytest tests/differential"
+        f"Again: DLOG_SEED={seed} DLOG_SEEDS=1 .venv/bin/python -m pytest tests/sql/differential"
     )
 
 

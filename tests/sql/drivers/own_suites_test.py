@@ -1,5 +1,5 @@
-"""The tests that asyncpg and pgx have of their own, against a node and against PostgreSQL. docs/postgres.md says which
-of them cannot pass."""
+"""The tests that asyncpg and pgx have of their own, against a node and against PostgreSQL.
+docs/guides/sql/postgresql-compatibility.md says which of them cannot pass."""
 
 import hashlib
 import pathlib

@@ -1,4 +1,4 @@
-"""PyIceberg and DuckDB read topics as Iceberg tables, by the node's REST catalog. Spark does in tests/spark."""
+"""PyIceberg and DuckDB read topics as Iceberg tables, by the node's REST catalog. Spark does in tests/system/spark."""
 
 import base64
 import http.client

@@ -19,8 +19,8 @@ from sqlalchemy.dialects.postgresql import JSONB
 from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
-ROOT = HERE.parents[1]
-PAGE = ROOT / "docs" / "functions.md"
+ROOT = HERE.parents[2]
+PAGE = ROOT / "docs/reference/functions.md"
 
 
 @pytest.fixture(scope="module")

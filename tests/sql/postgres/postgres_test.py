@@ -17,7 +17,6 @@ import sqlalchemy
 from node import BINARY, Node, free_port
 from waiting import PATIENCE_S, eventually
 
-HERE = pathlib.Path(__file__).parent
 PASSWORD = "ses ame,="
 ROWS = [(1, "look", decimal.Decimal("0.00")), (2, "buy", decimal.Decimal("12.50")), (3, "buy", None)]
 
@@ -246,7 +245,7 @@ def test_sqlalchemy_and_pandas(database):
 
 def test_jdbc(database):
     jars = drivers.CACHE / "jars/clients"
-    lines = drivers.run(["java", "-cp", f"{jars}/*", str(HERE / "java/Sql.java"), str(database.port), "events"])
+    lines = drivers.run(["java", "-cp", f"{jars}/*", str(drivers.HERE / "java/Sql.java"), str(database.port), "events"])
     said = dict(line.partition(" ")[::2] for line in lines.splitlines())
     assert said == {
         "product": "PostgreSQL", "schemas": "information_schema,pg_catalog,public", "tables": "events",

@@ -87,7 +87,8 @@ def test_an_invalid_query_is_an_error_with_its_position(session):
 
 @full
 def test_the_statements_of_the_manual_work(session):
-    blocks = re.findall(r"^```sql\n(.*?)^```", (ROOT / "docs/full-text-search.md").read_text(), re.DOTALL | re.M)
+    page = (ROOT / "docs/guides/sql/full-text-search.md").read_text()
+    blocks = re.findall(r"^```sql\n(.*?)^```", page, re.DOTALL | re.M)
     for statement in "".join(blocks).split(";")[:-1]:
         cursor = session.execute(statement)
         assert cursor.description is None or cursor.fetchall(), statement

@@ -22,7 +22,7 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def standalone(tmp_path_factory):
-    """For time travel to `now`. In a cluster, commit timestamps follow the clock only approximately (docs/sql.md)."""
+    """For time travel to `now`. A cluster's commit timestamps only approximate the clock (docs/guides/sql/sql.md)."""
     with Node(tmp_path_factory.mktemp("standalone")) as running:
         yield running
 

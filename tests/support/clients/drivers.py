@@ -19,7 +19,7 @@ import kafka.admin
 from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
-CACHE = HERE.parents[1] / ".cache"
+CACHE = HERE.parents[2] / ".cache"
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 RETENTION = "7200000"
 

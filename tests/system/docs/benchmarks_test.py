@@ -1,4 +1,4 @@
-"""docs/benchmarks.md is rendered from the committed results, and reports losses, failures and conditions."""
+"""docs/reference/benchmarks.md is rendered from the committed results, and reports losses, failures and conditions."""
 
 import sys
 
@@ -30,9 +30,10 @@ def result() -> dict:
 
 
 def test_the_page_and_its_charts_match_the_committed_results():
-    directory = ROOT / "docs/benchmarks"
+    directory = ROOT / "docs/reference/benchmarks"
     results = rendering.read_results(directory)
-    assert (ROOT / "docs/benchmarks.md").read_text() == rendering.page(results), "run ./dev bench report --render"
+    page = (ROOT / "docs/reference/benchmarks.md").read_text()
+    assert page == rendering.page(results), "run ./dev bench report --render"
     assert {file.stem for file in directory.glob("*.svg")} == set(results)
 
 

@@ -12,14 +12,15 @@ from node import BINARY, ROOT, Node, NodeCluster, free_port
 from tiering import tier_settings
 from waiting import eventually
 
-CLUSTER_PAGE = "docs/cluster.md"
-MIRROR_PAGE = "docs/mirror.md"
-TIERS_PAGE = "docs/tiered-storage.md"
-POST_QUANTUM_PAGE = "docs/post-quantum.md"
-FEDERATION_PAGE = "docs/federation.md"
-KUBERNETES_PAGE = "docs/kubernetes.md"  # tests/kubernetes runs it
-# These pages need a super user, and the shared node's client is none once docs/security.md has added ACLs.
-EXTERNAL_PAGES = ("docs/external-tables.md", "docs/copy.md")
+TOUR_PAGE = "docs/tutorial/feature-tour.md"
+CLUSTER_PAGE = "docs/guides/cluster/clusters.md"
+MIRROR_PAGE = "docs/guides/cluster/disaster-recovery.md"
+TIERS_PAGE = "docs/guides/cluster/tiered-storage.md"
+POST_QUANTUM_PAGE = "docs/guides/cluster/post-quantum-cryptography.md"
+FEDERATION_PAGE = "docs/guides/verification/federated-topics.md"
+KUBERNETES_PAGE = "docs/guides/cluster/kubernetes.md"  # tests/system/kubernetes runs it
+# These pages need a super user, and the shared node's client is none once the page on security has added ACLs.
+EXTERNAL_PAGES = ("docs/guides/sql/external-tables.md", "docs/guides/sql/copy.md")
 PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE, FEDERATION_PAGE, KUBERNETES_PAGE,
                         *EXTERNAL_PAGES)
 
@@ -27,26 +28,28 @@ PAGES_WITH_OWN_NODES = (CLUSTER_PAGE, MIRROR_PAGE, TIERS_PAGE, POST_QUANTUM_PAGE
 # types too slowly to overtake it. This maps a page and the start of such a command to a probe that succeeds once the
 # work is done. The command itself runs once, like all others.
 PRECONDITIONS = {
-    "docs/operations.md": {"dlog consume transfers": "dlog txn describe import | grep state=Complete"},
-    "docs/live.md": {
+    "docs/guides/cluster/operations.md": {"dlog consume transfers": "dlog txn describe import | grep state=Complete"},
+    "docs/guides/sql/materialized-views.md": {
         "dlog view describe spent": "dlog view describe spent | grep -E 'refresh +merge'",
         "kcat -C -b 127.0.0.1:9092 -t subscribers_by_mail": "kcat -C -b 127.0.0.1:9092 -t subscribers_by_mail -c 1",
         "kcat -C -b 127.0.0.1:9092 -t alerts": "kcat -C -b 127.0.0.1:9092 -t alerts -c 2",
     },
-    "docs/proofs.md": {
+    "docs/guides/verification/merkle-proofs.md": {
         "curl -s http://127.0.0.1:9644/v1/proofs/__checkpoints/":
             "curl -sf http://127.0.0.1:9644/v1/proofs/__checkpoints/0/checkpoint",
     },
-    "docs/dynamic-partitions.md": {"dlog topic describe": "dlog topic describe journeys | grep -E '1,2 +open'"},
-    "docs/cdc.md": {
+    "docs/guides/cluster/dynamic-partitions.md": {
+        "dlog topic describe": "dlog topic describe journeys | grep -E '1,2 +open'",
+    },
+    "docs/guides/sql/change-data-capture.md": {
         "dlog consume citizen_changes": "dlog consume citizen_changes --isolation read_committed | grep Bergen",
     },
-    "docs/triggers.md": {
+    "docs/guides/sql/triggers.md": {
         "dlog trigger list": "dlog trigger list | grep running",
         "dlog trigger logs": "dlog trigger logs large | tail -1 | grep running",
     },
-    "docs/columns.md": {"dlog topic describe": "dlog topic describe clicks | grep 'for 13000'"},
-    "docs/iceberg.md": {
+    "docs/guides/sql/columnar-storage.md": {"dlog topic describe": "dlog topic describe clicks | grep 'for 13000'"},
+    "docs/guides/sql/apache-iceberg-tables.md": {
         "curl -s http://127.0.0.1:9644/iceberg/":
             "curl -sf http://127.0.0.1:9644/iceberg/v1/namespaces/public/tables/pageviews",
     },
@@ -68,8 +71,9 @@ TIME_LIMIT = re.compile(r"^timeout \d+ |--max-time \d+ ")
 
 def pages_with_commands(texts: dict[str, str]) -> list[str]:
     """README.md, the tour, and then the pages in the order in which the tour and the manual's index link them."""
-    linked = re.findall(r"\]\(([\w/-]+\.md)", texts["docs/tour.md"] + texts["docs/index.md"])
-    pages = dict.fromkeys(["README.md", "docs/tour.md", *(f"docs/{name}" for name in linked)])
+    linked = [os.path.normpath(f"{page}/../{name}")
+              for page in (TOUR_PAGE, "docs/index.md") for name in re.findall(r"\]\(([\w./-]+\.md)", texts[page])]
+    pages = dict.fromkeys(["README.md", TOUR_PAGE, *(page for page in linked if page.startswith("docs/"))])
     return [page for page in pages if console.steps(texts[page])]
 
 

@@ -6,10 +6,8 @@ import re
 import subprocess
 import sys
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 TERMS = ["time travel", "disaster recovery", "RBAC", "mTLS", "high availability", "rolling upgrade"]
-# These pages name every feature, so a match in them does not show that the feature's guide is found.
-OVERVIEWS = {"", "faq", "glossary", "limitations", "plan", "status", "tour", "tutorial", "decisions", "formats"}
 EXTERNAL_RESOURCE = re.compile(r"""<(?:script|link|img)\b[^>]*\b(?:src|href)=["']?(?:https?:)?//""")
 
 
@@ -21,6 +19,7 @@ def test_the_site_builds_without_warnings_and_its_search_finds_the_standard_term
     assert [page for page in tmp_path.rglob("*.html") if EXTERNAL_RESOURCE.search(page.read_text())] == []
 
     sections = json.loads((tmp_path / "search/search_index.json").read_text())["docs"]
-    guides = [section for section in sections if re.split("[/#]", section["location"])[0] not in OVERVIEWS]
+    # Overviews name every feature, so a match in them does not show that the feature's guide is found.
+    guides = [section for section in sections if section["location"].startswith("guides/")]
     text = " ".join(" ".join(f"{section['title']} {section['text']}".lower().split()) for section in guides)
     assert [term for term in TERMS if term.lower() not in text] == []

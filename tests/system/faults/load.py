@@ -11,7 +11,7 @@ import confluent_kafka
 from waiting import PATIENCE_S, eventually
 
 HERE = pathlib.Path(__file__).parent
-JARS = HERE.parents[1] / ".cache/jars/clients"
+JARS = HERE.parents[2] / ".cache/jars/clients"
 
 
 class Load:

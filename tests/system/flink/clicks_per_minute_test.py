@@ -1,4 +1,4 @@
-"""The three programs of docs/flink-and-streams.md count the same topic on one node, and agree with a model."""
+"""The three programs of docs/guides/sql/apache-flink-and-kafka-streams.md count one topic, and agree with a model."""
 
 import collections
 import datetime
@@ -93,7 +93,7 @@ def copy_for(node: Node, name: str, folder: pathlib.Path) -> pathlib.Path:
 
 
 def test_the_page_shows_the_programs_that_run_here():
-    page = (ROOT / "docs/flink-and-streams.md").read_text()
+    page = (ROOT / "docs/guides/sql/apache-flink-and-kafka-streams.md").read_text()
     shown = re.findall(r"^```(?:sql|java)\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     assert sorted(shown) == sorted(file.read_text() for file in EXAMPLES.iterdir())
 

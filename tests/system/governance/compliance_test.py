@@ -1,4 +1,4 @@
-"""Retention locks, legal holds, the audit of denied queries, and the report (docs/compliance.md)."""
+"""Retention locks, legal holds, audited denials, and the report (docs/guides/cluster/retention-locks.md)."""
 
 import datetime
 import json

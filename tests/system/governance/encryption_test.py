@@ -1,4 +1,4 @@
-"""Encryption at rest with keys in files (docs/encryption.md)."""
+"""Encryption at rest with keys in files (docs/guides/cluster/encryption-at-rest.md)."""
 
 import base64
 import hmac

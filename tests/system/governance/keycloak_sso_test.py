@@ -1,4 +1,4 @@
-"""The guide in docs/single-sign-on.md, with Keycloak and Chromium. A second realm is the SAML identity provider."""
+"""docs/guides/cluster/single-sign-on.md with Keycloak and Chromium. A second realm is the SAML identity provider."""
 
 import json
 import re
@@ -19,7 +19,7 @@ from waiting import PATIENCE_S
 
 pytestmark = pytest.mark.full
 OTP_SECRET = "12345678901234567890"
-GUIDE = (ROOT / "docs/single-sign-on.md").read_text()
+GUIDE = (ROOT / "docs/guides/cluster/single-sign-on.md").read_text()
 
 
 def from_guide(replacements: dict[str, str]) -> list[dict]:

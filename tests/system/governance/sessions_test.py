@@ -1,4 +1,4 @@
-"""Suspended sessions, users' own passwords, and the sessions of deleted users (docs/security.md)."""
+"""Suspended sessions, users' own passwords, and the sessions of deleted users (docs/guides/cluster/security.md)."""
 
 import concurrent.futures
 import http.client

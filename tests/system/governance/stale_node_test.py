@@ -1,4 +1,4 @@
-"""A node that has missed a change of privileges, or has a wrong clock, grants nothing outdated (docs/cluster.md)."""
+"""A node with stale privileges or a wrong clock grants nothing outdated (docs/guides/cluster/clusters.md)."""
 
 import concurrent.futures
 import contextlib

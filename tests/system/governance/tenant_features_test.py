@@ -1,4 +1,4 @@
-"""Features that derive names or copy state, as the users of a tenant see them (docs/tenants.md)."""
+"""Features that derive names or copy state, as the users of a tenant see them (docs/guides/cluster/tenants.md)."""
 
 import json
 import subprocess

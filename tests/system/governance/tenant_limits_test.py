@@ -1,4 +1,4 @@
-"""The limits of tenants (docs/tenants.md)."""
+"""The limits of tenants (docs/guides/cluster/tenants.md)."""
 
 import os
 import pathlib

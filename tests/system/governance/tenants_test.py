@@ -1,4 +1,4 @@
-"""The isolation, administration and life cycle of tenants (docs/tenants.md)."""
+"""The isolation, administration and life cycle of tenants (docs/guides/cluster/tenants.md)."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""The commands of docs/kubernetes.md."""
+"""The commands of docs/guides/cluster/kubernetes.md."""
 
 import re
 
@@ -16,7 +16,7 @@ def discover_from_outside(site) -> dict[str, set[str]]:
 
 
 def test_the_commands_of_the_guide_do_what_it_says(site):
-    page = (ROOT / "docs/kubernetes.md").read_text()
+    page = (ROOT / "docs/guides/cluster/kubernetes.md").read_text()
     page = re.sub(r"\b(minReady|canary|settle)Seconds: \d+", r"\1Seconds: 2", page)
     # Nodes that share a busy machine would otherwise hold elections all the time.
     page = page.replace("  cores: 1\n", "  cores: 1\n  failure.detection.ms: 2000\n")

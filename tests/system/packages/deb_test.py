@@ -131,7 +131,7 @@ def test_a_node_is_installed_upgraded_and_purged_and_its_data_stays(machine, deb
 def test_the_tarball_becomes_a_service_as_the_page_says(machine, packages):
     machine.run("sh", "-c", "dpkg --purge dlog; userdel dlog; rm -rf /var/lib/dlog")
     shutil.copy(next(packages.glob("*.tar.gz")), machine.root)
-    block = (ROOT / "docs/install.md").read_text().partition("To run it as a service")[2].split("```")[1]
+    block = (ROOT / "docs/guides/cluster/install.md").read_text().partition("To run it as a service")[2].split("```")[1]
     commands = [line.removeprefix("$ ").replace("sudo ", "") for line in block.splitlines()[1:]]
     machine.run("sh", "-ec", "\n".join(["cd /", *commands]))
     use(machine.dlog)

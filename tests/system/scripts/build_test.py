@@ -9,7 +9,7 @@ import subprocess
 import pytest
 from selection import one_by_default
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 CMAKE = """
 cmake_minimum_required(VERSION 3.25)

@@ -9,7 +9,7 @@ import pytest
 from node import BUILD
 from waiting import PATIENCE_S
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 DATA = ROOT / "src/proofs/proof/testdata"
 RECEIPT = DATA / "receipt.txt"

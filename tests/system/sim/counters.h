@@ -1,6 +1,6 @@
 /// Counters in a compacted topic, which clients increment by a read and a conditional write
-/// (docs/conditional-records.md), and what must be true of them: however nodes and connections
-/// fail, no increment is lost, and none counts twice.
+/// (docs/guides/models/conditional-records.md), and what must be true of them: however nodes and
+/// connections fail, no increment is lost, and none counts twice.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,6 @@
-/// Clients of a verified topic who keep all receipts that they get (docs/proofs.md), and what must
-/// be true of them: however nodes fail, each holds against the log as it is later.
+/// Clients of a verified topic who keep all receipts that they get
+/// (docs/guides/verification/merkle-proofs.md), and what must be true of them: however nodes fail,
+/// each holds against the log as it is later.
 #pragma once
 
 #include <cstdint>

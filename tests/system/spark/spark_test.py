@@ -1,4 +1,7 @@
-"""Spark reads topics as Iceberg tables: the examples of docs/iceberg.md and docs/spark.md, and each column type."""
+"""Spark reads topics as Iceberg tables, with each column type.
+
+The examples come from docs/guides/sql/apache-iceberg-tables.md and docs/guides/sql/spark.md.
+"""
 
 import json
 import os
@@ -80,7 +83,7 @@ def script_of(command: str) -> str:
 
 
 def test_the_table_and_the_tail_of_the_page_are_every_record_once(node, tmp_path):
-    steps = steps_of("docs/iceberg.md", node)
+    steps = steps_of("docs/guides/sql/apache-iceberg-tables.md", node)
     place = next(place for place, (command, _) in enumerate(steps) if command.startswith("spark-submit"))
     follow([step for step in steps[:place] if "pageviews" in step[0]], node, tmp_path)
     script, expected = script_of(steps[place][0]), steps[place][1]
@@ -144,7 +147,7 @@ def test_two_executors_read_the_bucket_and_the_tail_of_a_cluster_and_write_a_top
         NodeCluster(tmp_path / "nodes", settings=settings | {"tier": server.url("tier")}) as cluster,
     ):
         node = cluster.nodes[3]
-        *steps, (command, expected), query = steps_of("docs/spark.md", node)
+        *steps, (command, expected), query = steps_of("docs/guides/sql/spark.md", node)
         for (_, wanted), printed in zip(steps, follow(steps, node, tmp_path)):
             assert console.matches(wanted, printed), printed
         wait_until_remote_only(node, "trips")

@@ -23,4 +23,4 @@ require (
 	golang.org/x/text v0.41.0 // indirect
 )
 
-replace dlog => ../../../sdk/go
+replace dlog => ../../../../sdk/go

@@ -1,4 +1,4 @@
-// The C++ hosts and callers of tests/actors.
+// The C++ hosts and callers of tests/features/actors.
 //
 //     actors host BOOTSTRAP ACTOR TYPE OPTIONS   prints "ready", and hosts until its input ends
 //     actors call BOOTSTRAP                      prints one outcome for each line of its input

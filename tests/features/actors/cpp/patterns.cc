@@ -1,5 +1,5 @@
-// patterns BOOTSTRAP COMMAND NAME...: the C++ side of tests/actors/cpp_patterns_test.py. A command
-// that keeps running prints "ready", and ends with its standard input.
+// patterns BOOTSTRAP COMMAND NAME...: the C++ side of tests/features/actors/cpp_patterns_test.py. A
+// command that keeps running prints "ready", and ends with its standard input.
 
 #include <dlog/flock.h>
 #include <dlog/reactive.h>

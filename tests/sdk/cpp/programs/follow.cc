@@ -1,4 +1,5 @@
-// The C++ side of tests/sdk/subscriptions_test.py, which describes the arguments and the output.
+// The C++ side of tests/sdk/languages/subscriptions_test.py, which describes the arguments and the
+// output.
 
 #include <dlog/sql.h>
 

@@ -1,4 +1,4 @@
-// The C++ side of tests/sdk/languages_test.py, which describes the commands.
+// The C++ side of tests/sdk/languages/languages_test.py, which describes the commands.
 // peer BOOTSTRAP CA_FILE USER PASSWORD
 
 #include <dlog/facts.h>

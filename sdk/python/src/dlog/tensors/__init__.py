@@ -1,4 +1,4 @@
-"""Versioned, transactional arrays. Start with `client.dataset(name)`; docs/tensors.md is the guide."""
+"""Versioned, transactional arrays. Start with `client.dataset(name)`. See docs/guides/applications/tensors.md."""
 
 try:
     import zarr as _zarr  # noqa: F401

@@ -24,7 +24,8 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 
 /**
- * A thread-safe client for a DLog cluster, over kafka-clients and pgjdbc. The guide is docs/java.md.
+ * A thread-safe client for a DLog cluster, over kafka-clients and pgjdbc.
+ * The guide is docs/guides/applications/java-client.md.
  *
  * <p>Failures are {@link DLogException}s. Only the cursors of consumers, watches and subscriptions wait without a
  * limit.

@@ -72,7 +72,7 @@ final class Errors {
             case "UnknownTopicOrPartitionException", "UnknownTopicIdException", "GroupIdNotFoundException",
                     "ResourceNotFoundException" -> NotFound::new;
             case "UnknownServerException" -> Unavailable::new;
-            // docs/conditional-records.md fixes the form of this message.
+            // docs/guides/models/conditional-records.md fixes the form of this message.
             case "InvalidRecordException" -> reason.contains("Conflict on key \"") ? Conflict::new : Rejected::new;
             default -> {
                 if (error instanceof AuthenticationException) yield Authentication::new;

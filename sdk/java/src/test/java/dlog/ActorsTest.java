@@ -13,7 +13,7 @@ import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.junit.jupiter.api.Test;
 
-/** The test plays the host, to send replies that a real one would not. tests/actors uses real hosts. */
+/** The test plays the host, to send replies that a real one would not. tests/features/actors uses real hosts. */
 class ActorsTest extends Support {
     private static <T> CompletableFuture<T> ask(Actor actor, Object body, Class<T> result) {
         return CompletableFuture.supplyAsync(() -> actor.ask("Echo", body, result), task -> new Thread(task).start());
