@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Apache Kafka's Java client and PostgreSQL's driver, for tests/clients. The newest of each that Maven Central has. -->
+  <!-- Apache Kafka's Java client and PostgreSQL's driver, for the end-to-end tests. The newest of each that Maven Central has. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>clients</artifactId>

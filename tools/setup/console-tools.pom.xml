@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Apache Kafka's console tools, for tests/clients (4.4.0 of the tools is not in Maven Central). -->
+  <!-- Apache Kafka's console tools, for tests/core/kafka (4.4.0 of the tools is not in Maven Central). -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>console-tools</artifactId>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Debezium's PostgreSQL connector, a plug-in for the Kafka Connect of frameworks.pom.xml, for tests/registry. -->
+  <!-- Debezium's PostgreSQL connector, a plug-in for the Kafka Connect of frameworks.pom.xml, for tests/features/registry. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>debezium</artifactId>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Flink in one JVM, with its SQL and its Kafka connector, for tests/flink and bench/nexmark. -->
+  <!-- Flink in one JVM, with its SQL and its Kafka connector, for tests/system/flink and bench/nexmark. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>flink</artifactId>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Kafka Connect with its file connector, and Kafka Streams with its examples, for tests/clients. -->
+  <!-- Kafka Connect with its file connector, and Kafka Streams with its examples, for tests/core/kafka. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>frameworks</artifactId>

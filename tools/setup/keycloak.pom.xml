@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Keycloak, a server of OpenID Connect, for tests/identity. It is whole: what it is made of is not fetched again. -->
+  <!-- Keycloak, a server of OpenID Connect, for tests/core/identity. It is whole: what it is made of is not fetched again. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>keycloak</artifactId>

@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- What Spark needs beside its wheel to read Iceberg's tables, also on S3, and Kafka's topics, for tests/spark. -->
+  <!-- What Spark needs beside its wheel to read Iceberg's tables, also on S3, and Kafka's topics, for tests/system/spark. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>spark</artifactId>

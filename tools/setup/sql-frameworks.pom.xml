@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- Hibernate, Flyway and Liquibase with PostgreSQL's driver, for tests/frameworks. -->
+  <!-- Hibernate, Flyway and Liquibase with PostgreSQL's driver, for tests/sql/frameworks. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>sql-frameworks</artifactId>

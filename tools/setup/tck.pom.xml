@@ -1,5 +1,5 @@
 <project xmlns="http://maven.apache.org/POM/4.0.0">
-  <!-- The Reactive Streams TCK, which tests/actors runs against the Java client's publisher. -->
+  <!-- The Reactive Streams TCK, which tests/features/actors runs against the Java client's publisher. -->
   <modelVersion>4.0.0</modelVersion>
   <groupId>dlog</groupId>
   <artifactId>tck</artifactId>

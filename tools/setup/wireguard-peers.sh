@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # wireguard-peers.sh DIRECTORY: builds onetun (BoringTun) and Rosenpass into DIRECTORY/bin, as independent peers for
-# tests/tunnel. Debian 12 has neither. They are not optimized, which keeps the build at about 9 CPU-minutes.
+# tests/features/tunnel. Debian 12 has neither. They are not optimized, which keeps the build at about 9 CPU-minutes.
 set -euo pipefail
 target=$(realpath -m "${1:?usage: wireguard-peers.sh DIRECTORY}")
 
