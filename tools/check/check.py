@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import manual  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
 import private_names  # noqa: E402
@@ -32,6 +33,7 @@ CHECKS = {
     "modules": modules.check,
     "private_names": private_names.check,
     "paths": paths.check,
+    "manual": manual.check,
     "format": form.check,
     "page": page.check,
     "tidy": tidy.check,

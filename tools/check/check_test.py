@@ -13,6 +13,7 @@ sys.path.insert(0, str(HERE))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import manual  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
 import private_names  # noqa: E402
@@ -179,6 +180,21 @@ def test_a_module_on_the_map_that_does_not_exist_is_found(tree):
 def test_a_machine_path_is_found(tree, path):
     write(tree, "docs/note.md", f"see {path} for more\n")
     only(paths.check(tree), "docs/note.md:1")
+
+
+def test_a_page_is_named_after_its_title(tree):
+    write(tree, "docs/architecture.md", "# Architecture\n")
+    write(tree, "docs/guides/cpp-client.md", "# C++ client\n")
+    write(tree, "docs/guides/materialized-views.md", "# Materialized views and stream processing\n")
+    assert manual.check(tree) == []
+    write(tree, "docs/guides/facts.md", "# RDF and SPARQL\n")
+    only(manual.check(tree), "docs/guides/facts.md", "rdf-and-sparql.md")
+
+
+def test_a_reference_to_a_missing_page_is_found(tree):
+    write(tree, "docs/architecture.md", "# Architecture\n")
+    write(tree, "src/base/word.cc", "// See docs/architecture.md, docs/gone.md and https://example.org/docs/a.md.\n")
+    only(manual.check(tree), "src/base/word.cc", "docs/gone.md")
 
 
 @pytest.mark.parametrize(
