@@ -111,6 +111,7 @@ nav:
           - guides/telemetry/jaeger-and-loki-apis.md
           - guides/telemetry/alerting.md
   - Reference:
+      - reference/settings.md
       - reference/kafka-compatibility.md
       - reference/functions.md
       - reference/performance.md

@@ -28,7 +28,7 @@ resources:
     cpu: "1"
     memory: 4Gi
 
-# Node settings by their names in docs/guides/cluster/operations.md, such as log.retention.hours. A change restarts the nodes.
+# Node settings by their names in docs/reference/settings.md, such as log.retention.hours. A change restarts the nodes.
 # They become the pod's arguments, so they must not contain secrets.
 config: {}
 # Super users in addition to admin.
