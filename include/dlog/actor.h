@@ -1,6 +1,6 @@
-/// Durable actors (docs/actors.md). An actor's address is a type and a key, its state is a row of
-/// the table TYPE_state, and its state, messages and replies commit together. Requires DLog
-/// brokers.
+/// Durable actors (docs/guides/sql/actors.md). An actor's address is a type and a key, its state is
+/// a row of the table TYPE_state, and its state, messages and replies commit together. Requires
+/// DLog brokers.
 ///
 ///     struct Pay { std::int64_t amount; std::string to; };
 ///     struct Receive { std::int64_t amount; };

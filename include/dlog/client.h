@@ -76,7 +76,8 @@ struct ClientOptions {
     bool record_time = false;
 };
 
-/// Options for a client that traces its own produce requests (docs/observe.md).
+/// Options for a client that traces its own produce requests
+/// (docs/guides/cluster/self-monitoring.md).
 struct ObservabilityConfig {
     /// The bootstrap servers, in the format of `Client::connect`.
     Text bootstrap = "127.0.0.1:9092";
@@ -159,9 +160,9 @@ class Client {
     /// Runs a continuous query on a SELECT or a table: returns the current rows, then every change.
     /// The result has no end, and `next` blocks until a change arrives. Two columns follow the
     /// query's own: `_change` is "upsert" or "delete", and `_row` identifies the affected row.
-    /// docs/live.md describes windows and joins. After a lost connection it continues on any
-    /// broker without a gap or a duplicate, or fails with kCannotResume. It tries for
-    /// `request_timeout`. Requires <dlog/sql.h>.
+    /// docs/guides/sql/materialized-views.md describes windows and joins. After a lost connection
+    /// it continues on any broker without a gap or a duplicate, or fails with kCannotResume. It
+    /// tries for `request_timeout`. Requires <dlog/sql.h>.
     [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query);
     [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query, StreamOptions options);
 

@@ -1,5 +1,6 @@
-/// The cluster's counters, ids, timestamps, leases and locks (docs/coordination.md). Requires DLog
-/// brokers. Not included by <dlog/client.h>.
+/// The cluster's counters, ids, timestamps, leases and locks
+/// (docs/guides/models/counters-ids-and-locks.md). Requires DLog brokers. Not included by
+/// <dlog/client.h>.
 ///
 ///     auto lock = client.leases().lock("billing");
 ///     if (!lock) return fail(lock.error().text.c_str());

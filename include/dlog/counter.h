@@ -1,4 +1,5 @@
-/// Counters and Snowflake ids that need only a local file, and no broker (docs/coordination.md).
+/// Counters and Snowflake ids that need only a local file, and no broker
+/// (docs/guides/models/counters-ids-and-locks.md).
 ///
 ///     auto counter = dlog::Counter::open("orders.counter");
 ///     if (!counter) return fail(counter.error().text.c_str());

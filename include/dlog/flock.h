@@ -1,5 +1,6 @@
 /// Flocks: sets of members with leases, and one deployed actor for each member
-/// (docs/actor-patterns.md). Hosts, members and deployed actors can each be in C++ or in Python.
+/// (docs/guides/sql/actor-patterns.md). Hosts, members and deployed actors can each be in C++ or in
+/// Python.
 ///
 ///     dlog::flocks::Flock fleet(client, "fleet");
 ///     auto leases = fleet.host();

@@ -1,5 +1,5 @@
-/// Publishers and subscribers with backpressure (docs/actor-patterns.md). Rule numbers refer to the
-/// Reactive Streams specification 1.0.4.
+/// Publishers and subscribers with backpressure (docs/guides/sql/actor-patterns.md). Rule numbers
+/// refer to the Reactive Streams specification 1.0.4.
 ///
 ///     auto copy = dlog::reactive::topic_subscriber<dlog::Record>(
 ///         client, "copies", [](const dlog::Record& record) {

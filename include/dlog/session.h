@@ -1,5 +1,6 @@
-/// Session types (docs/actor-patterns.md). A protocol describes a conversation with one actor from
-/// the caller's side. The compiler checks both sides, and the actor's row stores the current step.
+/// Session types (docs/guides/sql/actor-patterns.md). A protocol describes a conversation with one
+/// actor from the caller's side. The compiler checks both sides, and the actor's row stores the
+/// current step.
 ///
 ///     using namespace dlog::sessions;
 ///     using Booking = Send<Reserve, Receive<Quote, Send<Pay, Receive<Ticket, End>>>>;

@@ -1,5 +1,6 @@
-/// Stream operators as actor types, with one actor for each key (docs/actor-patterns.md). Each item
-/// passes from stage to stage exactly once, also between C++ and Python.
+/// Stream operators as actor types, with one actor for each key
+/// (docs/guides/sql/actor-patterns.md). Each item passes from stage to stage exactly once, also
+/// between C++ and Python.
 ///
 ///     auto sums = client.host("sums", dlog::stages::fold<double>(std::plus(), 0.0));
 ///     auto squares = client.host(

@@ -1,5 +1,5 @@
 /// A compacted topic as a memory-mapped file that all processes on a host can share. A lookup takes
-/// no lock and makes no system call. See docs/table-files.md.
+/// no lock and makes no system call. See docs/guides/models/table-files.md.
 ///
 ///     auto users = dlog::TableFile::open("users.tbl");
 ///     if (!users) return fail(users.error().text.c_str());

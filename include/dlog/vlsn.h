@@ -1,5 +1,5 @@
 /// Virtual log sequence numbers (VLSNs), which restore one writer's order across the partitions of
-/// a topic (docs/coordination.md). They also work with Apache Kafka.
+/// a topic (docs/guides/models/counters-ids-and-locks.md). They also work with Apache Kafka.
 #pragma once
 
 #include <cstddef>

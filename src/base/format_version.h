@@ -14,6 +14,6 @@ inline constexpr std::uint8_t kFormatVersion = 11;
 /// The remedy in an error about data of another format.
 inline constexpr std::string_view kOtherFormatHint =
     "open it with the dlog that wrote it, and follow \"Move data between formats\" in "
-    "docs/install.md";
+    "docs/guides/cluster/install.md";
 
 }  // namespace dlog

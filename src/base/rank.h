@@ -1,5 +1,6 @@
-/// The rank of a record under a compaction strategy (docs/operations.md). For each key, the
-/// highest-ranked record after the key's last tombstone wins. On a tie the later record wins.
+/// The rank of a record under a compaction strategy (docs/guides/cluster/operations.md). For each
+/// key, the highest-ranked record after the key's last tombstone wins. On a tie the later record
+/// wins.
 #pragma once
 
 #include <cstdint>

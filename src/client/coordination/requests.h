@@ -1,4 +1,5 @@
-/// Requests for Snowflake ids, timestamps and leases (docs/coordination.md).
+/// Requests for Snowflake ids, timestamps and leases
+/// (docs/guides/models/counters-ids-and-locks.md).
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 /// The site lease: a node's time-limited permission to acknowledge writes while automatic site
-/// failover is armed (docs/automatic-failover.md). A site that is cut off fences itself with it.
+/// failover is armed (docs/guides/cluster/automatic-failover.md). A site that is cut off fences
+/// itself with it.
 #pragma once
 
 #include <string>

@@ -31,7 +31,7 @@ std::string_view frame_fault_name(FrameFault fault) {
             return "the peer sent a malformed frame";
         case FrameFault::kUnsupportedVersion:
             return "the peer has another format version: run the same dlog on all nodes, and see "
-                   "\"Move data between formats\" in docs/install.md";
+                   "\"Move data between formats\" in docs/guides/cluster/install.md";
     }
     return "unknown fault";
 }

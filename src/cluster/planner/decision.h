@@ -1,4 +1,4 @@
-/// The planner's output, and its JSON form (docs/autopilot.md).
+/// The planner's output, and its JSON form (docs/guides/cluster/autopilot.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-/// Splits and merges the partitions of topics that have thresholds (docs/dynamic-partitions.md).
+/// Splits and merges the partitions of topics that have thresholds
+/// (docs/guides/cluster/dynamic-partitions.md).
 #pragma once
 
 #include "planner/model.h"

@@ -1,4 +1,5 @@
-/// Tests snapshots and cuts on complete nodes in the simulator. tests/sim adds random faults.
+/// Tests snapshots and cuts on complete nodes in the simulator. tests/system/sim adds random
+/// faults.
 #include "snapshots/cuts.h"
 
 #include <doctest/doctest.h>

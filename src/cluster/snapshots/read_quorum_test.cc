@@ -1,5 +1,5 @@
 /// Tests read quorums on complete nodes in the simulator, and produces the table of
-/// docs/quorums.md.
+/// docs/guides/cluster/read-and-write-quorums.md.
 #include "snapshots/read_quorum.h"
 
 #include <doctest/doctest.h>
@@ -138,7 +138,7 @@ std::map<Seen, int> count_reads(const QuorumSettings& settings, std::uint64_t se
     return counts;
 }
 
-TEST_CASE("the table of docs/quorums.md is what each setting does in a network partition") {
+TEST_CASE("the guide's table is what each setting does in a network partition") {
     const std::pair<std::string, QuorumSettings> kProfiles[] = {
         {"CP", {{"write.quorum", "3"}, {"read.quorum", "1"}}},
         {"AP",
@@ -150,7 +150,7 @@ TEST_CASE("the table of docs/quorums.md is what each setting does in a network p
         rows += partition_row(name, settings, false);
         rows += partition_row(name, settings, true);
     }
-    std::ifstream file(source_path("docs/quorums.md"));
+    std::ifstream file(source_path("docs/guides/cluster/read-and-write-quorums.md"));
     const std::string page{std::istreambuf_iterator<char>(file), {}};
     CHECK_MESSAGE(page.contains("--- |\n" + rows + '\n'), "the table must be:\n", rows);
 }

@@ -332,7 +332,9 @@ port::Task<Result<FailedOver>> Failover::run(Duration quiet) {
         if (!pairs_.empty()) done = co_await hand_over(quiet);
     }
     if (!done && has_fenced_) {
-        sites_.say("the source's topics may be fenced; run this again, or see docs/mirror.md");
+        sites_.say(
+            "the source's topics may be fenced; run this again, or see "
+            "docs/guides/cluster/disaster-recovery.md");
     }
     DLOG_CO_TRY(std::move(done));
     co_await tell_of_members();

@@ -60,7 +60,8 @@ inline constexpr std::int64_t kUsualWidth = 16;
                                                    const contract::Topic& topic);
 /// Returns the columns of a file that is written only for Iceberg readers: the system columns of
 /// `file_columns`, and every declared column. Their names are valid in Iceberg and unique, and
-/// their stored types hold all values exactly (docs/iceberg.md). Requires an active transaction.
+/// their stored types hold all values exactly (docs/guides/sql/apache-iceberg-tables.md). Requires
+/// an active transaction.
 [[nodiscard]] std::vector<FileColumn> export_columns(duckdb::ClientContext& context,
                                                      const contract::Topic& topic);
 

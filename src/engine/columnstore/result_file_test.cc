@@ -1,4 +1,4 @@
-/// Query results as Parquet and Arrow. tests/clients/result_files_test.py tests them with real
+/// Query results as Parquet and Arrow. tests/sql/files/result_files_test.py tests them with real
 /// readers of these formats.
 #include <doctest/doctest.h>
 

@@ -622,14 +622,14 @@ class StoredSubject : public cypher::TckSubject {
     bool is_changed_ = false;
 };
 
-TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
+TEST_CASE("the conformance suite of openCypher holds, but for what the guide lists" *
           doctest::skip(!has_public_suite("opencypher"))) {
     const auto dir = public_suite_path("opencypher") / "tck";
     const char* const filter = std::getenv("DLOG_TCK");
     // The `cypher` module's tests run all scenarios in the interpreter. DuckDB's planning is slow
     // for such small graphs, so this test runs one in 16, or all if DLOG_TCK is "".
     StoredSubject subject;
-    cypher::TckFailures failures("docs/graphs.md");
+    cypher::TckFailures failures("docs/guides/models/property-graphs.md");
     std::size_t checked = 0;
     std::size_t number = 0;
     for (const auto& scenario : cypher::read_tck((dir / "features").string())) {

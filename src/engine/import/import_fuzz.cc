@@ -53,7 +53,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (size < 1) return 0;
     const std::string options = kOptions[data[0] % kOptions.size()];
     const std::string_view file = dlog::as_text({data + 1, size - 1});
-    // DuckDB's Parquet reader is not ours to fix, and some files crash it (docs/security.md).
+    // DuckDB's Parquet reader is not ours to fix, and some files crash it
+    // (docs/guides/cluster/security.md).
     if (file.starts_with("PAR1")) return 0;
     const auto lenient = count_rows(options + ", REJECTS", file);
     const auto strict = count_rows(options, file);

@@ -1,4 +1,4 @@
-/// Files of other writers are tested in tests/clients/import_test.py and parquet_files_test.py.
+/// Files of other writers are tested in tests/sql/files/import_test.py and parquet_files_test.py.
 #include <doctest/doctest.h>
 
 #include "base/joined.h"

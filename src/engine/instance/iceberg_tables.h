@@ -1,4 +1,5 @@
-/// Publishes the topics with `columns=always` as Iceberg tables (docs/iceberg.md).
+/// Publishes the topics with `columns=always` as Iceberg tables
+/// (docs/guides/sql/apache-iceberg-tables.md).
 #pragma once
 
 #include <cstdint>

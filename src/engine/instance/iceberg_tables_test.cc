@@ -1,5 +1,5 @@
-// Tests the files of Iceberg snapshots and their lifetime. tests/clients/iceberg_test.py and
-// tests/spark read the rows with other programs.
+// Tests the files of Iceberg snapshots and their lifetime. tests/sql/files/iceberg_test.py and
+// tests/system/spark read the rows with other programs.
 #include <doctest/doctest.h>
 
 #include <algorithm>

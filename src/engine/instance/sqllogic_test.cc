@@ -163,9 +163,9 @@ TEST_CASE("queries answer as their files say") {
     CHECK(count > 0);
 }
 
-TEST_CASE("the statements of docs/sql.md do what it says") {
+TEST_CASE("the statements of docs/guides/sql/sql.md do what it says") {
     TestingSession sql(std::make_shared<TestingLog>());
-    std::ifstream page("docs/sql.md");
+    std::ifstream page("docs/guides/sql/sql.md");
     std::string line;
     std::string block;
     std::size_t count = 0;

@@ -1,4 +1,5 @@
-/// The SQL functions for Snowflake ids, timestamps and leases (docs/coordination.md).
+/// The SQL functions for Snowflake ids, timestamps and leases
+/// (docs/guides/models/counters-ids-and-locks.md).
 #pragma once
 
 #include "duck/duckdb.h"

@@ -1,4 +1,5 @@
-/// The table functions that read packed samples (docs/telemetry.md#packed-samples).
+/// The table functions that read packed samples
+/// (docs/guides/telemetry/telemetry-ingestion.md#packed-samples).
 #pragma once
 
 #include "duck/duckdb.h"

@@ -1,4 +1,5 @@
-/// The expected values are PostgreSQL 15's. tests/differential/catalog_test.py compares many more.
+/// The expected values are PostgreSQL 15's. tests/sql/differential/catalog_test.py compares many
+/// more.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"

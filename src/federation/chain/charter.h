@@ -1,5 +1,6 @@
 /// The settings that the members of a federation have agreed on. The genesis file has the first
-/// version, and proposals change it. docs/federation.md lists the settings.
+/// version, and proposals change it. docs/guides/verification/federated-topics.md lists the
+/// settings.
 #pragma once
 
 #include <cstdint>

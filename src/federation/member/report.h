@@ -8,8 +8,9 @@
 
 namespace dlog::member {
 
-/// The JSON document of `dlog federation status --json` (docs/federation.md, "Monitoring").
-/// `problems` are those of the process around the member.
+/// The JSON document of `dlog federation status --json`
+/// (docs/guides/verification/federated-topics.md, "Monitoring"). `problems` are those of the
+/// process around the member.
 [[nodiscard]] std::string status_json(const Member& member, Now now,
                                       std::vector<std::string> problems);
 

@@ -1,5 +1,5 @@
 /// Full-text queries, and their evaluation on a single text. `segment.h` evaluates them on an
-/// index, with identical results. docs/full-text-search.md describes the syntax.
+/// index, with identical results. docs/guides/sql/full-text-search.md describes the syntax.
 #pragma once
 
 #include <atomic>

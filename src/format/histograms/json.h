@@ -1,4 +1,4 @@
-/// The stored form of a histogram, which `docs/telemetry.md` describes.
+/// The stored form of a histogram, which `docs/guides/telemetry/telemetry-ingestion.md` describes.
 #pragma once
 
 #include <optional>

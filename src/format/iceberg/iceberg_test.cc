@@ -1,4 +1,4 @@
-// Other programs read these bytes in tests/clients/iceberg_test.py and tests/spark.
+// Other programs read these bytes in tests/sql/files/iceberg_test.py and tests/system/spark.
 #include <doctest/doctest.h>
 
 #include <string>

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Generates the C++ codec (structs, decode, encode for every version) from message schema files.
 
-  generate.py codec --module protocol --out DIR --groups N FILE.kafka...
+  generate.py codec --directory protocol --out DIR --groups N FILE.kafka...
       writes DIR/<file>.h for each schema file and DIR/messages_<n>.cc with their codecs; where there are APIs, also
       DIR/api_key.h and DIR/api_table.h.
-  generate.py cases --module protocol --out DIR --groups N FILE.kafka...
+  generate.py cases --directory protocol --out DIR --groups N FILE.kafka...
       writes DIR/cases_<n>.cc and DIR/cases.cc: a function per message that fills it with random values, for tests.
 
 A file is only written when its content changes. Python 3 standard library only; the format is in schema/README.md.
@@ -226,45 +226,49 @@ def emit_message_header(out, message, api):
         out.remove(None)
 
 
-def emit_header(schema, module):
+def namespace_of(directory):
+    return directory.rpartition("/")[2]
+
+
+def emit_header(schema, directory):
     out = Lines()
     api_of = {id(m): api for api in schema.apis for m in (api.request, api.response)}
     out(banner(schema), "#pragma once", "", "#include <cstdint>", "#include <optional>", "#include <string>",
         "#include <string_view>", "#include <vector>", "", '#include "base/ids.h"',
         '#include "protocol/error_code.h"')
     if schema.apis:
-        out(f'#include "{module}/messages/api_key.h"')
+        out(f'#include "{directory}/messages/api_key.h"')
     out('#include "protocol/types.h"', "", "namespace dlog::protocol {", "class Reader;", "class Writer;", "}", "",
-        f"namespace dlog::{module} {{", "")
+        f"namespace dlog::{namespace_of(directory)} {{", "")
     for message in schema.messages():
         emit_message_header(out, message, api_of.get(id(message)))
-    out(f"}}  // namespace dlog::{module}")
+    out(f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
-def emit_api_key(files, module):
+def emit_api_key(files, directory):
     apis = sorted((api for schema in files for api in schema.apis), key=lambda api: api.key)
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", "#pragma once", "", "#include <cstdint>", "",
-        f"namespace dlog::{module} {{", "", "enum class ApiKey : std::int16_t {")
+        f"namespace dlog::{namespace_of(directory)} {{", "", "enum class ApiKey : std::int16_t {")
     for api in apis:
         out(f"    k{api.name} = {api.key},")
-    out("};", "", f"}}  // namespace dlog::{module}")
+    out("};", "", f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
-def emit_api_table(files, module):
+def emit_api_table(files, directory):
     apis = sorted((api for schema in files for api in schema.apis), key=lambda api: api.key)
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", "#pragma once", "",
-        f'#include "{module}/api_info.h"', "",
-        f"namespace dlog::{module} {{", "", "/// All APIs, sorted by key.",
+        f'#include "{directory}/api_info.h"', "",
+        f"namespace dlog::{namespace_of(directory)} {{", "", "/// All APIs, sorted by key.",
         "inline constexpr ApiInfo kApis[] = {")
     for api in apis:
         first_flexible = NO_UPPER_BOUND if api.flexible.empty else api.flexible.low
         out(f'    {{ApiKey::k{api.name}, "{api.name}", {api.versions.low}, {api.versions.high}, {first_flexible}, '
             f'{"true" if api.unstable else "false"}}},')
-    out("};", "", f"}}  // namespace dlog::{module}")
+    out("};", "", f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
@@ -398,11 +402,11 @@ def emit_writer(out, message, struct):
     out("}", "")
 
 
-def emit_codec(files, module):
+def emit_codec(files, directory):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/generated.h"')
-    out(*(f'#include "{module}/messages/{schema.path.stem}.h"' for schema in files))
-    out("", f"namespace dlog::{module} {{", "", "using protocol::Reader;", "using protocol::TaggedFields;",
+    out(*(f'#include "{directory}/messages/{schema.path.stem}.h"' for schema in files))
+    out("", f"namespace dlog::{namespace_of(directory)} {{", "", "using protocol::Reader;", "using protocol::TaggedFields;",
         "using protocol::Writer;", "", "namespace {", "")
     messages = [m for schema in files for m in schema.messages()]
     for message in messages:
@@ -415,7 +419,7 @@ def emit_codec(files, module):
             f"    return protocol::decode_message<{message.name}>(r, v, read);", "}",
             f"protocol::Result<void> {message.name}::encode(Writer& w, std::int16_t v) const {{",
             "    return protocol::encode_message(w, v, *this, write);", "}", "")
-    out(f"}}  // namespace dlog::{module}")
+    out(f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
@@ -435,11 +439,11 @@ def fill_statement(f):
     return f"fill_value(random, {name});"
 
 
-def emit_cases(files, module, number):
+def emit_cases(files, directory, number):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/message_case.h"')
-    out(*(f'#include "{module}/messages/{schema.path.stem}.h"' for schema in files))
-    out("", f"namespace dlog::{module} {{", "", "namespace {", "")
+    out(*(f'#include "{directory}/messages/{schema.path.stem}.h"' for schema in files))
+    out("", f"namespace dlog::{namespace_of(directory)} {{", "", "namespace {", "")
     messages = [m for schema in files for m in schema.messages()]
     for message in messages:
         for struct in [*message.structs, message.root]:
@@ -453,19 +457,19 @@ def emit_cases(files, module, number):
     out("}  // namespace", "")
     out(f"void add_cases_{number}(std::vector<protocol::MessageCase>& cases) {{")
     out(*(f"    cases.push_back(protocol::case_of<{m.name}, fill>());" for m in messages))
-    out("}", "", f"}}  // namespace dlog::{module}")
+    out("}", "", f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
-def emit_case_list(count, module):
+def emit_case_list(count, directory):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/message_case.h"', "",
-        f"namespace dlog::{module} {{", "")
+        f"namespace dlog::{namespace_of(directory)} {{", "")
     out(*(f"void add_cases_{n}(std::vector<protocol::MessageCase>& cases);" for n in range(count)))
     out("", "std::vector<protocol::MessageCase> message_cases() {",
         "    std::vector<protocol::MessageCase> cases;")
     out(*(f"    add_cases_{n}(cases);" for n in range(count)))
-    out("    return cases;", "}", "", f"}}  // namespace dlog::{module}")
+    out("    return cases;", "}", "", f"}}  // namespace dlog::{namespace_of(directory)}")
     return out.text()
 
 
@@ -492,7 +496,7 @@ def write_if_changed(path, text):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["codec", "cases"])
-    parser.add_argument("--module", required=True)
+    parser.add_argument("--directory", required=True, help="as in an #include; its last part is the namespace")
     parser.add_argument("--out", required=True, type=Path)
     parser.add_argument("--groups", type=int, default=1)
     parser.add_argument("files", nargs="+", type=Path)
@@ -505,16 +509,16 @@ def main():
     groups = grouped(files, options.groups)
     if options.what == "cases":
         for number, group in enumerate(groups):
-            write_if_changed(options.out / f"cases_{number}.cc", emit_cases(group, options.module, number))
-        write_if_changed(options.out / "cases.cc", emit_case_list(len(groups), options.module))
+            write_if_changed(options.out / f"cases_{number}.cc", emit_cases(group, options.directory, number))
+        write_if_changed(options.out / "cases.cc", emit_case_list(len(groups), options.directory))
         return
     for schema in files:
-        write_if_changed(options.out / f"{schema.path.stem}.h", emit_header(schema, options.module))
+        write_if_changed(options.out / f"{schema.path.stem}.h", emit_header(schema, options.directory))
     for number, group in enumerate(groups):
-        write_if_changed(options.out / f"messages_{number}.cc", emit_codec(group, options.module))
+        write_if_changed(options.out / f"messages_{number}.cc", emit_codec(group, options.directory))
     if any(schema.apis for schema in files):
-        write_if_changed(options.out / "api_key.h", emit_api_key(files, options.module))
-        write_if_changed(options.out / "api_table.h", emit_api_table(files, options.module))
+        write_if_changed(options.out / "api_key.h", emit_api_key(files, options.directory))
+        write_if_changed(options.out / "api_table.h", emit_api_table(files, options.directory))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 /// Conditional records: a record can require that the latest record with its key has a given
-/// offset. See docs/conditional-records.md.
+/// offset. See docs/guides/models/conditional-records.md.
 #pragma once
 
 #include <expected>

@@ -1,4 +1,5 @@
-/// `compaction.strategy=rule`: a CEL expression ranks the records of each key (docs/operations.md).
+/// `compaction.strategy=rule`: a CEL expression ranks the records of each key
+/// (docs/guides/cluster/operations.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-/// A CEL expression over one record, for topic rules, triggers and compaction (docs/rules.md).
+/// A CEL expression over one record, for topic rules, triggers and compaction
+/// (docs/guides/models/rules.md).
 #pragma once
 
 #include <cstdint>

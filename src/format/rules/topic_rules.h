@@ -1,5 +1,5 @@
 /// What a partition's leader requires of each record besides its types: the topic's `rule`, and
-/// with `schema.validation` its constraints (docs/rules.md).
+/// with `schema.validation` its constraints (docs/guides/models/rules.md).
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-/// The definition of a lease table (docs/coordination.md).
+/// The definition of a lease table (docs/guides/models/counters-ids-and-locks.md).
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,5 @@
 /// The topic settings of materialized views and continuous queries, which the node maintains
-/// automatically. See docs/live.md.
+/// automatically. See docs/guides/sql/materialized-views.md.
 #pragma once
 
 #include <string>

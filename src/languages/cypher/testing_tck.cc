@@ -408,8 +408,8 @@ std::optional<std::string> TckFailures::check(const std::string& name,
     const bool is_listed = known != is_met_.end();
     if (is_listed) known->second = true;
     if (is_listed == problem.has_value()) return std::nullopt;
-    if (is_listed) return "it holds now, so take it off the list in docs/graphs.md";
-    return "it fails, and is not on the list in docs/graphs.md: " + *problem;
+    if (is_listed) return "it holds now: remove it from docs/guides/models/property-graphs.md";
+    return "it fails, and is not on the list in docs/guides/models/property-graphs.md: " + *problem;
 }
 
 std::string TckFailures::unmet() const {

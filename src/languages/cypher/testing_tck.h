@@ -59,7 +59,8 @@ struct TckScenario {
 [[nodiscard]] std::optional<std::string> run_tck(const TckScenario& scenario, TckSubject& subject,
                                                  const std::string& graphs);
 
-/// The scenarios that are known to fail. docs/graphs.md lists them after a line that begins with
+/// The scenarios that are known to fail. docs/guides/models/property-graphs.md lists them after a
+/// line that begins with
 /// "<!-- tck": each reason is followed by the indented names of its scenarios. A name without an
 /// example number covers all examples.
 class TckFailures {

@@ -208,10 +208,11 @@ void HybridClock::check_wall_clock() {
     if (is_wrong == std::exchange(is_wall_clock_wrong_, is_wrong)) return;
     if (!is_wrong) return ports_.log.info("the system clock agrees with commit timestamps again");
     ports_.log.error(
-        ahead_ms > 0 ? "the system clock is ahead of commit timestamps, which do not follow it: "
-                       "correct it, or see \"Clocks\" in docs/operations.md if it is right"
-                     : "the system clock is behind commit timestamps, which never go back: time "
-                       "travel and compaction are off by the difference; check the system clock",
+        ahead_ms > 0
+            ? "the system clock is ahead of commit timestamps, which do not follow it: "
+              "correct it, or see \"Clocks\" in docs/guides/cluster/operations.md if it is right"
+            : "the system clock is behind commit timestamps, which never go back: time "
+              "travel and compaction are off by the difference; check the system clock",
         {{"core", ports_.spawn.core().value}, {"difference_s", std::abs(ahead_ms) / 1000}});
 }
 

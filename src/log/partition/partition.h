@@ -113,8 +113,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Call it after a retriable rejection, so that pipelined batches cannot overtake the retry.
     void expect_sequence_gaps();
 
-    // Conditional records (docs/conditional-records.md): the leader checks a batch's conditions
-    // immediately before it appends the batch.
+    // Conditional records (docs/guides/models/conditional-records.md): the leader checks a batch's
+    // conditions immediately before it appends the batch.
 
     /// True if the key index is built and is updated on every append.
     [[nodiscard]] bool knows_keys() const;

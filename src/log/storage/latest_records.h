@@ -1,5 +1,5 @@
 /// Checks the conditions of conditional records against the latest record of each key, taking
-/// transactions into account (docs/conditional-records.md).
+/// transactions into account (docs/guides/models/conditional-records.md).
 #pragma once
 
 #include <cstddef>

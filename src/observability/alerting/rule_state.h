@@ -1,5 +1,6 @@
 /// The state machine of one rule: it consumes query results and produces samples and notifications.
-/// It follows Prometheus' rules/alerting.go; docs/alerts.md lists the differences.
+/// It follows Prometheus' rules/alerting.go; docs/guides/telemetry/alerting.md lists the
+/// differences.
 #pragma once
 
 #include <cstddef>

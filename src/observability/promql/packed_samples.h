@@ -1,4 +1,5 @@
-/// The samples that have moved from `dlog_metrics` to its packs (docs/promql.md#packed-samples).
+/// The samples that have moved from `dlog_metrics` to its packs
+/// (docs/guides/telemetry/promql.md#packed-samples).
 #pragma once
 
 #include <cstddef>

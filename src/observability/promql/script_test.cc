@@ -433,7 +433,7 @@ TEST_CASE("our scripts pass") {
     CHECK(counts.at("passed") > 50);
 }
 
-// tests/telemetry/promql_test.py fetches the scripts and checks the counts.
+// tests/features/telemetry/promql_test.py fetches the scripts and checks the counts.
 TEST_CASE("Prometheus' scripts pass" * doctest::test_suite("full")) {
     const char* const dir = std::getenv("DLOG_PROMQL_SCRIPTS");
     REQUIRE_MESSAGE(dir != nullptr, "DLOG_PROMQL_SCRIPTS is not set");

@@ -1,4 +1,4 @@
-/// Tests conditional records on complete nodes (docs/conditional-records.md).
+/// Tests conditional records on complete nodes (docs/guides/models/conditional-records.md).
 #include <doctest/doctest.h>
 
 #include <cstdint>

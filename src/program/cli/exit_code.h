@@ -1,4 +1,4 @@
-/// The exit codes of the process. docs/operations.md explains them.
+/// The exit codes of the process. docs/guides/cluster/operations.md explains them.
 #pragma once
 
 namespace dlog::cli {

@@ -1,5 +1,5 @@
 /// The table of all node settings. Flags, environment variables, validation of the TOML file, the
-/// help text and the table in docs/operations.md are all generated from it.
+/// help text and the table in docs/reference/settings.md are all generated from it.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ struct ConfigKey {
 /// "log.retention.hours" -> "DLOG_LOG_RETENTION_HOURS".
 [[nodiscard]] std::string environment_name(std::string_view key);
 
-/// Generates the configuration table of docs/operations.md.
+/// Generates the configuration table of docs/reference/settings.md.
 [[nodiscard]] std::string config_table_markdown();
 
 }  // namespace dlog::server

@@ -23,8 +23,6 @@
 
 namespace {
 
-const std::string kPath = dlog::source_path("docs/operations.md");
-
 std::string read_file(const std::string& path) {
     std::ifstream file(path);
     REQUIRE_MESSAGE(file.good(), path);
@@ -33,14 +31,11 @@ std::string read_file(const std::string& path) {
     return text.str();
 }
 
-void write_file(const std::string& text) {
-    std::ofstream(kPath) << text;
-}
-
 /// Compares the text between the two markers of `name` with `wanted`. With DLOG_UPDATE_DOCS,
 /// rewrites it.
-void check_part(const std::string& name, const std::string& wanted) {
-    std::string text = read_file(kPath);
+void check_part(const std::string& page, const std::string& name, const std::string& wanted) {
+    const std::string path = dlog::source_path(page);
+    std::string text = read_file(path);
     const std::size_t marker = text.find("<!-- " + name + ":begin");
     const std::size_t end = text.find("<!-- " + name + ":end -->");
     REQUIRE(marker != std::string::npos);
@@ -48,7 +43,7 @@ void check_part(const std::string& name, const std::string& wanted) {
     const std::size_t begin = text.find('\n', marker) + 1;
     if (std::getenv("DLOG_UPDATE_DOCS") != nullptr) {
         text.replace(begin, end - begin, "\n" + wanted + "\n");
-        write_file(text);
+        std::ofstream(path) << text;
         return;
     }
     CHECK_MESSAGE(text.substr(begin, end - begin) == "\n" + wanted + "\n",
@@ -78,11 +73,11 @@ std::string metrics_table(const std::string& text) {
 
 }  // namespace
 
-TEST_CASE("docs/operations.md has the table of all configuration keys as they are") {
-    check_part("config", dlog::server::config_table_markdown());
+TEST_CASE("docs/reference/settings.md has the table of all configuration keys as they are") {
+    check_part("docs/reference/settings.md", "config", dlog::server::config_table_markdown());
 }
 
-TEST_CASE("docs/operations.md has the table of all metrics as they are") {
+TEST_CASE("docs/guides/cluster/operations.md has the table of all metrics as they are") {
     // This standalone node has no SQL or cluster metrics, so they are added separately.
     dlog::node::NodeConfig config;
     config.tier = std::make_shared<dlog::node::TierSettings>(dlog::node::TierSettings{
@@ -97,7 +92,7 @@ TEST_CASE("docs/operations.md has the table of all metrics as they are") {
     dlog::publisher::Publisher(*node.program().node->cores().front(), {}, {}).measure(sql);
     const dlog::wireguard::GatewayProcess gateway(*node.program().node->cores().front(), {});
     check_part(
-        "metrics",
+        "docs/guides/cluster/operations.md", "metrics",
         metrics_table(
             node.metrics() + sql.text() +
             dlog::backuprunner::metrics_text(*node.program().node->cores().front()) +

@@ -1,4 +1,5 @@
-/// Sets up encryption at rest for a node and for commands (docs/encryption.md).
+/// Sets up encryption at rest for a node and for commands
+/// (docs/guides/cluster/encryption-at-rest.md).
 #pragma once
 
 #include <memory>

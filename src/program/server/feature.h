@@ -19,6 +19,9 @@
 #include "server/start_summary.h"
 #include "web/route.h"
 
+namespace dlog::console {
+class Console;
+}
 namespace dlog::reactor {
 class Reactor;
 }
@@ -54,6 +57,7 @@ struct Host {
     const Process& process;
     broker::Broker& node;
     node::Core& home;  ///< Core 0.
+    console::Console& console;
     /// Returns all metrics that a caller may read, in Prometheus' text format.
     std::function<port::Task<std::string>(access::Caller)> metrics;
     std::span<const std::unique_ptr<Service>> services;
@@ -117,7 +121,7 @@ struct Feature {
 };
 
 /// The features of this build, after SQL. CMake generates the definition.
-[[nodiscard]] std::span<const Feature> features();
+[[nodiscard]] std::vector<Feature> features();
 
 /// The `broker::AddParts` of all `features`.
 inline void add_feature_parts(node::Core& core) {

@@ -1,5 +1,5 @@
 /// The authentication requirements and certificates of client listeners. Only this file decides
-/// which listeners allow anonymous access (see docs/security.md).
+/// which listeners allow anonymous access (see docs/guides/cluster/security.md).
 #pragma once
 
 #include <optional>

@@ -207,7 +207,7 @@ class Server {
         std::ranges::move(web::sso_routes(home, security_.sso), std::back_inserter(all));
         const Host host{.process = process_,
                         .node = node_,
-                        .home = home,
+                        .home = home, .console = console_,
                         .metrics = std::bind_front(&Server::all_metrics_text, this),
                         .services = services_};
         for (const auto& service : services_)

@@ -1,4 +1,4 @@
-/// Sends the requests of a compromised engine. tests/external has those of a real one.
+/// Sends the requests of a compromised engine. tests/sql/external has those of a real one.
 #include "gateway/session.h"
 
 #include <doctest/doctest.h>

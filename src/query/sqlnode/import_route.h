@@ -1,4 +1,4 @@
-/// `POST /v1/import` imports the file in the request body (docs/import.md).
+/// `POST /v1/import` imports the file in the request body (docs/guides/sql/import-files.md).
 #pragma once
 
 #include "port/ports.h"

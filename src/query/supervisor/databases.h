@@ -1,4 +1,4 @@
-/// Selects the database of a new session (docs/databases.md).
+/// Selects the database of a new session (docs/guides/sql/databases.md).
 #pragma once
 
 #include <string>

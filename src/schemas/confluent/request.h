@@ -1,4 +1,4 @@
-/// Parses the requests of Confluent's REST API (docs/registry.md).
+/// Parses the requests of Confluent's REST API (docs/guides/sql/schema-registry.md).
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-/// The condition of an ACL: a CEL expression over the caller and the resource (docs/security.md).
+/// The condition of an ACL: a CEL expression over the caller and the resource
+/// (docs/guides/cluster/security.md).
 #pragma once
 
 #include <expected>

@@ -1,5 +1,5 @@
-/// The naming rule of tenants (docs/tenants.md). The topics, groups, transactional ids, users and
-/// roles of the tenant `acme` have names that begin with `acme..`.
+/// The naming rule of tenants (docs/guides/cluster/tenants.md). The topics, groups, transactional
+/// ids, users and roles of the tenant `acme` have names that begin with `acme..`.
 ///
 /// A user is confined by its name alone, so no order of changes, restores or deletions frees it.
 #pragma once

@@ -1,4 +1,4 @@
-/// The meaning of a macaroon's caveats. docs/capabilities.md has their syntax.
+/// The meaning of a macaroon's caveats. docs/guides/cluster/capabilities.md has their syntax.
 #pragma once
 
 #include <cstddef>

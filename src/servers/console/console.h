@@ -1,5 +1,5 @@
 /// A node's web console: its static files, and the endpoints that only the console uses
-/// (docs/console.md).
+/// (docs/guides/cluster/web-console.md).
 #pragma once
 
 #include <functional>

@@ -10,8 +10,9 @@
 namespace dlog::console {
 
 /// `GET /v1/topics/NAME/live?find=TEXT&limit=300` sends at most one event per second: {"begins",
-/// "records", "passed_over", "unsearched", "silent_partitions"} (docs/console.md). With `at`, the
-/// stream ends after the newest records as of that time. On failure, the last event is {"error"}.
+/// "records", "passed_over", "unsearched", "silent_partitions"}
+/// (docs/guides/cluster/web-console.md). With `at`, the stream ends after the newest records as of
+/// that time. On failure, the last event is {"error"}.
 [[nodiscard]] port::Task<RouteResult<http::Response>> follow_topic(const Request* request,
                                                                    std::string name);
 

@@ -1,4 +1,4 @@
-/// The server side of OAUTHBEARER for capabilities (docs/capabilities.md).
+/// The server side of OAUTHBEARER for capabilities (docs/guides/cluster/capabilities.md).
 #pragma once
 
 #include <memory>

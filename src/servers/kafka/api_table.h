@@ -1,5 +1,5 @@
 /// The table of the Kafka APIs that a node serves. It drives ApiVersions responses and request
-/// dispatch, and docs/kafka-compatibility.md is generated from it.
+/// dispatch, and docs/reference/kafka-compatibility.md is generated from it.
 #pragma once
 
 #include <cstdint>

@@ -26,8 +26,8 @@ TEST_CASE("produce is advertised from version 0 and served from 3, as in Kafka 4
     CHECK(produce.serves(3));
 }
 
-TEST_CASE("docs/kafka-compatibility.md says what the tables say") {
-    const std::string path = source_path("docs/kafka-compatibility.md");
+TEST_CASE("docs/reference/kafka-compatibility.md says what the tables say") {
+    const std::string path = source_path("docs/reference/kafka-compatibility.md");
     if (std::getenv("DLOG_RENEW_DOCS") != nullptr) std::ofstream(path) << compatibility_markdown();
     std::ifstream file(path);
     REQUIRE_MESSAGE(file.good(), path);

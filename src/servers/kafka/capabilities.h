@@ -1,4 +1,4 @@
-/// Enforces capabilities (docs/capabilities.md).
+/// Enforces capabilities (docs/guides/cluster/capabilities.md).
 ///
 /// The `access::Caller` of a holder is the issuer, without the caveats, so it must never reach
 /// another node or component. Three rules ensure that: only this gateway accepts a capability, its

@@ -1,4 +1,5 @@
-/// Generates docs/kafka-compatibility.md from the API table and the table of topic settings.
+/// Generates docs/reference/kafka-compatibility.md from the API table and the table of topic
+/// settings.
 #pragma once
 
 #include <string>

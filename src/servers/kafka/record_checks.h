@@ -25,7 +25,7 @@ namespace dlog::kafka {
 class RecordChecks final : public record::RecordObserver {
   public:
     /// `secret` is the partition's key hash secret. Pass it if the keys are needed for conditional
-    /// writes (docs/conditional-records.md). `topic` must outlive this object.
+    /// writes (docs/guides/models/conditional-records.md). `topic` must outlive this object.
     RecordChecks(const node::TopicView& topic, std::int32_t partition, std::size_t batch_bytes,
                  std::optional<storage::HashKey> secret);
 

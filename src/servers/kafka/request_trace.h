@@ -1,4 +1,4 @@
-/// The measured times of one request (docs/observe.md).
+/// The measured times of one request (docs/guides/cluster/self-monitoring.md).
 #pragma once
 
 #include <cstddef>

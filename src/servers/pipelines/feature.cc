@@ -12,6 +12,7 @@
 #include "server/lists.h"
 #include "server/subprocess_launcher.h"
 #include "transform/transformer.h"
+#include "pipelines/console/routes.h"
 
 namespace dlog::pipelines {
 
@@ -59,7 +60,7 @@ class NodeService final : public server::Service {
         pipelines_ =
             &add_service(host.home, pipeline_settings(host.process.config, reactor.ports(CoreId{0}),
                                                       server::subprocess_launcher(reactor)));
-        return {};
+        return console_routes(host.console);
     }
     Outcome serve() override {
         pipelines_->serve();

@@ -1,5 +1,5 @@
 /// Decides which web origins may send requests to the node. Pure.
-/// See docs/security.md, "Cross-origin requests".
+/// See docs/guides/cluster/security.md, "Cross-origin requests".
 #pragma once
 
 #include <optional>

@@ -1,4 +1,4 @@
-/// Tests this module's limits and the operator placeholders. tests/clients/functions_test.py
+/// Tests this module's limits and the operator placeholders. tests/sql/postgres/functions_test.py
 /// compares the results with PostgreSQL's.
 #include <doctest/doctest.h>
 

@@ -1,4 +1,5 @@
-/// The files in which the PromQL cache keeps the samples of a topic by series (docs/promql.md).
+/// The files in which the PromQL cache keeps the samples of a topic by series
+/// (docs/guides/telemetry/promql.md).
 #pragma once
 
 #include <cstdint>

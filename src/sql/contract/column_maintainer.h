@@ -1,4 +1,4 @@
-/// Background maintenance of column files (docs/columns.md).
+/// Background maintenance of column files (docs/guides/sql/columnar-storage.md).
 #pragma once
 
 #include <cstdint>

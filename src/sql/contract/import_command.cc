@@ -140,7 +140,8 @@ Result<void> ImportCommand::set(std::string_view name, const std::string& value)
         null = value;
     } else {
         return fail(sqlstate::kInvalidParameterValue,
-                    "unknown import option " + in_quotes(name, '"'), "See docs/import.md.");
+                    "unknown import option " + in_quotes(name, '"'),
+                    "See docs/guides/sql/import-files.md.");
     }
     return {};
 }

@@ -1,4 +1,5 @@
-/// The form of COPY FROM STDIN whose data is a file that the engine reads itself (docs/import.md).
+/// The form of COPY FROM STDIN whose data is a file that the engine reads itself
+/// (docs/guides/sql/import-files.md).
 ///
 /// The engine prepares it as a statement with one parameter. Each execution appends the parameter's
 /// bytes to the file. If the command names several files, an empty value begins the next one. NULL

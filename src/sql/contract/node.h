@@ -126,7 +126,7 @@ struct AccessChange {
     std::vector<std::string> topics = {};
 };
 
-/// The arguments of a lease function (docs/coordination.md).
+/// The arguments of a lease function (docs/guides/models/counters-ids-and-locks.md).
 struct LeaseCall {
     std::int8_t operation = 0;  ///< a `primitives::Operation`
     std::string table = {};

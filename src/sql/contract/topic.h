@@ -76,7 +76,7 @@ struct Live {
     bool operator==(const Live&) const = default;
 };
 
-/// A topic's subjects in the schema registry (docs/registry.md).
+/// A topic's subjects in the schema registry (docs/guides/sql/schema-registry.md).
 struct Subjects {
     /// Null if the topic has none.
     std::shared_ptr<const decoding::TopicSchemas> schemas = {};
@@ -151,8 +151,9 @@ struct Topic {
     std::string log_name = {};
     /// Without a `schema` setting, `fields` are those of the latest version of the value subject.
     Subjects subjects = {};
-    /// Null unless a connector's keys or change events are converted (docs/cdc.md). The log does
-    /// that in its cursors, writers and locks.
+    /// Null unless a connector's keys or change events are converted
+    /// (docs/guides/sql/change-data-capture.md). The log does that in its cursors, writers and
+    /// locks.
     std::shared_ptr<const cdc::TableFormat> cdc = {};
     /// The raw setting `pipeline.definition`.
     std::string pipeline = {};

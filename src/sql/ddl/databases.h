@@ -1,4 +1,5 @@
-/// CREATE, ALTER and DROP DATABASE (docs/databases.md). The reader is positioned after DATABASE.
+/// CREATE, ALTER and DROP DATABASE (docs/guides/sql/databases.md). The reader is positioned after
+/// DATABASE.
 #pragma once
 
 #include "base/sql_reader.h"

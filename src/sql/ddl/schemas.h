@@ -1,4 +1,5 @@
-/// CREATE, ALTER and DROP SCHEMA (docs/schemas.md). Each reader is positioned after SCHEMA.
+/// CREATE, ALTER and DROP SCHEMA (docs/guides/sql/schemas.md). Each reader is positioned after
+/// SCHEMA.
 #pragma once
 
 #include <string>

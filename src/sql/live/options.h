@@ -20,7 +20,8 @@ struct Options {
     std::string idle_timeout = {};
     /// Whether the user has chosen `on_error = 'stop'`, which a dump must then repeat.
     bool declares_stop = false;
-    /// `envelope = 'debezium'`: the query writes a table's changes as events (docs/cdc.md).
+    /// `envelope = 'debezium'`: the query writes a table's changes as events
+    /// (docs/guides/sql/change-data-capture.md).
     bool is_changefeed = false;
     /// `snapshot = 'never'`: a changefeed does not begin with the existing rows.
     bool skips_snapshot = false;

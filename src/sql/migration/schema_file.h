@@ -13,7 +13,7 @@
 ///       entity users -> people
 ///         street -> home.street
 ///
-/// docs/migration.md describes it for users.
+/// docs/guides/sql/schema-migration.md describes it for users.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-/// The master keys that `encryption.key` names (docs/encryption.md).
+/// The master keys that `encryption.key` names (docs/guides/cluster/encryption-at-rest.md).
 #pragma once
 
 #include <expected>

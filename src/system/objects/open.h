@@ -32,7 +32,8 @@ struct OpenOptions {
 /// Checks the syntax of a location without I/O. A valid location contains no secret.
 [[nodiscard]] Result<void> check_location(std::string_view location);
 
-/// Opens a store without contacting it. `location` is one of these (docs/object-stores.md):
+/// Opens a store without contacting it. `location` is one of these
+/// (docs/guides/cluster/object-stores.md):
 ///   PATH, file:///PATH
 ///   s3://BUCKET[/PREFIX][?endpoint=URL&region=NAME]
 ///   gs://BUCKET[/PREFIX][?endpoint=URL]

@@ -412,7 +412,7 @@ TEST_CASE("a real folder keeps the promises of a store, and a secret is its owne
     fs::remove_all(dir);
 }
 
-// tests/copies/bucket_test.py starts a server and runs this case.
+// tests/features/backup/bucket_test.py starts a server and runs this case.
 TEST_CASE("a real bucket keeps the promises of a store" * doctest::test_suite("full")) {
     const std::string bucket = process_environment()("DLOG_TEST_BUCKET");
     REQUIRE_MESSAGE(!bucket.empty(), "DLOG_TEST_BUCKET is not set");
@@ -466,7 +466,7 @@ Task<void> check_cloud(reactor::Reactor* reactor, std::string location) {
     co_await clouds.stop();
 }
 
-// tests/tiers/clouds_test.py starts the servers and runs this case.
+// tests/features/tiers/clouds_test.py starts the servers and runs this case.
 TEST_CASE("a vendor's SDK keeps the promises of a store" * doctest::test_suite("full")) {
     const std::string bucket = process_environment()("DLOG_TEST_BUCKET");
     REQUIRE_MESSAGE(!bucket.empty(), "DLOG_TEST_BUCKET is not set");

@@ -138,9 +138,10 @@ std::expected<void, std::string> Identity::use(const std::string& certificate,
         return std::unexpected(unusable_text("the certificate", certificate));
     }
     if (profile == Profile::kCnsa2 && !has_cnsa2_chain(context)) {
-        return std::unexpected("Cannot use " + certificate +
-                               " with tls.profile=cnsa2: each certificate needs an ML-DSA-87 key "
-                               "and an ML-DSA-87 signature. See docs/post-quantum.md.");
+        return std::unexpected(
+            "Cannot use " + certificate +
+            " with tls.profile=cnsa2: each certificate needs an ML-DSA-87 key "
+            "and an ML-DSA-87 signature. See docs/guides/cluster/post-quantum-cryptography.md.");
     }
     DLOG_TRY(check_secret_file(key));
     if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1) {

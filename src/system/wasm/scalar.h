@@ -1,4 +1,5 @@
-/// Calls a scalar SQL function of a module. docs/wasm.md describes the calling convention.
+/// Calls a scalar SQL function of a module. docs/guides/sql/webassembly-functions.md describes the
+/// calling convention.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 /// The part of wasmtime's C API that DLog uses. Its headers are not distributed with the library.
-/// tests/rules/wasm_sdk_test.py compares these declarations with them.
+/// tests/features/pipelines/wasm_sdk_test.py compares these declarations with them.
 #pragma once
 
 #include <cstddef>

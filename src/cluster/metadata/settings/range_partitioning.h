@@ -1,6 +1,7 @@
-/// The controller's rules for topics with partitioning=range (docs/dynamic-partitions.md). Their
-/// layout is the setting partition.ranges, which a request can set only on a mirror or restored
-/// topic. `splits/sealer.h` explains the steps of a split or merge.
+/// The controller's rules for topics with partitioning=range
+/// (docs/guides/cluster/dynamic-partitions.md). Their layout is the setting partition.ranges, which
+/// a request can set only on a mirror or restored topic. `splits/sealer.h` explains the steps of a
+/// split or merge.
 #pragma once
 
 #include <cstdint>

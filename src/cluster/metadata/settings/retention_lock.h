@@ -1,5 +1,5 @@
-/// Retention locks and legal holds (docs/compliance.md). The protection lasts as long as the
-/// setting exists, so only its removal depends on a clock.
+/// Retention locks and legal holds (docs/guides/cluster/retention-locks.md). The protection lasts
+/// as long as the setting exists, so only its removal depends on a clock.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-/// The settings of a tenant: its limits, and the topic settings that it may use (docs/tenants.md).
+/// The settings of a tenant: its limits, and the topic settings that it may use
+/// (docs/guides/cluster/tenants.md).
 #pragma once
 
 #include <cstdint>

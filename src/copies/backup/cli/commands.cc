@@ -4,7 +4,7 @@
 #include "backup/destination.h"
 #include "cli/options.h"
 #include "cli/stores/encryption.h"
-#include "server/backup_settings.h"
+#include "backupplan/plan.h"
 
 namespace dlog::cli {
 
@@ -243,7 +243,7 @@ cli::CommandSet commands() {
     return {.commands = {cli::backup_create_command(), cli::backup_list_command(),
                          cli::backup_verify_command(), cli::backup_restore_command(),
                          cli::backup_prune_command(), cli::backup_status_command()},
-            .internal_commands = {{.name = std::string(server::kScheduledBackupArgument),
+            .internal_commands = {{.name = std::string(backupplan::kScheduledBackupArgument),
                                    .run_unparsed = cli::scheduled_backup}},
             .extensions = {{.command = "encryption rotate", .run = cli::rotate_with_format_check}}};
 }

@@ -1,4 +1,5 @@
-/// The schema registry: Confluent's REST API, at the root of the HTTP port (docs/registry.md).
+/// The schema registry: Confluent's REST API, at the root of the HTTP port
+/// (docs/guides/sql/schema-registry.md).
 #pragma once
 
 #include <vector>

@@ -1,4 +1,4 @@
-/// /iceberg/v1/: a read-only Iceberg REST catalog (docs/iceberg.md).
+/// /iceberg/v1/: a read-only Iceberg REST catalog (docs/guides/sql/apache-iceberg-tables.md).
 #pragma once
 
 #include <string>

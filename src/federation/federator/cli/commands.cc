@@ -46,7 +46,8 @@ Command federation_init_command() {
         .description =
             "A federated topic is shared by organisations that distrust each other. It has the "
             "same records at\neach, while faulty members have less than a third of the voting "
-            "power. Give every member the\ngenesis file. docs/federation.md lists its settings.",
+            "power. Give every member the\ngenesis file. "
+            "docs/guides/verification/federated-topics.md lists its settings.",
         .arguments = {federated_topic_argument()},
         .options = {{.name = "member",
                      .value_name = "NAME=KEY[@HOST:PORT]",

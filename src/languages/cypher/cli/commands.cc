@@ -16,7 +16,7 @@ std::vector<Command> graph_commands() {
          .summary = "Run openCypher queries",
          .description = "Create the graph in SQL with CREATE GRAPH. Semicolons separate queries; "
                         "each is one transaction.\nWithout --command or --file, reads from "
-                        "standard input. See docs/graphs.md.",
+                        "standard input. See docs/guides/models/property-graphs.md.",
          .options = {{.name = "graph",
                       .letter = 'g',
                       .value_name = "GRAPH",

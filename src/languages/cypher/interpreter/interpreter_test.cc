@@ -450,13 +450,13 @@ TEST_CASE("beside an aggregate, a pattern is refused") {
           "AmbiguousAggregationExpression");
 }
 
-TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
+TEST_CASE("the conformance suite of openCypher holds, but for what the guide lists" *
           doctest::skip(!has_public_suite("opencypher"))) {
     const auto dir = public_suite_path("opencypher") / "tck";
     const auto scenarios = read_tck((dir / "features").string());
     const char* const filter = std::getenv("DLOG_TCK");
     MemorySubject subject;
-    TckFailures failures("docs/graphs.md");
+    TckFailures failures("docs/guides/models/property-graphs.md");
     std::size_t checked = 0;
     for (const TckScenario& scenario : scenarios) {
         if (filter != nullptr && !scenario.name.contains(filter)) continue;

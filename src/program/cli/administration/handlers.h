@@ -15,7 +15,7 @@ int acl_test(const Invocation& invocation);
 [[nodiscard]] int autopilot_status(const Invocation& invocation);
 [[nodiscard]] int autopilot_mode(const Invocation& invocation);
 
-/// `dlog capability`: issues, narrows and inspects macaroons (docs/capabilities.md).
+/// `dlog capability`: issues, narrows and inspects macaroons (docs/guides/cluster/capabilities.md).
 int capability_issue(const Invocation& invocation);
 int capability_narrow(const Invocation& invocation);
 int capability_inspect(const Invocation& invocation);

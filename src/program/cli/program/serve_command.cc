@@ -90,7 +90,8 @@ Command serve_command() {
             "Runs a node until SIGTERM, SIGINT or SIGHUP; a second signal stops it "
             "immediately.\nEach setting can be a flag, an environment variable (DLOG_ plus the "
             "name in uppercase, '_' for '-')\nor a key in the TOML file given with --config ('.' "
-            "for '-'; see docs/operations.md).\nFlags override the environment, which overrides "
+            "for '-'; see docs/guides/cluster/operations.md).\nFlags override the environment, "
+            "which overrides "
             "the file.\nThese are the main settings; `dlog serve --help-all` lists all of them.",
         .options = config_options(),
         .examples = {{"dlog --data-dir /var/lib/dlog", "Listen on 127.0.0.1:9092"},

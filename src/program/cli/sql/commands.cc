@@ -8,7 +8,8 @@ namespace dlog::cli {
 namespace {
 
 Argument schema_file() {
-    return {.name = "FILE", .documentation = "two schemas and a mapping; see docs/migration.md"};
+    return {.name = "FILE",
+            .documentation = "two schemas and a mapping; see docs/guides/sql/schema-migration.md"};
 }
 
 Command schema_check_command() {
@@ -112,7 +113,7 @@ Command topic_import_command() {
         .description =
             "Creates the table with the types that the files have, or appends to it. The files may "
             "be compressed\nwith gzip or zstd. Either all rows are imported or none. See "
-            "docs/import.md.",
+            "docs/guides/sql/import-files.md.",
         .arguments = {{.name = "TOPIC", .documentation = "the table to create or append to"},
                       {.name = "FILE",
                        .documentation =
@@ -175,7 +176,7 @@ std::vector<Command> sql_commands() {
          .description = "Without --command or --file, reads statements from standard input, or "
                         "starts a shell on a terminal.\nIn the shell, statements end with a "
                         "semicolon, Tab completes names, \\d lists topics and \\? shows\nhelp. "
-                        "PostgreSQL clients can also connect: see docs/sql.md.",
+                        "PostgreSQL clients can also connect: see docs/guides/sql/sql.md.",
          .options = {{.name = "command",
                       .letter = 'c',
                       .value_name = "SQL",

@@ -148,7 +148,7 @@ int function_deploy(const Invocation& invocation) {
     if (!module->starts_with(std::string_view("\0asm", 4))) {
         return tell(kUsage, path +
                                 " is not a WebAssembly module\n  compile it for the target "
-                                "wasm32-wasip1: see docs/wasm.md");
+                                "wasm32-wasip1: see docs/guides/sql/webassembly-functions.md");
     }
     std::string name = path.substr(path.rfind('/') + 1);
     if (name.ends_with(".wasm")) name.erase(name.rfind('.'));

@@ -1,4 +1,4 @@
-/// The handlers of the coordination primitives (docs/coordination.md).
+/// The handlers of the coordination primitives (docs/guides/models/counters-ids-and-locks.md).
 #pragma once
 
 #include "kafka/request.h"
