@@ -6,11 +6,11 @@ function(dlog_embed_rules)
     file(READ ${file} text)
     set(source ${CMAKE_BINARY_DIR}/generated/builtin_rules.cc)
     file(CONFIGURE OUTPUT ${source} @ONLY CONTENT [[
-#include "alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 std::string_view dlog::alerting::builtin_rules() {
     return R"rules(@text@)rules";
 }
 ]])
-    target_sources(dlog_alerting PRIVATE ${source})
+    target_sources(dlog_telemetry_promql PRIVATE ${source})
 endfunction()

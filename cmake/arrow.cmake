@@ -3,18 +3,14 @@ file(GLOB DLOG_ARROW CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/.cache/arrow/libarrow
 if(NOT DLOG_ARROW)
     return()
 endif()
-add_executable(dlog-objects system/objects/objects_main.cc)
+dlog_component(dlog-objects objects/objects_main.cc dlog_subprocess ${DLOG_ARROW})
 target_include_directories(dlog-objects SYSTEM PRIVATE ${CMAKE_SOURCE_DIR}/.cache/arrow/include)
-target_link_libraries(dlog-objects PRIVATE dlog_subprocess ${DLOG_ARROW})
 target_compile_options(dlog-objects PRIVATE $<$<CONFIG:Release>:-Oz>)
 set_target_properties(dlog-objects PROPERTIES
-    RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
     BUILD_WITH_INSTALL_RPATH ON
     INSTALL_RPATH "$ORIGIN")
 foreach(library IN LISTS DLOG_ARROW)
     get_filename_component(name ${library} NAME)
     file(CREATE_LINK ${library} ${CMAKE_BINARY_DIR}/${name} SYMBOLIC)
 endforeach()
-add_dependencies(components dlog-objects)
-install(TARGETS dlog-objects COMPONENT program RUNTIME DESTINATION lib/dlog)
 install(FILES ${DLOG_ARROW} COMPONENT program DESTINATION lib/dlog)

@@ -15,11 +15,11 @@ target_compile_definitions(dlog_blake3 PRIVATE BLAKE3_NO_SSE2)
 target_compile_options(dlog_blake3 PRIVATE $<$<COMPILE_LANGUAGE:C>:-O3>)
 target_include_directories(dlog_blake3 SYSTEM INTERFACE ${DLOG_BLAKE3})
 
-# The shared library libdlog_verify.so verifies proofs for programs in any language (include/dlog/verify.h). It contains
-# the module proof/ and the code it depends on, and exports only the C interface.
+# The shared library libdlog_verify.so verifies proofs for programs in any language (sdk/cpp/include/dlog/verify.h). It contains
+# the module merkle and the code it depends on, and exports only the C interface.
 function(dlog_verify_library)
-    add_library(dlog_verify SHARED $<TARGET_OBJECTS:dlog_proof>)
-    target_link_libraries(dlog_verify PRIVATE dlog_proof)
+    add_library(dlog_verify SHARED $<TARGET_OBJECTS:dlog_merkle>)
+    target_link_libraries(dlog_verify PRIVATE dlog_merkle)
     target_link_options(dlog_verify PRIVATE -Wl,--gc-sections
         -Wl,--version-script,${CMAKE_SOURCE_DIR}/cmake/verify.map)
     set_property(TARGET dlog_verify APPEND PROPERTY LINK_DEPENDS ${CMAKE_SOURCE_DIR}/cmake/verify.map)

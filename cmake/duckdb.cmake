@@ -1,5 +1,5 @@
-# The modules in src/engine are the only ones that include DuckDB. They form one library with one precompiled header,
-# which only the program dlog-engine and their own tests link.
+# SQL's modules that include DuckDB (`@engine` in layers.txt) form one library with one precompiled header. Only the
+# program dlog-engine, the features' engine modules and their tests link it.
 
 set(DLOG_DUCKDB ${CMAKE_SOURCE_DIR}/.cache/duckdb)
 if(NOT EXISTS ${DLOG_DUCKDB}/libduckdb.so)
@@ -11,55 +11,50 @@ file(CREATE_LINK ${DLOG_DUCKDB}/libduckdb.so ${CMAKE_BINARY_DIR}/libduckdb.so SY
 # Fails the build unless each of PROGRAM's overrides of a DuckDB function is documented and takes effect.
 function(dlog_check_overrides program)
     set(script ${CMAKE_SOURCE_DIR}/tools/overrides/overrides.py)
-    set(page ${CMAKE_SOURCE_DIR}/docs/internals/duckdb-overrides.md)
+    set(page ${CMAKE_SOURCE_DIR}/docs/duckdb-overrides.md)
     set_property(TARGET ${program} APPEND PROPERTY LINK_DEPENDS ${script} ${page})
     add_custom_command(TARGET ${program} POST_BUILD
         COMMAND Python3::Interpreter ${script} ${page} $<TARGET_FILE:${program}> ${DLOG_DUCKDB}/libduckdb.so)
 endfunction()
 
-function(dlog_engine_library)
-    dlog_module_directory(engine dir)
-    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${dir}/*.cc)
-    set(tests ${sources})
-    set(fuzzers ${sources})
-    list(FILTER sources EXCLUDE REGEX "_(test|fuzz)\\.cc$")
-    list(FILTER fuzzers INCLUDE REGEX "_fuzz\\.cc$")
-    list(FILTER tests INCLUDE REGEX "_test\\.cc$")
-
-    dlog_unite(engine sources ${dir}/g ${dir}/s ${dir}/t)
-    add_library(dlog_engine STATIC ${sources} $<TARGET_OBJECTS:dlog_nanoarrow>)
-    file(GLOB own_modules RELATIVE ${dir} ${dir}/*/README.md)
-    list(TRANSFORM own_modules REPLACE "/.*" "")
-    foreach(module IN LISTS own_modules)
-        add_library(dlog_${module} ALIAS dlog_engine)
-        dlog_module_dependencies(${module} direct)
-        list(APPEND dependencies ${direct})
-        list(APPEND aliases dlog_${module})
-    endforeach()
-    list(REMOVE_DUPLICATES dependencies)
-    list(REMOVE_ITEM dependencies ${aliases})
-    # The engine must not see the client's public headers, which this module exports.
-    list(TRANSFORM dependencies REPLACE "^dlog_proof$" "$<LINK_ONLY:dlog_proof>")
-    target_compile_features(dlog_engine PRIVATE cxx_std_23)
+function(dlog_use_duckdb target)
     # With libstdc++ 12, DuckDB's headers compile as C++23 only if its unique_ptr is not constexpr.
-    target_compile_definitions(dlog_engine PRIVATE _GLIBCXX23_CONSTEXPR=)
-    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson
-        ${DLOG_NANOARROW_INCLUDES})
-    dlog_precompile(dlog_engine DUCKDB ${dir}/duck/duckdb.h)
-    target_link_libraries(dlog_engine PRIVATE ${dependencies} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a lz4 zstd)
+    target_compile_definitions(${target} PRIVATE _GLIBCXX23_CONSTEXPR=)
+    target_include_directories(${target} SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
+    dlog_precompile(${target} DUCKDB ${DLOG_DIR_duck}/duckdb.h)
+    target_link_libraries(${target} PRIVATE ${DLOG_DUCKDB}/libduckdb.so)
     if(DLOG_SANITIZE)
         # DuckDB hides the types that the "vptr" sanitizer needs.
-        target_compile_options(dlog_engine PRIVATE -fno-sanitize=vptr)
+        target_compile_options(${target} PRIVATE -fno-sanitize=vptr)
     endif()
+endfunction()
 
-    dlog_unite(engine_test tests)
-    add_executable(test_engine EXCLUDE_FROM_ALL ${tests} $<TARGET_OBJECTS:dlog_doctest_main>)
-    add_dependencies(unit_tests test_engine)
+# The further arguments are the paths, below the current directory, at which another translation unit begins.
+function(dlog_engine_library)
+    foreach(module IN LISTS DLOG_ENGINE_MODULES)
+        dlog_module_files(${module} *.cc own)
+        list(APPEND files ${own})
+        list(APPEND uses ${DLOG_USES_${module}})
+        list(APPEND test_uses ${DLOG_TEST_USES_${module}})
+    endforeach()
+    list(SORT files)
+    list(REMOVE_DUPLICATES uses)
+    list(REMOVE_ITEM uses ${DLOG_ENGINE_MODULES})
+    list(REMOVE_ITEM test_uses ${DLOG_ENGINE_MODULES})
+    set(sources ${files})
+    list(FILTER sources EXCLUDE REGEX ${DLOG_NOT_IN_LIBRARY})
+    list(TRANSFORM ARGN PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ OUTPUT_VARIABLE boundaries)
+    dlog_unite(engine sources ${boundaries})
+    add_library(dlog_engine STATIC ${sources} $<TARGET_OBJECTS:dlog_nanoarrow>)
+    foreach(module IN LISTS DLOG_ENGINE_MODULES)
+        add_library(dlog_${module} ALIAS dlog_engine)
+    endforeach()
+    list(TRANSFORM uses PREPEND dlog_ OUTPUT_VARIABLE dependencies)
+    target_link_libraries(dlog_engine PUBLIC ${dependencies} PRIVATE -l:libpugixml.a lz4 zstd)
+    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_NANOARROW_INCLUDES} ${DLOG_USEARCH}/include)
+    dlog_use_duckdb(dlog_engine)
+
+    dlog_module_tests(engine STANDARD "${files}" "${uses};${test_uses}" -l:libpugixml.a ${DLOG_DUCKDB}/libduckdb.so)
     # Some tests query DuckDB directly, through its C header.
     target_include_directories(test_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include)
-    target_link_libraries(test_engine PRIVATE dlog_engine ${dependencies} dlog_contract_testing dlog_cypher_testing
-        -l:libpugixml.a ${DLOG_DUCKDB}/libduckdb.so)
-    dlog_compile_as(test_engine TEST STANDARD)
-    add_test(NAME engine COMMAND test_engine WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-    dlog_fuzz_targets(engine "${fuzzers}" dlog_engine ${dependencies} dlog_contract_testing)
 endfunction()

@@ -1,8 +1,7 @@
 # Embeds the files of pgcatalog/facts/ in the pgcatalog library, as the function `fact_text`.
 
 function(dlog_embed_facts)
-    dlog_module_directory(pgcatalog dir)
-    file(GLOB files CONFIGURE_DEPENDS ${dir}/facts/*.tsv)
+    file(GLOB files CONFIGURE_DEPENDS ${DLOG_DIR_pgcatalog}/facts/*.tsv)
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
     set(cases "")
     foreach(file IN LISTS files)

@@ -1,48 +1,54 @@
-# A module with message schemas keeps them in its directory schema/ (the format: src/format/protocol/schema/README.md).
+# A module with message schemas keeps them in its directory schema/ (the format: protocol/schema/README.md).
 # `#include "metadata/messages/<schema file>.h"` finds the structs, in the namespace dlog::metadata.
 
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
-set(DLOG_GENERATED ${CMAKE_BINARY_DIR}/generated)
-target_include_directories(dlog_options INTERFACE ${DLOG_GENERATED})
-
-function(dlog_schema_generator_ what module out_dir groups outputs)
-    dlog_module_directory(${module} directory)
-    set(generator ${CMAKE_SOURCE_DIR}/src/format/protocol/generate.py)
+# PLACE is the directory that contains schema/, in the form of an #include.
+function(dlog_schema_generator_ what place out_dir groups outputs)
+    dlog_locate(${place} id directory)
+    set(generator ${DLOG_DIR_protocol}/generate.py)
     file(GLOB schemas CONFIGURE_DEPENDS ${directory}/schema/*.kafka)
     add_custom_command(
         OUTPUT ${outputs}
-        COMMAND Python3::Interpreter -B ${generator} ${what} --module ${module} --out ${out_dir}
+        COMMAND Python3::Interpreter -B ${generator} ${what} --directory ${place} --out ${out_dir}
                 --groups ${groups} ${schemas}
-        DEPENDS ${schemas} ${generator} ${CMAKE_SOURCE_DIR}/src/format/protocol/schema_file.py
-        COMMENT "Generating the ${what} of ${module}/schema"
+        DEPENDS ${schemas} ${generator} ${DLOG_DIR_protocol}/schema_file.py
+        COMMENT "Generating the ${what} of ${place}/schema"
         VERBATIM)
 endfunction()
 
-# Generates the codecs in GROUPS source files and sets OUT to all generated files.
-function(dlog_generate_messages module)
-    cmake_parse_arguments(ARG "" "GROUPS;OUT" "" ${ARGN})
-    set(dir ${DLOG_GENERATED}/${module}/messages)
-    set(outputs "")
-    dlog_module_directory(${module} directory)
-    file(GLOB schemas CONFIGURE_DEPENDS ${directory}/schema/*.kafka)
-    set(has_apis FALSE)
+# Generates the codecs of each of the module's directories schema/ in GROUPS source files, or in one if that is empty.
+# Sets OUT to all generated files.
+function(dlog_generate_messages module groups out)
+    if(NOT groups)
+        set(groups 1)
+    endif()
+    math(EXPR last "${groups} - 1")
+    dlog_module_files(${module} *.kafka schemas)
+    string(REPLACE "/" "_" id ${module})
+    set(places "")
     foreach(schema IN LISTS schemas)
-        get_filename_component(name ${schema} NAME_WE)
-        list(APPEND outputs ${dir}/${name}.h)
+        file(RELATIVE_PATH path ${DLOG_DIR_${id}} ${schema})
+        string(REGEX MATCH "^(.+)/schema/(.+)[.]kafka$" path ${module}/${path})
+        set(place ${CMAKE_MATCH_1})
+        list(APPEND places ${place})
+        list(APPEND names_${place} ${CMAKE_MATCH_2}.h)
         file(STRINGS ${schema} apis REGEX "^api " LIMIT_COUNT 1)
         if(apis)
-            set(has_apis TRUE)
+            list(APPEND names_${place} api_key.h api_table.h)
         endif()
     endforeach()
-    if(has_apis)
-        list(APPEND outputs ${dir}/api_key.h ${dir}/api_table.h)
-    endif()
-    math(EXPR last "${ARG_GROUPS} - 1")
-    foreach(number RANGE ${last})
-        list(APPEND outputs ${dir}/messages_${number}.cc)
+    list(REMOVE_DUPLICATES places)
+    set(all "")
+    foreach(place IN LISTS places)
+        set(outputs ${names_${place}})
+        list(REMOVE_DUPLICATES outputs)
+        foreach(number RANGE ${last})
+            list(APPEND outputs messages_${number}.cc)
+        endforeach()
+        list(TRANSFORM outputs PREPEND ${DLOG_GENERATED}/${place}/messages/)
+        dlog_schema_generator_(codec ${place} ${DLOG_GENERATED}/${place}/messages ${groups} "${outputs}")
+        list(APPEND all ${outputs})
     endforeach()
-    dlog_schema_generator_(codec ${module} ${dir} ${ARG_GROUPS} "${outputs}")
-    set(${ARG_OUT} ${outputs} PARENT_SCOPE)
+    set(${out} ${all} PARENT_SCOPE)
 endfunction()
 
 # The library dlog_<module>_cases, for tests and fuzz targets: every message with a filler of random values

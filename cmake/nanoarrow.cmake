@@ -1,5 +1,5 @@
 # nanoarrow, Apache Arrow's C library, reads Arrow files for the SQL engine. Its objects become part of the engine's
-# library, which defines the allocator that bounds its memory (engine/import/columnar_readers.cc).
+# library, which defines the allocator that bounds its memory (import/columnar_readers.cc).
 
 set(DLOG_NANOARROW ${CMAKE_SOURCE_DIR}/.cache/nanoarrow)
 if(NOT EXISTS ${DLOG_NANOARROW}/nanoarrow)

@@ -13,6 +13,16 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${edited})
 file(STRINGS ${edited} DLOG_SEPARATE_FILES)
 list(TRANSFORM DLOG_SEPARATE_FILES PREPEND ${CMAKE_SOURCE_DIR}/)
 
+# Excludes files from the units of the modules that this directory defines afterwards. The paths have the form of an
+# #include.
+function(dlog_compile_separately)
+    foreach(path IN LISTS ARGN)
+        dlog_locate(${path} id file)
+        list(APPEND DLOG_SEPARATE_FILES ${file})
+    endforeach()
+    set(DLOG_SEPARATE_FILES ${DLOG_SEPARATE_FILES} PARENT_SCOPE)
+endfunction()
+
 # dlog_unite(NAME VARIABLE [BOUNDARY...]) replaces the absolute paths in VARIABLE by units/NAME_<n>.cc, which include
 # them. The files in DLOG_SEPARATE_FILES stay as they are.
 #

@@ -5,7 +5,7 @@
 # With FILE, writes that string as C++ instead, and leaves the file untouched if it is already current.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
-sources=(CMakeLists.txt CMakePresets.json layers.txt cmake console deploy include src tools/setup)
+sources=(CMakeLists.txt CMakePresets.json layers.txt cmake console deploy sdk/cpp src tools/setup)
 
 commit=unknown
 # A copy without .git may be inside another project's clone.

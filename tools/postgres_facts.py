@@ -1,4 +1,4 @@
-"""Writes src/sql/pgcatalog/facts/: the part of PostgreSQL's catalog that is the same in every database.
+"""Writes src/sql/catalog/pgcatalog/facts/: the part of PostgreSQL's catalog that is the same in every database.
 
     postgres_facts.py "host=127.0.0.1 user=postgres dbname=template1"
 
@@ -14,7 +14,7 @@ import sys
 import psycopg
 from psycopg.sql import SQL, Identifier
 
-FOLDER = pathlib.Path(__file__).parents[1] / "src/sql/pgcatalog/facts"
+FOLDER = pathlib.Path(__file__).parents[1] / "src/sql/catalog/pgcatalog/facts"
 
 # The tables whose rows are kept, and which of them.
 TABLES = {

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes src/sql/pgtypes/setting_facts.inc: the names, types, limits and defaults of PostgreSQL 15's settings.
+"""Writes src/sql/types/pgtypes/setting_facts.inc: the names, types, limits and defaults of PostgreSQL 15's settings.
 
 Usage: setting_facts.py CONNINFO, of a PostgreSQL 15 that takes the user for a superuser. It needs psql.
 """
@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 import sys
 
-TARGET = pathlib.Path(__file__).parents[1] / "src/sql/pgtypes/setting_facts.inc"
+TARGET = pathlib.Path(__file__).parents[1] / "src/sql/types/pgtypes/setting_facts.inc"
 COLUMNS = 100
 QUERY = """SELECT json_agg(s) FROM (SELECT name, vartype, context, coalesce(boot_val, '') AS value, unit, min_val,
     max_val, array_to_string(enumvals, ',') AS choices, category FROM pg_settings

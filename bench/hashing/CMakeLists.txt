@@ -1,6 +1,6 @@
 # Our perfect hash functions and table files, and their peers; built on demand only.
 add_executable(hashing_ours EXCLUDE_FROM_ALL our_function.cc)
-target_link_libraries(hashing_ours PRIVATE dlog_options dlog_hashing)
+target_link_libraries(hashing_ours PRIVATE dlog_options dlog_tablefiles)
 add_executable(hashing_table_file EXCLUDE_FROM_ALL table_file_store.cc)
 target_link_libraries(hashing_table_file PRIVATE dlog_options dlog_sdk)
 

@@ -13,8 +13,8 @@
 #include <thread>
 #include <vector>
 
-#include "hashing/perfect_hash.h"
 #include "measure.h"
+#include "tablefiles/hashing/perfect_hash.h"
 
 namespace {
 

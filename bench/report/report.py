@@ -49,7 +49,7 @@ def measured_commit() -> str:
     def git(*words: str) -> str:
         return subprocess.run(["git", "-C", source, *words], capture_output=True, text=True).stdout.strip()
 
-    is_modified = git("status", "--porcelain", "--", "src", "include", "cmake")
+    is_modified = git("status", "--porcelain", "--", "src", "sdk/cpp", "cmake")
     return (git("rev-parse", "--short=8", "HEAD") or "unknown") + ("-modified" if is_modified else "")
 
 

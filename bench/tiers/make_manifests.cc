@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "tier/manifest.h"
+#include "tiers/manifest.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::int64_t kSegmentRecords = 64'000;
@@ -78,12 +78,12 @@ void write_topic(const std::filesystem::path& store, std::int32_t partitions, st
 }
 
 }  // namespace
-}  // namespace dlog::tier
+}  // namespace dlog::tiers
 
 int main(int argc, char** argv) {
     if (argc != 4) {
         std::cerr << "usage: make_manifests DIRECTORY PARTITIONS SEGMENTS\n";
         return 2;
     }
-    dlog::tier::write_topic(argv[1], std::stoi(argv[2]), std::stoll(argv[3]));
+    dlog::tiers::write_topic(argv[1], std::stoi(argv[2]), std::stoll(argv[3]));
 }

@@ -10,7 +10,7 @@
 #include "atrest/encrypted_disk.h"
 #include "base/joined.h"
 #include "base/result.h"
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 #include "node/data_directory.h"
 #include "port/stored_twice.h"
 #include "reactor/reactor.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "cli/parse.h"
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 
 namespace dlog::cli {
 

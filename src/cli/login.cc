@@ -21,9 +21,9 @@
 #include "cli/session.h"
 #include "cli/target.h"
 #include "client/security.h"
-#include "digest/base64.h"
-#include "oidc/provider.h"
+#include "crypto/digest/base64.h"
 #include "reactor/reactor.h"
+#include "web/oidc/provider.h"
 
 namespace dlog::cli {
 

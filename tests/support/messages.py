@@ -17,7 +17,7 @@ import zipfile
 from node import ROOT
 from waiting import PATIENCE_S
 
-sys.path.insert(0, str(ROOT / "src/format/protocol"))
+sys.path.insert(0, str(ROOT / "src/core/format/protocol"))
 
 import schema_file  # noqa: E402
 
@@ -46,7 +46,7 @@ def definition(name: str) -> dict:
 @functools.cache
 def apis() -> list[schema_file.Api]:
     """All of Kafka's and of DLog's own."""
-    files = schema_file.parse_files((ROOT / "src/format/protocol/schema").glob("*.kafka"))
+    files = schema_file.parse_files((ROOT / "src/core/format/protocol/schema").glob("*.kafka"))
     return [api for file in files for api in file.apis if not api.versions.empty]
 
 

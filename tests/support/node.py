@@ -23,7 +23,7 @@ from waiting import PATIENCE_S, eventually
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build")).resolve()
 BINARY = BUILD / "release" / "dlog"
-FORMAT_VERSION = int(re.search(r"kFormatVersion = (\d+)", (ROOT / "src/base/format_version.h").read_text())[1])
+FORMAT_VERSION = int(re.search(r"kFormatVersion = (\d+)", (ROOT / "src/core/base/format_version.h").read_text())[1])
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGILL, signal.SIGBUS, signal.SIGFPE)
 
 

@@ -68,16 +68,16 @@ def test_a_clean_tree_has_no_problem(tree, check):
 
 
 def test_an_upward_include_is_found(tree):
-    write(tree, "src/base/up.h", '#include "log/word.h"\n')
-    only(layers.check(tree), "src/base/up.h:1", "does not let base include log")
+    write(tree, "src/core/base/up.h", '#include "log/word.h"\n')
+    only(layers.check(tree), "src/core/base/up.h:1", "does not let base include log")
 
 
 def test_a_public_header_sees_only_public_headers_and_the_standard_library(tree):
-    write(tree, "include/dlog/word.h", '#include <string_view>\n\n#include "dlog/text.h"\n')
+    write(tree, "sdk/cpp/include/dlog/word.h", '#include <string_view>\n\n#include "dlog/text.h"\n')
     assert layers.check(tree) == []
-    write(tree, "include/dlog/word.h", '#include "base/word.h"\n')
-    only(layers.check(tree), "include/dlog/word.h:1", "includes base/word.h")
-    write(tree, "include/dlog/word.h", "#include <unistd.h>\n")
+    write(tree, "sdk/cpp/include/dlog/word.h", '#include "base/word.h"\n')
+    only(layers.check(tree), "sdk/cpp/include/dlog/word.h:1", "includes base/word.h")
+    write(tree, "sdk/cpp/include/dlog/word.h", "#include <unistd.h>\n")
     only(layers.check(tree), "includes unistd.h")
 
 
@@ -93,7 +93,7 @@ def test_a_banned_header_in_a_pure_module_is_found(tree, header):
 
 
 def test_a_banned_header_in_another_module_is_allowed(tree):
-    write(tree, "src/base/threads.h", "#include <thread>\n")
+    write(tree, "src/core/base/threads.h", "#include <thread>\n")
     assert layers.check(tree) == []
 
 
@@ -193,8 +193,8 @@ def test_a_page_is_named_after_its_title(tree):
 
 def test_a_reference_to_a_missing_page_is_found(tree):
     write(tree, "docs/architecture.md", "# Architecture\n")
-    write(tree, "src/base/word.cc", "// See docs/architecture.md, docs/gone.md and https://example.org/docs/a.md.\n")
-    only(manual.check(tree), "src/base/word.cc", "docs/gone.md")
+    write(tree, "src/core/base/word.cc", "// See docs/architecture.md, docs/gone.md and https://example.org/docs/a.md.\n")
+    only(manual.check(tree), "src/core/base/word.cc", "docs/gone.md")
 
 
 @pytest.mark.parametrize(
@@ -204,7 +204,7 @@ def test_a_reference_to_a_missing_page_is_found(tree):
         ("src/upper/log/inner/two.cc", "struct size {};", 1),
         ("src/upper/log/two.cc", "int word(long x) {}", 1),
         ("src/upper/log/two_test.cc", "int size(long x) {}", 0),
-        ("src/base/two.cc", "int size(long x) {}", 0),
+        ("src/core/base/two.cc", "int size(long x) {}", 0),
     ],
     ids=["overload", "subdirectory", "header", "another unit", "another module"],
 )
@@ -319,13 +319,13 @@ def test_clang_tidy_fails_if_the_build_does_not_know_a_file(tidy_tree):
 def test_clang_tidy_checks_all_changes_since_a_commit_and_is_skipped_without_any(tidy_tree):
     compiled(tidy_tree, "src/upper/log/user.cc", '#include "outer.h"\n')
     changes = {"src/upper/log/outer.h": '#include "base/word.h"\n',
-               "src/base/word.h": TIDY_BREACHES["readability-identifier-naming"], "README.md": "words\n"}
+               "src/core/base/word.h": TIDY_BREACHES["readability-identifier-naming"], "README.md": "words\n"}
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@b.c", "-c", "commit.gpgsign=false"]
     for file, text in changes.items():
         write(tidy_tree, file, text)
         subprocess.run(["git", "add", "."], cwd=tidy_tree, check=True)
         subprocess.run([*git, "commit", "-qm", "one"], cwd=tidy_tree, check=True)
-    only(tidy.check(tidy_tree, since="HEAD~2"), "src/base/word.h:1")
+    only(tidy.check(tidy_tree, since="HEAD~2"), "src/core/base/word.h:1")
 
     def exit_code(*arguments):
         return subprocess.run([sys.executable, HERE / "check.py", "tidy", "--root", tidy_tree, *arguments]).returncode

@@ -4,6 +4,7 @@ All three tables are in layers.txt.
 """
 
 import collections
+import graphlib
 import pathlib
 import re
 
@@ -11,6 +12,9 @@ import tree
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
 DIRECTORY_LINES = 8000
+MODULES_MAX = 110
+# Each may include those before it. A feature may include all of them.
+SHARED_AREAS = ("src/core", "src/sql", "src/cli")
 
 
 class Layers:
@@ -18,8 +22,10 @@ class Layers:
 
     def __init__(self, text: str):
         self.may: dict[str, set[str]] = {}
+        self.tests_may: dict[str, set[str]] = {}
         self.directory_of: dict[str, str] = {}
         self.pure: set[str] = set()
+        self.engine: set[str] = set()
         self.banned: list[str] = []
         self.owners: dict[str, set[str]] = {}
         self.in_tests: set[str] = set()
@@ -32,6 +38,8 @@ class Layers:
             match words[0]:
                 case "@pure":
                     self.pure.update(words[1:])
+                case "@engine":
+                    self.engine.update(words[1:])
                 case "@banned":
                     self.banned.extend(words[1:])
                 case "@owner":
@@ -43,21 +51,27 @@ class Layers:
                 case name if name.startswith("["):
                     directory = name.strip("[]")
                 case module:
-                    self.may[module] = set(words[1:])
+                    uses, _, in_tests = " ".join(words[1:]).partition("|")
+                    self.may[module], self.tests_may[module] = set(uses.split()), set(in_tests.split())
                     self.directory_of[module] = directory
 
     def place_of(self, module: str) -> str:
-        """The module's directory below src/. A module may be named as the directory that it fills."""
-        directory = self.directory_of[module]
-        return module if module.split("/")[0] == directory else f"{directory}/{module}"
+        """The module's directory, from the root of the repository."""
+        return f"{self.directory_of[module]}/{module}"
 
-    def module_of(self, path: str) -> str:
-        """Returns the module of an include path. A subdirectory is a separate module if layers.txt lists it."""
-        directories = path.split("/")[:-1]
-        for count in range(len(directories), 1, -1):
-            if (module := "/".join(directories[:count])) in self.may:
-                return module
-        return directories[0] if directories else ""
+    def module_of(self, path: str) -> str | None:
+        """Returns the innermost module that contains an include path."""
+        return next((str(parent) for parent in pathlib.PurePath(path).parents if str(parent) in self.may), None)
+
+    def module_at(self, file: pathlib.Path) -> str | None:
+        """Returns the innermost module that contains a file of the repository."""
+        inside = [module for module in self.may if file.is_relative_to(self.place_of(module))]
+        return max(inside, key=len, default=None)
+
+    def area_of(self, module: str) -> str:
+        """Returns src/core, src/sql, src/cli, src/features/NAME or sdk/cpp."""
+        parts = self.place_of(module).split("/")
+        return "/".join(parts[: 3 if parts[1] == "features" else 2])
 
     def owners_of(self, header: str) -> set[str] | None:
         """The modules that may include a third-party header; None for a system header."""
@@ -70,23 +84,20 @@ class Layers:
         return any(header == b or (b.endswith("/") and header.startswith(b)) for b in self.banned)
 
 
-def problems_of(layers: Layers, module: str, header: str, quoted: bool, is_test: bool) -> list[str]:
+def problems_of(layers: Layers, module: str, directory: str, header: str, quoted: bool, is_test: bool) -> list[str]:
+    """`directory` is the include path of the nearest directory with a README."""
     if quoted:
         target = layers.module_of(header)
-        if target in layers.directory_of.values() and target not in layers.may:
-            return [f'includes "{header}" with its parent directory: write "{header.partition("/")[2]}"']
-        if target not in layers.may:
-            return []  # a generated header, or an error that the compiler will report
-        if is_test and target in layers.in_tests:
+        if target is None:
+            return [] if header.startswith("dlog/") else [f'includes "{header}", which does not begin with a module']
+        if target == module or target in layers.may[module] or (is_test and target in layers.tests_may[module]):
             return []
-        if target != module and target not in layers.may[module]:
-            return [f'includes "{header}", but layers.txt does not let {module} include {target}']
-        return []
+        return [f'includes "{header}", but layers.txt does not let {module} include {target}']
     found = []
-    if module in layers.pure and not is_test and layers.is_banned(header):
-        found.append(f"includes <{header}>, which is banned in a pure module")
+    if directory in layers.pure and not is_test and layers.is_banned(header):
+        found.append(f"includes <{header}>, which is banned in pure code")
     owners = layers.owners_of(header)
-    is_owner = owners is not None and not owners.isdisjoint((module, layers.directory_of[module]))
+    is_owner = owners is not None and (directory in owners or ("engine" in owners and module in layers.engine))
     if owners is not None and not is_owner and not (is_test and header in layers.in_tests):
         found.append(f"includes <{header}>, which only {' '.join(sorted(owners))} may include")
     if owners is None and re.search(r"/|\.h(pp)?$", header) and not system_header(header):
@@ -115,31 +126,51 @@ def system_header(header: str) -> bool:
     return header.startswith(SYSTEM) or header in C_HEADERS
 
 
+def check_graph(layers: Layers) -> list[str]:
+    problems = []
+    for module in layers.may:
+        area = layers.area_of(module)
+        for used in sorted(layers.may[module] | layers.tests_may[module]):
+            if used not in layers.may:
+                problems.append(f"layers.txt: {module} depends on {used}, which is not listed")
+                continue
+            other = layers.area_of(used)
+            below = SHARED_AREAS[: SHARED_AREAS.index(area)] if area in SHARED_AREAS else SHARED_AREAS
+            if area.startswith("src/") and other not in (area, *below):
+                problems.append(f"layers.txt: {module} depends on {used}, but {area} must not include {other}")
+    try:
+        graphlib.TopologicalSorter(layers.may).prepare()
+    except graphlib.CycleError as error:
+        problems.append(f"layers.txt: these modules form a cycle: {' '.join(error.args[1])}")
+    if len(layers.may) > MODULES_MAX:
+        problems.append(f"layers.txt: {len(layers.may)} modules, the limit is {MODULES_MAX}; merge a small one")
+    return problems
+
+
+def sources(root: pathlib.Path, *suffixes: str) -> list[pathlib.Path]:
+    """The files that must be in a module."""
+    return [file for directory in ("src", "sdk/cpp/sdk") for file in tree.files(root, *suffixes, under=directory)]
+
+
 def check(root: pathlib.Path) -> list[str]:
     layers = Layers((root / "layers.txt").read_text())
-    problems = []
-    for upper, below in layers.may.items():
-        order = list(layers.may)
-        for lower in below:
-            if lower not in layers.may:
-                problems.append(f"layers.txt: {upper} depends on {lower}, which is not listed")
-            elif order.index(lower) >= order.index(upper):
-                problems.append(f"layers.txt: {upper} may include {lower}, which is not in a lower layer")
+    problems = check_graph(layers)
     sizes = collections.Counter()
-    for file in tree.files(root, ".cc", ".h", ".inc", under="src"):
-        directory, _, path = str(file).removeprefix("src/").partition("/")
-        module = layers.module_of(f"{directory}/{path}" if directory in layers.may else path)
-        if module not in layers.may or not str(file).startswith(f"src/{layers.place_of(module)}/"):
-            problems.append(f"{file}: layers.txt has no line in [{directory}] for the module {module!r}")
+    for file in sources(root, ".cc", ".h", ".inc"):
+        module = layers.module_at(file)
+        if module is None:
+            problems.append(f"{file}: layers.txt has no module that contains it")
             continue
-        is_test = file.stem.endswith(("_test", "_fuzz", "_bench")) or file.stem.startswith(("testing_", "doctest_main"))
+        documented = next((parent for parent in file.parents if (root / parent / "README.md").exists()), file.parent)
+        directory = str(documented).removeprefix(f"{layers.directory_of[module]}/")
+        is_test = file.stem.endswith(("_test", "_fuzz", "_bench")) or file.stem.startswith(("testing_", "fake_", "doctest_main"))
         lines = tree.lines(root, file)
         if not is_test:
             sizes[file.parent] += len(lines) - 1
         for number, line in enumerate(lines, 1):
             if match := INCLUDE.match(line):
                 quoted = match[1] == '"'
-                for problem in problems_of(layers, module, match[2], quoted, is_test):
+                for problem in problems_of(layers, module, directory, match[2], quoted, is_test):
                     problems.append(f"{file}:{number}: {problem}")
     for directory, count in sorted(sizes.items()):
         if count > DIRECTORY_LINES:

@@ -14,7 +14,7 @@ def check(root: pathlib.Path) -> list[str]:
     problems = []
     layers = Layers((root / "layers.txt").read_text())
     for module in layers.may:
-        readme = pathlib.Path("src", layers.place_of(module), "README.md")
+        readme = pathlib.Path(layers.place_of(module), "README.md")
         if not (root / readme).exists():
             problems.append(f"{readme.parent}: has no README.md")
         elif (count := len(tree.lines(root, readme)) - 1) > README_LINES:

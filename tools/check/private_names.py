@@ -8,6 +8,7 @@ import collections
 import pathlib
 import re
 
+import layers
 import tree
 
 NO_CODE = re.compile(r'''R"(\w*)\(.*?\)\1"|//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+\'''', re.S)
@@ -40,10 +41,11 @@ def names(file: pathlib.Path) -> tuple[set[str], set[str]]:
     return private, public
 
 
-def module_of(root: pathlib.Path, file: pathlib.Path) -> pathlib.Path:
-    """The directory of the file's module: the outermost one below src/ with a README, or else the file's own."""
-    candidates = list(reversed(file.parents))[2:]
-    return next((path for path in candidates if (root / path / "README.md").exists()), file.parent)
+def scope_of(root: pathlib.Path, layout: layers.Layers, file: pathlib.Path) -> tuple[str, str]:
+    """The library in whose units the file is compiled, and its namespace."""
+    module = layout.module_at(file) or str(file.parent)
+    namespace = re.findall(r"^namespace (dlog[\w:]*) \{", (root / file).read_text(), re.M) or [""]
+    return "engine" if module in layout.engine else module, namespace[-1]
 
 
 def kind_of(file: pathlib.Path) -> str | None:
@@ -55,8 +57,9 @@ def kind_of(file: pathlib.Path) -> str | None:
 
 def check(root: pathlib.Path) -> list[str]:
     places, headers = collections.defaultdict(list), collections.defaultdict(list)
-    for file in tree.files(root, ".cc", ".h", under="src") + tree.files(root, ".cc", ".h", under="tests/system/sim"):
-        module, kind = module_of(root, file), kind_of(file)
+    layout = layers.Layers((root / "layers.txt").read_text())
+    for file in layers.sources(root, ".cc", ".h") + tree.files(root, ".cc", ".h", under="tests/system/sim"):
+        module, kind = scope_of(root, layout, file), kind_of(file)
         private, public = names(root / file)
         if file.suffix == ".h":
             for name in public:

@@ -25,7 +25,7 @@ FINDING = re.compile(r"^(\S+:\d+:\d+: (?:fatal error|error|warning): .*)$", re.M
 BORROWED = re.compile(r"^(?!const\b)[\w:]+(<[^&]*>)?& (\w+|/\*\w+\*/)")
 PRECOMPILED = re.compile(r"-Xclang -include-pch -Xclang \S+ ")
 # Contains only doctest's implementation.
-THIRD_PARTY = "src/base/doctest_main.cc"
+THIRD_PARTY = "src/core/base/doctest_main.cc"
 
 
 def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, dict], dict[str, str]]:
@@ -47,7 +47,7 @@ def make_database(root: pathlib.Path, build: pathlib.Path) -> tuple[dict[str, di
                 add(file, entry)
     # Only the preset debug builds fuzz targets. They take the options of another file in their directory.
     by_directory = {pathlib.Path(file).parent: entry for file, entry in entries.items()}
-    for fuzzer in (root / "src").rglob("*_fuzz.cc"):
+    for fuzzer in (root / file for file in tree.files(root, ".cc") if file.stem.endswith("_fuzz")):
         add(str(fuzzer), by_directory[fuzzer.parent])
     (build / "tidy").mkdir(exist_ok=True)
     (build / "tidy/compile_commands.json").write_text(PRECOMPILED.sub("", json.dumps(list(entries.values()))))

@@ -7,7 +7,7 @@
     lib/dlog/names/dlog, dlog-*       links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
     lib/dlog/libwasmtime-*.so         opened beside the loader (wasm/library.cc)
-    lib/dlog/libdlog_fulltext.so      likewise (fulltext/library.cc)
+    lib/dlog/libdlog_fulltext.so      likewise (search/fulltext/library.cc)
     lib/dlog/locale/                  UTF-8 for the SQL shell
 """
 

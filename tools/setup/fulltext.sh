@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# fulltext.sh DIRECTORY: builds the optional component `fulltext` from src/format/fulltext/crate, and collects the
-# licences of its crates. Cargo.lock pins their versions and checksums. The first build takes about 6 CPU-minutes.
+# fulltext.sh DIRECTORY: builds the optional component `fulltext` from src/sql/storage/search/fulltext/crate, and
+# collects the licences of its crates. Cargo.lock pins their versions and checksums. The first build takes about 6
+# CPU-minutes.
 set -euo pipefail
 target=$(realpath -m "${1:?usage: fulltext.sh DIRECTORY}")
-cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../src/format/fulltext/crate"
+cd "$(dirname "$(realpath "${BASH_SOURCE[0]}")")/../../src/sql/storage/search/fulltext/crate"
 
 mkdir -p "$target"
 exec 9>"$target.lock" # clones may share the cache

@@ -31,7 +31,7 @@ die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 stamp_of() {
     local machine=(/etc/machine-id /etc/hostname)
     local lists=("$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "$root/console/package-lock.json")
-    lists+=("$root"/src/format/fulltext/crate/{Cargo.*,src/*.rs})
+    lists+=("$root"/src/sql/storage/search/fulltext/crate/{Cargo.*,src/*.rs})
     { cat "${lists[@]}" "${machine[@]}" 2>/dev/null || true; } | sha256sum
 }
 

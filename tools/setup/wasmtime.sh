@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # wasmtime.sh DIRECTORY: fetches wasmtime's C library and its licence, for the optional component `functions`.
 #
-# Both are in the wheel of its Python bindings. src/system/wasm/wasmtime.h declares the interface of exactly this
+# Both are in the wheel of its Python bindings. src/core/system/wasm/wasmtime.h declares the interface of exactly this
 # version, so the library's name includes it.
 set -euo pipefail
 script=$(realpath "${BASH_SOURCE[0]}")

@@ -99,7 +99,7 @@ TIDY_SLICES = 8
 def checks() -> Outcome:
     names = programs.execute([sys.executable, programs.CHECK, "--list"], 600)[1].split()
     names.remove("tidy")  # It has slices of its own.
-    jobs = [lambda: programs.pytest("tools") + programs.pytest("src/format/protocol"),
+    jobs = [lambda: programs.pytest("tools") + programs.pytest("src/core/format/protocol"),
             *(functools.partial(programs.check, name) for name in names)]
     return programs.in_parallel(operator.call, jobs)
 

@@ -1,5 +1,6 @@
 """How each kind of test program is run and its results counted."""
 
+import collections
 import concurrent.futures
 import contextlib
 import functools
@@ -16,6 +17,10 @@ import xml.etree.ElementTree
 from collections.abc import Callable, Iterable
 
 from outcome import Outcome
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "check"))
+
+import layers  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build")).resolve()
@@ -135,17 +140,21 @@ def build_budget() -> Outcome:
     return Outcome(failures=["the build budget"]) if code else Outcome(1)
 
 
-def module_directories() -> dict[str, pathlib.Path]:
-    readmes = [*(ROOT / "src").glob("*/README.md"), *(ROOT / "src").glob("*/*/README.md")]
-    # The modules in src/engine share one library and one test program.
-    return {readme.parent.name: readme.parent for readme in sorted(readmes) if readme.parent.parent.name != "engine"}
+def module_files(suffix: str) -> dict[str, list[pathlib.Path]]:
+    """The files of each library, in the order of layers.txt. The key is its name in test_NAME."""
+    layout = layers.Layers((ROOT / "layers.txt").read_text())
+    found = collections.defaultdict(list)
+    for module in layout.may:
+        for file in sorted((ROOT / layout.place_of(module)).rglob(f"*{suffix}")):
+            if layout.module_at(file.relative_to(ROOT)) == module:
+                found["engine" if module in layout.engine else module.replace("/", "_")].append(file)
+    return found
 
 
 def tested_modules() -> list[str]:
-    """The modules that have unit tests. Those with the most test code come first, since they tend to run longest."""
-    sizes = {name: sum(file.stat().st_size for file in directory.rglob("*_test.cc"))
-             for name, directory in module_directories().items()}
-    return sorted(filter(sizes.get, sizes), key=sizes.get, reverse=True)
+    """The names of the unit test programs. Those with the most code come first, since they tend to run longest."""
+    sizes = {name: sum(file.stat().st_size for file in files) for name, files in module_files("_test.cc").items()}
+    return [*sorted(sizes, key=sizes.get, reverse=True), "reference"]
 
 
 def doctest(program: pathlib.Path, *filters: str, **settings: str) -> Outcome:
@@ -185,7 +194,7 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
     jobs = [(module, f"--source-file={files}") for module in modules]
     if files == "*" and "engine" in modules:
         # Its tests take as long as all others together, so two processes share them.
-        half = ",".join(f"*/{file.name}" for file in sorted(module_directories()["engine"].rglob("*_test.cc"))[::2])
+        half = ",".join(f"*/{file.name}" for file in module_files("_test.cc")["engine"][::2])
         at = modules.index("engine")
         jobs[at : at + 1] = [("engine", f"--source-file={half}"), ("engine", f"--source-file-exclude={half}")]
     # One more than there are cores, because some programs wait for timeouts and disks.
@@ -300,10 +309,12 @@ def canaries() -> list[str]:
 
 def fuzz_targets() -> list[str]:
     """Those of the lowest layers come first, so that their slices need only a small part of the build."""
-    layers = [line.partition(":")[0] for line in (ROOT / "layers.txt").read_text().splitlines()]
-    found = [(name, file.stem) for name, path in module_directories().items() for file in path.rglob("*_fuzz.cc")]
-    found.sort(key=lambda one: (layers.index(one[0]) if one[0] in layers else len(layers), one))
-    return [f"{module}_{stem.removesuffix('_fuzz')}" for module, stem in found]
+
+    def name_of(file: pathlib.Path) -> str:
+        directory = next(parent for parent in file.parents if (parent / "README.md").exists())
+        return f"{directory.name}_{file.stem.removesuffix('_fuzz')}"
+
+    return [name_of(file) for files in module_files("_fuzz.cc").values() for file in files]
 
 
 def fuzzers(targets: list[str], seconds: int) -> Outcome:

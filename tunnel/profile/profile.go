@@ -1,5 +1,5 @@
-// Package profile reads the profiles and -X settings of the dlog command. It follows src/program/cli/target.cc and
-// src/client/security.cc, and rejects every setting that it does not implement.
+// Package profile reads the profiles and -X settings of the dlog command. It follows src/cli/target.cc and
+// src/core/client/security.cc, and rejects every setting that it does not implement.
 package profile
 
 import (

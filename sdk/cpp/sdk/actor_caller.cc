@@ -22,11 +22,11 @@
 #include "client/consumer/record_cursor.h"
 #include "client/producer/producer.h"
 #include "dlog/actor.h"
-#include "hosting/message.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "sdk/actor_host.h"
 #include "sdk/core.h"
+#include "sdk/hosting/message.h"
 #include "sdk/rows_core.h"
 
 namespace dlog::sdk {

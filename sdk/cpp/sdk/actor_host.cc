@@ -18,9 +18,9 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "dlog/actor.h"
-#include "hosting/runner/actor_type.h"
-#include "hosting/runner/host.h"
 #include "sdk/core.h"
+#include "sdk/hosting/runner/actor_type.h"
+#include "sdk/hosting/runner/host.h"
 
 namespace dlog::sdk {
 

@@ -4,9 +4,9 @@
 
 #include "base/result.h"
 #include "client/partition_text.h"
-#include "pattern/topic_pattern.h"
 #include "protocol/error_code.h"
 #include "sdk/consumer_core.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::sdk {
 

@@ -8,13 +8,13 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "dlog/query/column.h"
+#include "graphs/sparql/fact_record.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/value.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/rows_core.h"
 #include "sdk/time_travel.h"
-#include "sparql/fact_record.h"
-#include "sparql/term.h"
-#include "sparql/value.h"
 
 namespace dlog {
 

@@ -11,11 +11,11 @@
 #include "client/admin/admin.h"
 #include "client/consumer/fetcher.h"
 #include "client/proofs.h"
-#include "leaves/batch_leaves.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/frontier.h"
+#include "merkle/key_chain.h"
 #include "port/clock.h"
-#include "proof/consistency_proof.h"
-#include "proof/frontier.h"
-#include "proof/key_chain.h"
 
 namespace dlog::sdk {
 
@@ -37,45 +37,45 @@ client::Error refused(std::string reason) {
 /// The hashes that a log has proven so far. Trusts signatures, not the node that sends them.
 class ProvenLog {
   public:
-    explicit ProvenLog(proof::Trust trust) : trust_(std::move(trust)) {}
+    explicit ProvenLog(merkle::Trust trust) : trust_(std::move(trust)) {}
     /// Continues from a previously verified checkpoint.
-    ProvenLog(proof::Trust trust, proof::SignedCheckpoint known)
+    ProvenLog(merkle::Trust trust, merkle::SignedCheckpoint known)
         : trust_(std::move(trust)), newest_(std::move(known)) {}
 
-    [[nodiscard]] const std::optional<proof::SignedCheckpoint>& newest() const { return newest_; }
+    [[nodiscard]] const std::optional<merkle::SignedCheckpoint>& newest() const { return newest_; }
     /// If true, the hashes cover the encrypted values, not the values that clients read.
     [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
     [[nodiscard]] std::int64_t size() const {
         return newest_ ? static_cast<std::int64_t>(newest_->checkpoint.tree.size) : 0;
     }
     /// Returns the hash of the record at `offset`, or nullptr if the last response did not have it.
-    [[nodiscard]] const proof::Hash* find(Offset offset) const {
+    [[nodiscard]] const merkle::Hash* find(Offset offset) const {
         const std::int64_t index = offset.value - first_.value;
         if (index < 0 || std::cmp_greater_equal(index, leaves_.size())) return nullptr;
         return &leaves_[static_cast<std::size_t>(index)];
     }
 
     /// Verifies a response and stores its hashes.
-    [[nodiscard]] proof::Result<void> take(const protocol::ProveLeavesResponse& answer) {
-        DLOG_TRY_ASSIGN(const proof::KeyChain keys, proof::KeyChain::parse(as_text(answer.keys)));
+    [[nodiscard]] merkle::Result<void> take(const protocol::ProveLeavesResponse& answer) {
+        DLOG_TRY_ASSIGN(const merkle::KeyChain keys, merkle::KeyChain::parse(as_text(answer.keys)));
         const bool is_trusting = trust_.logs.empty() && trust_.retired.empty();
-        if (is_trusting) trust_.logs = proof::trust_in(keys).logs;
-        proof::trust_successors(trust_, keys);
-        DLOG_TRY_ASSIGN(const proof::Growth growth, proof::parse_growth(as_text(answer.growth)));
+        if (is_trusting) trust_.logs = merkle::trust_in(keys).logs;
+        merkle::trust_successors(trust_, keys);
+        DLOG_TRY_ASSIGN(const merkle::Growth growth, merkle::parse_growth(as_text(answer.growth)));
         if (newest_) {
-            DLOG_TRY_ASSIGN(newest_, proof::verify_growth(newest_->checkpoint, growth, trust_));
+            DLOG_TRY_ASSIGN(newest_, merkle::verify_growth(newest_->checkpoint, growth, trust_));
         } else {
-            DLOG_TRY_ASSIGN(newest_, proof::open_checkpoint(growth.checkpoint, trust_));
+            DLOG_TRY_ASSIGN(newest_, merkle::open_checkpoint(growth.checkpoint, trust_));
         }
-        if (answer.hashes.size() > kHashBytesMax) return proof::malformed("too many hashes");
-        std::vector<proof::Hash> leaves = proof::hashes_in(answer.hashes);
+        if (answer.hashes.size() > kHashBytesMax) return merkle::malformed("too many hashes");
+        std::vector<merkle::Hash> leaves = merkle::hashes_in(answer.hashes);
         const auto first = static_cast<std::uint64_t>(answer.first_offset);
-        if (first >= proof::kLeavesMax) return proof::malformed("no record has this offset");
+        if (first >= merkle::kLeavesMax) return merkle::malformed("no record has this offset");
         // The returned hashes form a Merkle subtree, so compute its root and verify that.
-        proof::Frontier block(proof::Hashing::kBlake3);
+        merkle::Frontier block(merkle::Hashing::kBlake3);
         block.append(leaves);
-        DLOG_TRY(proof::verify_part(block.hashing(), {first, first + leaves.size()}, block.root(),
-                                    newest_->checkpoint.tree, proof::hashes_in(answer.proof)));
+        DLOG_TRY(merkle::verify_part(block.hashing(), {first, first + leaves.size()}, block.root(),
+                                     newest_->checkpoint.tree, merkle::hashes_in(answer.proof)));
         is_encrypted_ = answer.is_encrypted;
         first_ = Offset{answer.first_offset};
         leaves_ = std::move(leaves);
@@ -83,11 +83,11 @@ class ProvenLog {
     }
 
   private:
-    proof::Trust trust_;
-    std::optional<proof::SignedCheckpoint> newest_;
+    merkle::Trust trust_;
+    std::optional<merkle::SignedCheckpoint> newest_;
     bool is_encrypted_ = false;
     Offset first_{0};
-    std::vector<proof::Hash> leaves_;  ///< Verified hashes, starting at `first_`.
+    std::vector<merkle::Hash> leaves_;  ///< Verified hashes, starting at `first_`.
 };
 
 /// Fetches and verifies the hash of the record at `offset` from the partition leader.
@@ -113,7 +113,7 @@ Task<client::Result<void>> learn(client::Cluster* cluster, const LogPart* part, 
 
 /// The progress of a check, and the buffers reused for each batch.
 struct Reading {
-    proof::LeafHasher hasher;
+    merkle::LeafHasher hasher;
     record::ReaderScratch scratch;
     Offset next;  ///< The offset after the last compared record.
     std::int64_t records = 0;
@@ -189,7 +189,7 @@ Task<client::Result<void>> read_all(client::Cluster* cluster, const LogPart* par
 }  // namespace
 
 Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster, LogPart part,
-                                           proof::Trust trust) {
+                                           merkle::Trust trust) {
     ProvenLog log(std::move(trust));
     if (part.end != kNoOffset && part.end <= part.first) {
         co_return unexpected(refused("the offset range is empty"));
@@ -218,10 +218,10 @@ Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster, LogPart par
 }
 
 Task<client::Result<void>> check_record(client::Cluster& cluster, LogPart part,
-                                        const proof::ProvenRecord* proven, proof::Trust trust,
+                                        const merkle::ProvenRecord* proven, merkle::Trust trust,
                                         Instant deadline) {
     const Offset offset = proven->content.record.offset;
-    const proof::Hash leaf = proof::leaf_of(proven->content.record);
+    const merkle::Hash leaf = merkle::leaf_of(proven->content.record);
     // The responding node must not choose the key. If the caller gave none, use the receipt's key.
     if (trust.logs.empty()) trust.logs.push_back(proven->log.log_key);
     ProvenLog log(std::move(trust), proven->log);

@@ -7,9 +7,9 @@
 #include "base/ids.h"
 #include "client/cluster.h"
 #include "client/error.h"
+#include "merkle/checkpoint.h"
+#include "merkle/receipt.h"
 #include "port/task.h"
-#include "proof/checkpoint.h"
-#include "proof/receipt.h"
 
 namespace dlog::sdk {
 
@@ -25,7 +25,7 @@ struct LogPart {
 };
 
 struct CheckedLog {
-    proof::SignedCheckpoint log;
+    merkle::SignedCheckpoint log;
     std::int64_t records = 0;  ///< The number of records read and hashed.
     std::int64_t missing = 0;  ///< The number of offsets with a hash but no record.
 };
@@ -33,11 +33,11 @@ struct CheckedLog {
 /// Reads and hashes the records. If `trust` has no log key, trusts the keys that the log presents.
 /// Fails with ErrorKind::kCorrupt if a record differs from its signed hash.
 [[nodiscard]] port::Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster,
-                                                               LogPart part, proof::Trust trust);
+                                                               LogPart part, merkle::Trust trust);
 
 /// Checks that the record is still at its offset, and that the log is consistent with the receipt.
 [[nodiscard]] port::Task<client::Result<void>> check_record(client::Cluster& cluster, LogPart part,
-                                                            const proof::ProvenRecord* proven,
-                                                            proof::Trust trust, Instant deadline);
+                                                            const merkle::ProvenRecord* proven,
+                                                            merkle::Trust trust, Instant deadline);
 
 }  // namespace dlog::sdk

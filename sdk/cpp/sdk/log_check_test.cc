@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "client/fake_broker.h"
-#include "leaves/batch_leaves.h"
-#include "proof/consistency_proof.h"
-#include "proof/key_chain.h"
-#include "proof/testing_log.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/key_chain.h"
+#include "merkle/testing_log.h"
 #include "protocol/messages/prove_leaves.h"
 #include "record/builder.h"
 #include "sim/world.h"
@@ -32,23 +32,23 @@ constexpr std::uint64_t kLeavesPerAnswer = 2;
 /// Responds to ProveLeaves as the partition leader does.
 struct FakeTree {
     std::string origin = "cluster/orders/0/00000000";
-    std::vector<proof::Hash> leaves;  ///< The signed hashes.
-    std::vector<proof::Hash> sent;    ///< The hashes sent in responses.
-    std::vector<proof::Hash> later;   ///< If set, the signed hashes from the second response on.
+    std::vector<merkle::Hash> leaves;  ///< The signed hashes.
+    std::vector<merkle::Hash> sent;    ///< The hashes sent in responses.
+    std::vector<merkle::Hash> later;   ///< If set, the signed hashes from the second response on.
     bool is_encrypted = false;
 
     [[nodiscard]] std::string signed_head() const {
-        const proof::Checkpoint checkpoint{
+        const merkle::Checkpoint checkpoint{
             .origin = origin,
-            .tree = {leaves.size(), proof::testing::naive_root(proof::Hashing::kBlake3, leaves)},
+            .tree = {leaves.size(), merkle::testing::naive_root(merkle::Hashing::kBlake3, leaves)},
             .time = Timestamp{1'766'308'700'000}};
-        proof::Note note{.text = checkpoint.text(), .signatures = {}};
-        note.sign(proof::testing::signer(proof::KeyKind::kLog, origin, 1), kNoTimestamp);
+        merkle::Note note{.text = checkpoint.text(), .signatures = {}};
+        note.sign(merkle::testing::signer(merkle::KeyKind::kLog, origin, 1), kNoTimestamp);
         return note.to_text();
     }
-    [[nodiscard]] std::vector<proof::Hash> prove(proof::LeafRange part) const {
-        const proof::testing::LeafNodes nodes(proof::Hashing::kBlake3, leaves);
-        return proof::make_proof(proof::Hashing::kBlake3, nodes, part, leaves.size()).value();
+    [[nodiscard]] std::vector<merkle::Hash> prove(merkle::LeafRange part) const {
+        const merkle::testing::LeafNodes nodes(merkle::Hashing::kBlake3, leaves);
+        return merkle::make_proof(merkle::Hashing::kBlake3, nodes, part, leaves.size()).value();
     }
 
     std::optional<Frame> answer(const protocol::RequestStart& start, protocol::Reader& reader) {
@@ -56,24 +56,25 @@ struct FakeTree {
         if (!request) return std::nullopt;
         const auto known = static_cast<std::uint64_t>(request->known_size);
         if (known > 0 && !later.empty()) leaves = later;
-        proof::Growth growth{.old_size = known, .proof = {}, .checkpoint = signed_head()};
+        merkle::Growth growth{.old_size = known, .proof = {}, .checkpoint = signed_head()};
         if (known > 0) growth.proof = prove({0, known});
         const auto index = static_cast<std::uint64_t>(request->offset);
         const std::uint64_t first = index - index % kLeavesPerAnswer;
         const std::uint64_t end = std::min<std::uint64_t>(first + kLeavesPerAnswer, leaves.size());
 
         const std::string keys =
-            proof::KeyChain(proof::testing::signer(proof::KeyKind::kLog, "cluster", 1).verifier())
+            merkle::KeyChain(
+                merkle::testing::signer(merkle::KeyKind::kLog, "cluster", 1).verifier())
                 .text();
         const std::string grown = growth.to_text();
-        const std::vector<proof::Hash> proven = prove({first, end});
+        const std::vector<merkle::Hash> proven = prove({first, end});
         protocol::ProveLeavesResponse response;
         response.is_encrypted = is_encrypted;
         response.keys = as_bytes(keys);
         response.growth = as_bytes(grown);
         response.first_offset = static_cast<std::int64_t>(first);
-        response.hashes = proof::bytes_of(std::span(sent).subspan(first, end - first));
-        response.proof = proof::bytes_of(proven);
+        response.hashes = merkle::bytes_of(std::span(sent).subspan(first, end - first));
+        response.proof = merkle::bytes_of(proven);
         return client::test::frame_of(start, response, start.api_version);
     }
 };
@@ -89,7 +90,7 @@ using CheckResult = client::Result<CheckedLog>;
 port::Task<void> run_check(port::Ports& ports, LogPart part, std::optional<CheckResult>& outcome) {
     client::ClusterConfig config{.bootstrap = {{"broker", 9092}}, .request_timeout = seconds(1)};
     client::Cluster cluster(ports, std::move(config));
-    CheckResult checked = co_await check_log(cluster, std::move(part), proof::Trust());
+    CheckResult checked = co_await check_log(cluster, std::move(part), merkle::Trust());
     cluster.close();
     outcome = std::move(checked);
 }
@@ -101,7 +102,7 @@ struct LogCheckSetup {
           client_host(world.add_host("client")),
           broker(world.add_host("broker").ports()),
           partition(broker.topics["orders"].emplace_back()) {
-        proof::LeafHasher hasher;
+        merkle::LeafHasher hasher;
         record::ReaderScratch scratch;
         for (std::uint64_t i = 0; i < kRecords; ++i) {
             const auto offset = static_cast<std::int64_t>(i);
@@ -187,14 +188,14 @@ TEST_CASE("a broker that sends no more records is given up") {
 
 TEST_CASE("hashes that the signed tree does not have are refused") {
     LogCheckSetup setup;
-    setup.tree.sent[3] = proof::Hash{};
+    setup.tree.sent[3] = merkle::Hash{};
     CHECK(setup.reason().contains("does not lead to the tree's root"));
 }
 
 TEST_CASE("a log that has another past in a later answer is refused") {
     LogCheckSetup setup;
     setup.tree.later = setup.tree.leaves;
-    setup.tree.later[0] = proof::Hash{};
+    setup.tree.later[0] = merkle::Hash{};
     CHECK(setup.reason().contains("does not lead to"));
 }
 

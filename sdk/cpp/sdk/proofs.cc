@@ -7,8 +7,8 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "client/proofs.h"
-#include "proof/blake3.h"
-#include "proof/receipt.h"
+#include "merkle/blake3.h"
+#include "merkle/receipt.h"
 #include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/log_check.h"
@@ -35,31 +35,31 @@ Result<T> without_retry(Result<T> checked) {
 }
 
 /// Returns an empty trust set if `key` is empty.
-Result<proof::Trust> trust_in(std::string_view key) {
-    if (key.empty()) return proof::Trust();
-    auto trust = proof::parse_trust(key);
+Result<merkle::Trust> trust_in(std::string_view key) {
+    if (key.empty()) return merkle::Trust();
+    auto trust = merkle::parse_trust(key);
     if (trust) return *std::move(trust);
     return std::unexpected(sdk::error_of(ErrorKind::kBadRequest, trust.error().reason));
 }
 
 /// `proven` has views into the receipt.
 struct CheckedReceipt {
-    std::unique_ptr<proof::Receipt> receipt;
-    proof::ProvenRecord proven;
+    std::unique_ptr<merkle::Receipt> receipt;
+    merkle::ProvenRecord proven;
 
-    static Result<CheckedReceipt> of(std::string_view text, const proof::Trust& trust) {
-        auto parsed = proof::parse_receipt(text);
+    static Result<CheckedReceipt> of(std::string_view text, const merkle::Trust& trust) {
+        auto parsed = merkle::parse_receipt(text);
         if (!parsed) return std::unexpected(no_proof(parsed.error().reason));
-        auto receipt = std::make_unique<proof::Receipt>(*std::move(parsed));
-        auto proven = proof::verify_receipt(*receipt, trust);
+        auto receipt = std::make_unique<merkle::Receipt>(*std::move(parsed));
+        auto proven = merkle::verify_receipt(*receipt, trust);
         if (!proven) return std::unexpected(no_proof(proven.error().reason));
         return CheckedReceipt{std::move(receipt), *std::move(proven)};
     }
 };
 
-ProvenRecord public_record(const proof::ProvenRecord& proven) {
-    const proof::RecordFields& record = proven.content.record;
-    const proof::Checkpoint& log = proven.log.checkpoint;
+ProvenRecord public_record(const merkle::ProvenRecord& proven) {
+    const merkle::RecordFields& record = proven.content.record;
+    const merkle::Checkpoint& log = proven.log.checkpoint;
     return ProvenRecord{.log = log.origin,
                         .key_of_log = proven.log.log_key.text(),
                         .offset = record.offset.value,
@@ -104,7 +104,7 @@ Result<Receipt> Client::write_with_proof(const ProducerRecord& record) {
 }
 
 Result<Receipt> Client::notarize(Bytes hash) {
-    if (hash.size() != sizeof(proof::Hash)) {
+    if (hash.size() != sizeof(merkle::Hash)) {
         return std::unexpected(
             sdk::error_of(ErrorKind::kBadRequest, "notarize: the hash must have 32 bytes"));
     }
@@ -116,9 +116,9 @@ Result<Receipt> Client::notarize(Bytes hash) {
 
 Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_view key,
                                            std::string_view first_name) {
-    DLOG_TRY_ASSIGN(const proof::Trust trust, trust_in(key));
+    DLOG_TRY_ASSIGN(const merkle::Trust trust, trust_in(key));
     DLOG_TRY_ASSIGN(const CheckedReceipt checked, CheckedReceipt::of(receipt.text, trust));
-    const proof::ProvenRecord& proven = checked.proven;
+    const merkle::ProvenRecord& proven = checked.proven;
     if (proven.content.record.offset.value != receipt.offset) {
         return std::unexpected(no_proof("the receipt is for the record at offset " +
                                         std::to_string(proven.content.record.offset.value)));
@@ -135,7 +135,7 @@ Result<ProvenRecord> Client::verify_record(const Receipt& receipt, std::string_v
 
 Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int64_t start, std::int64_t end,
                                        VerifyLogOptions options) {
-    DLOG_TRY_ASSIGN(proof::Trust trust, trust_in(options.key));
+    DLOG_TRY_ASSIGN(merkle::Trust trust, trust_in(options.key));
     if (start < 0) {
         return std::unexpected(
             sdk::error_of(ErrorKind::kBadRequest, "verify_log: the start offset is negative"));
@@ -156,7 +156,7 @@ Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int64_t star
         without_retry(core_->call<sdk::CheckedLog>([&](client::Cluster& cluster, Instant) {
             return sdk::check_log(cluster, part, std::move(trust));
         })));
-    const proof::Checkpoint& log = checked.log.checkpoint;
+    const merkle::Checkpoint& log = checked.log.checkpoint;
     return VerifiedLog{.log = log.origin,
                        .key_of_log = checked.log.log_key.text(),
                        .size = static_cast<std::int64_t>(log.tree.size),
@@ -166,11 +166,11 @@ Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int64_t star
 }
 
 std::array<std::uint8_t, 32> blake3(Bytes bytes) {
-    return proof::blake3(as_bytes(bytes.text()));
+    return merkle::blake3(as_bytes(bytes.text()));
 }
 
 Result<ProvenRecord> verify(std::string_view receipt, std::string_view key) {
-    DLOG_TRY_ASSIGN(const proof::Trust trust, trust_in(key));
+    DLOG_TRY_ASSIGN(const merkle::Trust trust, trust_in(key));
     DLOG_TRY_ASSIGN(const CheckedReceipt checked, CheckedReceipt::of(receipt, trust));
     return public_record(checked.proven);
 }

@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include "dlog/result.h"
-#include "mapped/mapped_table.h"
-#include "mapped/refresher.h"
 #include "sdk/core.h"
 #include "sdk/shared.h"
+#include "tablefiles/mapped/mapped_table.h"
+#include "tablefiles/mapped/refresher.h"
 
 namespace dlog::sdk {
 

@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "autopilot/planner/decision.h"
 #include "base/decimal.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -12,7 +13,6 @@
 #include "cli/table.h"
 #include "client/admin/admin.h"
 #include "metadata/alter_configs.h"
-#include "planner/decision.h"
 #include "port/clock.h"
 #include "protocol/messages/describe_configs.h"
 #include "sasl/json.h"

@@ -3,11 +3,11 @@
 #include <utility>
 #include <vector>
 
+#include "access/capability/capability.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
 #include "base/time_text.h"
-#include "capability/capability.h"
 #include "cli/administration/acl_arguments.h"
 #include "cli/administration/handlers.h"
 #include "cli/exit_code.h"

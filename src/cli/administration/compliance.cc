@@ -2,7 +2,6 @@
 #include <string>
 #include <vector>
 
-#include "assessment/findings.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
@@ -11,7 +10,8 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "compliance/controls.h"
+#include "console/assessment/findings.h"
+#include "metadata/compliance/controls.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

@@ -10,8 +10,8 @@
 #include "cli/records/handlers.h"
 #include "cli/records/partition_reader.h"
 #include "cli/session.h"
-#include "pattern/topic_pattern.h"
 #include "port/clock.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::cli {
 

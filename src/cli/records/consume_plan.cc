@@ -7,7 +7,7 @@
 #include "cli/exit_code.h"
 #include "client/admin/admin.h"
 #include "client/partition_text.h"
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::cli {
 

@@ -6,10 +6,10 @@
 #include "base/result.h"
 #include "cli/session.h"
 #include "client/partition_text.h"
-#include "decoding/stored_record.h"
 #include "port/spawn.h"
 #include "protocol/messages/describe_schemas.h"
 #include "record/error.h"
+#include "serde/decoding/stored_record.h"
 #include "serde/frame.h"
 
 namespace dlog::cli {

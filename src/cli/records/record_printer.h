@@ -9,10 +9,10 @@
 #include "base/ids.h"
 #include "cli/records/consume_plan.h"
 #include "client/consumer/fetcher.h"
-#include "decoding/record_decoder.h"
 #include "port/task.h"
 #include "primitives/vlsn.h"
 #include "record/reader.h"
+#include "serde/decoding/record_decoder.h"
 
 namespace dlog::cli {
 

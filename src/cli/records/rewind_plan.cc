@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/rank.h"
 #include "base/sorted.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "record/expectation.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
@@ -21,7 +21,7 @@ namespace {
 constexpr std::size_t kBytesPerKey = 200;
 
 /// Length-prefixes the field, so that different field lists never produce the same hash input.
-void append_field(proof::Blake3& hasher, std::optional<ByteView> field) {
+void append_field(merkle::Blake3& hasher, std::optional<ByteView> field) {
     std::array<std::uint8_t, 8> length{};
     store_little_endian<std::uint64_t>(length.data(), field ? field->size() + 1 : 0);
     hasher.update(length);
@@ -46,13 +46,13 @@ std::vector<record::RecordHeader> copyable_headers(const record::Record& record)
 
 Fingerprint fingerprint_of(const record::Record& record) {
     if (!record.value) return std::nullopt;
-    proof::Blake3 fields;
+    merkle::Blake3 fields;
     append_field(fields, record.value);
     for (const record::RecordHeader& header : copyable_headers(record)) {
         append_field(fields, header.key);
         append_field(fields, header.value);
     }
-    const proof::Hash hash = fields.finish();
+    const merkle::Hash hash = fields.finish();
     Fingerprint print(std::in_place);
     std::copy_n(hash.begin(), print->size(), print->begin());
     return print;

@@ -1,4 +1,4 @@
-#include "shell/backslash.h"
+#include "cli/shell/backslash.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "shell/line_editor.h"
+#include "cli/shell/line_editor.h"
 
 #include <histedit.h>
 #include <sys/stat.h>

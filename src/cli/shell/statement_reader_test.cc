@@ -1,4 +1,4 @@
-#include "shell/statement_reader.h"
+#include "cli/shell/statement_reader.h"
 
 #include <doctest/doctest.h>
 

@@ -10,7 +10,7 @@
 #include "client/error.h"
 #include "client/sql_session.h"
 #include "port/task.h"
-#include "rows/printer.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::cli {
 

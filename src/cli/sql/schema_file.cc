@@ -11,12 +11,12 @@
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/sql/handlers.h"
+#include "cli/sql/migration/proof.h"
+#include "cli/sql/migration/schema_file.h"
+#include "cli/sql/migration/views.h"
 #include "cli/sql/results.h"
 #include "client/admin/admin.h"
 #include "client/sql_session.h"
-#include "migration/proof.h"
-#include "migration/schema_file.h"
-#include "migration/views.h"
 #include "protocol/error_code.h"
 
 namespace dlog::cli {

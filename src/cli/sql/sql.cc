@@ -18,15 +18,15 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "cli/shell/backslash.h"
+#include "cli/shell/line_editor.h"
+#include "cli/shell/statement_reader.h"
 #include "cli/sql/file_copy.h"
 #include "cli/sql/results.h"
 #include "client/record_time.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "shell/backslash.h"
-#include "shell/line_editor.h"
-#include "shell/statement_reader.h"
 
 namespace dlog::cli {
 

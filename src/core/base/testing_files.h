@@ -6,7 +6,7 @@
 
 namespace dlog {
 
-/// Resolves a path relative to the repository root: "src/format/record/testdata/a.txt".
+/// Resolves a path relative to the repository root: "src/core/format/record/testdata/a.txt".
 [[nodiscard]] std::string source_path(std::string_view name);
 
 }  // namespace dlog

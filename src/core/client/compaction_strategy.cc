@@ -4,9 +4,9 @@
 
 #include "base/rank.h"
 #include "base/result.h"
+#include "cel/rules/rank_rule.h"
 #include "client/outcome.h"
 #include "protocol/messages/describe_configs.h"
-#include "rules/rank_rule.h"
 
 namespace dlog::client {
 

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "client/snapshot.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_name.h"

@@ -31,9 +31,9 @@ struct Credential {
 
 /// The key that signs the checkpoints of all topics that originated in one cluster.
 struct SigningKey {
-    /// All public keys so far, in the format of `proof::KeyChain::text`.
+    /// All public keys so far, in the format of `merkle::KeyChain::text`.
     std::string chain;
-    /// The newest private key, in the format of `proof::SignerKey::text`.
+    /// The newest private key, in the format of `merkle::SignerKey::text`.
     std::string private_key;
     bool operator==(const SigningKey&) const = default;
 };

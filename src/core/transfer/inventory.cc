@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "digest/base64.h"
-#include "digest/hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::transfer {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_name.h"
 #include "transfer/cluster_state.h"

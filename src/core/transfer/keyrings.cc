@@ -4,9 +4,9 @@
 
 #include "base/reserved_name.h"
 #include "base/result.h"
+#include "integrity/sealing/keyring.h"
 #include "port/clock.h"
 #include "protocol/messages/copy_keyring.h"
-#include "sealing/keyring.h"
 
 namespace dlog::transfer {
 

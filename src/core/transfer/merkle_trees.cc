@@ -9,9 +9,9 @@
 #include "client/outcome.h"
 #include "client/partition_text.h"
 #include "client/proofs.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/key_chain.h"
 #include "port/clock.h"
-#include "proof/consistency_proof.h"
-#include "proof/key_chain.h"
 #include "protocol/messages/append_leaves.h"
 #include "record/batch.h"
 #include "transfer/tree_calls.h"
@@ -24,7 +24,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr std::size_t kHashBytes = sizeof(proof::Hash);
+constexpr std::size_t kHashBytes = sizeof(merkle::Hash);
 /// Four times the size of the leaf block in one ProveLeaves response.
 constexpr std::size_t kBlockBytesMax = 1 << 20;
 /// A set of leaves for transfer is complete at this size, or after `kBlocksPerPiece` responses.
@@ -77,38 +77,38 @@ record::Result<void> add_gaps(ByteView batches, Offset next, Offset to, Gaps& ga
 }
 
 struct SignedGrowth {
-    proof::Growth growth;
-    proof::SignedCheckpoint log;
+    merkle::Growth growth;
+    merkle::SignedCheckpoint log;
 };
 
 /// Verifies a checkpoint's signature against the keys that accompany it.
-proof::Result<SignedGrowth> open_growth(std::string_view keys, std::string_view text) {
-    DLOG_TRY_ASSIGN(const proof::KeyChain chain, proof::KeyChain::parse(keys));
-    DLOG_TRY_ASSIGN(proof::Growth growth, proof::parse_growth(text));
-    DLOG_TRY_ASSIGN(proof::SignedCheckpoint log,
-                    proof::open_checkpoint(growth.checkpoint, proof::trust_in(chain)));
+merkle::Result<SignedGrowth> open_growth(std::string_view keys, std::string_view text) {
+    DLOG_TRY_ASSIGN(const merkle::KeyChain chain, merkle::KeyChain::parse(keys));
+    DLOG_TRY_ASSIGN(merkle::Growth growth, merkle::parse_growth(text));
+    DLOG_TRY_ASSIGN(merkle::SignedCheckpoint log,
+                    merkle::open_checkpoint(growth.checkpoint, merkle::trust_in(chain)));
     return SignedGrowth{.growth = std::move(growth), .log = std::move(log)};
 }
 
 /// Verifies that the response's leaves include offset `wanted` and belong to the signed tree.
 /// Returns that tree's size.
-proof::Result<std::int64_t> check_block(const protocol::ProveLeavesResponse& answer,
-                                        Offset wanted) {
+merkle::Result<std::int64_t> check_block(const protocol::ProveLeavesResponse& answer,
+                                         Offset wanted) {
     DLOG_TRY_ASSIGN(const SignedGrowth found,
                     open_growth(as_text(answer.keys), as_text(answer.growth)));
     const std::size_t count = answer.hashes.size() / kHashBytes;
     if (answer.hashes.size() > kBlockBytesMax || answer.first_offset < 0 ||
         answer.first_offset > wanted.value ||
         std::cmp_greater_equal(wanted.value - answer.first_offset, count)) {
-        return proof::malformed("they belong to other offsets");
+        return merkle::malformed("they belong to other offsets");
     }
     // A block of leaves forms a subtree, so its root can be computed on its own.
-    proof::Frontier block(proof::Hashing::kBlake3);
-    block.append(proof::hashes_in(answer.hashes.first(count * kHashBytes)));
+    merkle::Frontier block(merkle::Hashing::kBlake3);
+    block.append(merkle::hashes_in(answer.hashes.first(count * kHashBytes)));
     const auto first = static_cast<std::uint64_t>(answer.first_offset);
-    const proof::TreeHead& tree = found.log.checkpoint.tree;
-    DLOG_TRY(proof::verify_part(block.hashing(), {first, first + count}, block.root(), tree,
-                                proof::hashes_in(answer.proof)));
+    const merkle::TreeHead& tree = found.log.checkpoint.tree;
+    DLOG_TRY(merkle::verify_part(block.hashing(), {first, first + count}, block.root(), tree,
+                                 merkle::hashes_in(answer.proof)));
     return static_cast<std::int64_t>(tree.size);
 }
 
@@ -175,7 +175,7 @@ Task<Result<TreeState>> offer_once(client::Cluster* cluster, const LeafOffer* of
             client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "AppendLeaves"});
     }
     co_return TreeState{.head = {.size = static_cast<std::uint64_t>(answer->size),
-                                 .root = proof::hashes_in(answer->root).front()},
+                                 .root = merkle::hashes_in(answer->root).front()},
                         .end = Offset(answer->end)};
 }
 
@@ -236,7 +236,7 @@ Result<bool> TreeCheck::add(ByteView batches, Offset to) {
     if (end() >= to) return true;
     auto found = leaves::hash_with_deleted(batches, end(), deleted_, hasher_, scratch_);
     if (!found) return refused("a record batch is corrupt: " + found.error());
-    std::vector<proof::Hash>& hashes = found->leaves;
+    std::vector<merkle::Hash>& hashes = found->leaves;
     hashes.resize(std::min(hashes.size(), static_cast<std::size_t>(to.since(end()))));
     // Offsets after the last batch can only come from the deleted leaves.
     if (found->gap_end == kNoOffset) deleted_.copy_to(hashes, end() + std::ssize(hashes), to);
@@ -256,14 +256,14 @@ Result<std::string> TreeCheck::check(const SignedTree& signed_tree) const {
         return refused("it has " + std::to_string(tree_.size()) + " records, and " +
                        std::to_string(found->growth.old_size) + " were signed");
     }
-    if (!proof::verify_consistency(tree_.hashing(), tree_.head(), found->log.checkpoint.tree,
-                                   found->growth.proof)) {
+    if (!merkle::verify_consistency(tree_.hashing(), tree_.head(), found->log.checkpoint.tree,
+                                    found->growth.proof)) {
         return refused("its records are not those that were signed: their Merkle root differs");
     }
     // One key signs all logs of a cluster, and users know it under the cluster's name.
-    const proof::VerifierKey& key = found->log.log_key;
+    const merkle::VerifierKey& key = found->log.log_key;
     const std::string cluster_id = key.name().substr(0, key.name().find('/'));
-    return proof::VerifierKey::make(key.kind(), cluster_id, key.key()).value_or(key).text();
+    return merkle::VerifierKey::make(key.kind(), cluster_id, key.key()).value_or(key).text();
 }
 
 Task<Result<TreeState>> offer_leaves(client::Cluster& cluster, LeafOffer offer, Instant deadline) {
@@ -276,8 +276,8 @@ Task<Result<TreeState>> offer_leaves(client::Cluster& cluster, LeafOffer offer, 
     }
 }
 
-Task<Result<proof::TreeHead>> complete_tree(client::Cluster& target, TreePlace place,
-                                            std::string source, PieceSource pieces) {
+Task<Result<merkle::TreeHead>> complete_tree(client::Cluster& target, TreePlace place,
+                                             std::string source, PieceSource pieces) {
     LeafOffer offer{
         .place = std::move(place), .source = std::move(source), .waits_for_replicas = false};
     Offset offered = kNoOffset;
@@ -296,9 +296,9 @@ Task<Result<proof::TreeHead>> complete_tree(client::Cluster& target, TreePlace p
     }
 }
 
-Task<Result<proof::TreeHead>> copy_leaves(client::Cluster& from, TreePlace original,
-                                          client::Cluster& target, TreePlace place,
-                                          std::string source) {
+Task<Result<merkle::TreeHead>> copy_leaves(client::Cluster& from, TreePlace original,
+                                           client::Cluster& target, TreePlace place,
+                                           std::string source) {
     PieceSource pieces = [&from, original](Offset first, Offset end) {
         return read_piece(&from, original, first, end);
     };

@@ -1,6 +1,6 @@
 /// Rebuilds the source's Merkle trees in the copy of a verified topic. A tree has a leaf for every
 /// offset, even if retention or compaction has deleted the record. The leaves of deleted records
-/// are transferred in *pieces*, whose format is in `leaves/deleted_leaves.h`.
+/// are transferred in *pieces*, whose format is in `integrity/leaves/deleted_leaves.h`.
 ///
 /// A mirror calls `copy_leaves`. A backup calls `find_gaps`, `read_leaves` and `read_signed_tree`;
 /// verification uses `TreeCheck`, and a restore calls `complete_tree`.
@@ -16,10 +16,10 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "leaves/deleted_leaves.h"
+#include "integrity/leaves/deleted_leaves.h"
+#include "merkle/frontier.h"
+#include "merkle/leaf.h"
 #include "port/task.h"
-#include "proof/frontier.h"
-#include "proof/leaf.h"
 #include "record/reader.h"
 #include "transfer/results.h"
 
@@ -61,9 +61,9 @@ struct Piece {
 
 /// The source's signature over a Merkle tree. Both fields are text.
 struct SignedTree {
-    /// The log's public keys, in the format of `proof::KeyChain::text`.
+    /// The log's public keys, in the format of `merkle::KeyChain::text`.
     std::string keys;
-    /// A signed checkpoint, and a consistency proof from the tree to it (`proof::Growth`).
+    /// A signed checkpoint, and a consistency proof from the tree to it (`merkle::Growth`).
     std::string growth;
     bool operator==(const SignedTree&) const = default;
 };
@@ -79,7 +79,7 @@ class TreeCheck {
   public:
     /// The tree has the leaves before this offset.
     [[nodiscard]] Offset end() const { return Offset(static_cast<std::int64_t>(tree_.size())); }
-    [[nodiscard]] proof::TreeHead head() const { return tree_.head(); }
+    [[nodiscard]] merkle::TreeHead head() const { return tree_.head(); }
 
     /// Extends the tree up to `to` from zero or more complete batches, skipping records before
     /// `end()`. Returns false if the leaf at `end()` is missing. In that case, pass the piece that
@@ -94,9 +94,9 @@ class TreeCheck {
     [[nodiscard]] Result<std::string> check(const SignedTree& signed_tree) const;
 
   private:
-    proof::Frontier tree_{proof::Hashing::kBlake3};
+    merkle::Frontier tree_{merkle::Hashing::kBlake3};
     leaves::DeletedLeaves deleted_;
-    proof::LeafHasher hasher_;
+    merkle::LeafHasher hasher_;
     record::ReaderScratch scratch_;
 };
 
@@ -108,15 +108,16 @@ using PieceSource = std::function<port::Task<Result<Buffer>>(Offset first, Offse
 /// and returns the complete tree's size and root. Call it after appends with offset gaps, and once
 /// after a restart. Each step is limited by the cluster's request timeout. Until the tree is
 /// complete, the partition cannot prove later records, and retains them.
-[[nodiscard]] port::Task<Result<proof::TreeHead>> complete_tree(client::Cluster& target,
-                                                                TreePlace place, std::string source,
-                                                                PieceSource pieces);
+[[nodiscard]] port::Task<Result<merkle::TreeHead>> complete_tree(client::Cluster& target,
+                                                                 TreePlace place,
+                                                                 std::string source,
+                                                                 PieceSource pieces);
 
 /// Like `complete_tree`, but reads the leaves from `original` in `from`. It costs
 /// one request if the tree lacks nothing.
-[[nodiscard]] port::Task<Result<proof::TreeHead>> copy_leaves(client::Cluster& from,
-                                                              TreePlace original,
-                                                              client::Cluster& target,
-                                                              TreePlace place, std::string source);
+[[nodiscard]] port::Task<Result<merkle::TreeHead>> copy_leaves(client::Cluster& from,
+                                                               TreePlace original,
+                                                               client::Cluster& target,
+                                                               TreePlace place, std::string source);
 
 }  // namespace dlog::transfer

@@ -15,9 +15,9 @@
 #include "client/admin/transaction_admin.h"
 #include "client/copies.h"
 #include "client/proofs.h"
-#include "proof/consistency_proof.h"
-#include "proof/key_chain.h"
-#include "proof/receipt.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/key_chain.h"
+#include "merkle/receipt.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/import_secrets.h"
@@ -572,7 +572,7 @@ TEST_CASE("an old backup is not restored while the nodes that are up have lost a
 }
 
 /// Leaves "t" with its first records deleted, and many small gaps after them. Returns a receipt.
-proof::Receipt fill_with_gaps(Sites& sites) {
+merkle::Receipt fill_with_gaps(Sites& sites) {
     sites.create({{"verification", "true"},
                   {"cleanup.policy", "compact,delete"},
                   {"internal.segment.bytes", "400"},
@@ -591,17 +591,17 @@ proof::Receipt fill_with_gaps(Sites& sites) {
     deletion.timeout_ms = 1'000;
     deletion.topics.push_back({.name = "t", .partitions = {{.offset = 20}}});
     sites.must(sites.source.call_any(deletion, sites.soon()));
-    return proof::parse_receipt(receipt).value();
+    return merkle::parse_receipt(receipt).value();
 }
 
 /// Verifies that the target's log extends the receipt's, trusting only the receipt's key.
-proof::Result<proof::SignedCheckpoint> follow(Sites& sites, const proof::Receipt& receipt) {
-    const proof::SignedCheckpoint old = proof::verify_receipt(receipt, {}).value().log;
+merkle::Result<merkle::SignedCheckpoint> follow(Sites& sites, const merkle::Receipt& receipt) {
+    const merkle::SignedCheckpoint old = merkle::verify_receipt(receipt, {}).value().log;
     const Offset size(static_cast<std::int64_t>(old.checkpoint.tree.size));
     const SignedTree now = sites.must(read_signed_tree(sites.target, {"t", 0}, size, sites.soon()));
-    proof::Trust trust{.logs = {old.log_key}};
-    proof::trust_successors(trust, proof::KeyChain::parse(now.keys).value());
-    return proof::verify_growth(old.checkpoint, proof::parse_growth(now.growth).value(), trust);
+    merkle::Trust trust{.logs = {old.log_key}};
+    merkle::trust_successors(trust, merkle::KeyChain::parse(now.keys).value());
+    return merkle::verify_growth(old.checkpoint, merkle::parse_growth(now.growth).value(), trust);
 }
 
 TEST_CASE("records and saved leaves come to the root that the source has signed") {
@@ -636,7 +636,7 @@ TEST_CASE("records and saved leaves come to the root that the source has signed"
 
 TEST_CASE("the copy of a verified topic goes on as the same log, also with another key") {
     Sites sites;
-    const proof::Receipt receipt = fill_with_gaps(sites);
+    const merkle::Receipt receipt = fill_with_gaps(sites);
     sites.must(create_copy(sites.target, sites.definition(), kSource, sites.soon()));
     sites.settle();
     sites.copy_records();
@@ -644,9 +644,9 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
     sites.world.run_for(seconds(2));
     const Instant briefly = sites.user.ports().clock.now() + seconds(1);
     CHECK_FALSE(sites.outcome(client::prove_record(sites.target, "t", 0, Offset(119), briefly)));
-    const proof::TreeHead head =
+    const merkle::TreeHead head =
         sites.must(copy_leaves(sites.source, {"t", 0}, sites.target, {"t", 0}, kSource));
-    CHECK(head == proof::verify_receipt(receipt, {}).value().log.checkpoint.tree);
+    CHECK(head == merkle::verify_receipt(receipt, {}).value().log.checkpoint.tree);
     CHECK_FALSE(follow(sites, receipt));
 
     const ClusterState first = sites.must(read_cluster_state(sites.source, sites.soon()));
@@ -659,7 +659,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
     CHECK(sites.must(promote(sites.target, "t", sites.soon())).notes.empty());
     sites.put(sites.target, {{"new", "v"}});
     sites.must(client::prove_record(sites.target, "t", 0, Offset(120), sites.soon()));
-    const proof::SignedCheckpoint before = follow(sites, receipt).value();
+    const merkle::SignedCheckpoint before = follow(sites, receipt).value();
     CHECK(before.checkpoint.tree.size == 121);
 
     sites.must(sites.target.call_any(protocol::RotateLogKeyRequest(), sites.soon()));

@@ -7,14 +7,14 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
+#include "merkle/tree.h"
 #include "port/task.h"
-#include "proof/tree.h"
 #include "transfer/merkle_trees.h"
 
 namespace dlog::transfer {
 
 struct TreeState {
-    proof::TreeHead head;
+    merkle::TreeHead head;
     /// The partition's end offset.
     Offset end;
 

@@ -130,7 +130,7 @@ class SegmentReader {
     const Segment& segment_;
     stored::Background reading_;
     Buffer block_;
-    proof::Blake3 hash_;
+    merkle::Blake3 hash_;
     Contents found_;
     record::ReaderScratch scratch_;
 };
@@ -261,14 +261,14 @@ std::string offset_name(Offset offset) {
 
 Task<Result<File>> write_small(Destination at, std::string name, Buffer bytes, bool is_secret) {
     DLOG_CO_TRY(co_await at.store.put(name, bytes, {.is_secret = is_secret}));
-    co_return File{std::move(name), bytes.size(), proof::blake3(bytes.view())};
+    co_return File{std::move(name), bytes.size(), merkle::blake3(bytes.view())};
 }
 
 Task<Result<Buffer>> read_small(Destination at, File file) {
     auto bytes =
         co_await at.store.read(file.name, 0, std::min(file.size_bytes + 1, kSmallBytesMax));
     if (!bytes) co_return unreadable(file, bytes.error());
-    if (bytes->size() != file.size_bytes || proof::blake3(bytes->view()) != file.hash) {
+    if (bytes->size() != file.size_bytes || merkle::blake3(bytes->view()) != file.hash) {
         co_return corrupt(file, "its hash does not match the manifest");
     }
     co_return *std::move(bytes);

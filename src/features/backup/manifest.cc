@@ -191,7 +191,7 @@ bool is_id(std::string_view text) {
 }
 
 std::string with_checksum(std::string_view body) {
-    return "{\n\"blake3\": \"" + hex(proof::blake3(as_bytes(body))) + "\",\n" + std::string(body);
+    return "{\n\"blake3\": \"" + hex(merkle::blake3(as_bytes(body))) + "\",\n" + std::string(body);
 }
 
 std::string manifest_text(const Manifest& manifest) {

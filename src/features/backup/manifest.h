@@ -13,7 +13,7 @@
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "record/batch.h"
 #include "storage/timestamps/cut.h"
 #include "transfer/catalog.h"
@@ -33,7 +33,7 @@ inline constexpr char kGroupOffsetsTopic[] = "__consumer_offsets";
 struct File {
     std::string name;
     std::uint64_t size_bytes = 0;
-    proof::Hash hash{};
+    merkle::Hash hash{};
     auto operator<=>(const File&) const = default;
 };
 

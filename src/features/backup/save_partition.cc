@@ -29,7 +29,7 @@ struct OpenSegment {
     objects::WriterPtr writer;
     Segment segment;
     transfer::Gaps gaps;
-    proof::Blake3 hash;
+    merkle::Blake3 hash;
     stored::Background hashing;
     stored::Background writing;
 

@@ -15,8 +15,8 @@
 #include "client/mirror_origin.h"
 #include "mirror/clusters.h"
 #include "mirror/leaders.h"
-#include "pattern/search.h"
 #include "port/task.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::mirror {
 

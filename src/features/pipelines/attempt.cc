@@ -11,6 +11,7 @@
 #include "client/admin/admin.h"
 #include "client/producer/transactions.h"
 #include "control/catalog_calls.h"
+#include "guard/tenants/accounts.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/tenants/settings.h"
@@ -19,7 +20,6 @@
 #include "protocol/messages/offset_for_leader_epoch.h"
 #include "record/expectation.h"
 #include "schema/live.h"
-#include "tenants/accounts.h"
 
 namespace dlog::pipelines {
 

@@ -22,16 +22,16 @@
 
 #include "client/consumer/fetcher.h"
 #include "client/producer/producer.h"
-#include "deployments/state.h"
-#include "deployments/state_topic.h"
+#include "node/subjects/topic_subjects.h"
 #include "pipelines/context.h"
+#include "pipelines/deployments/state.h"
+#include "pipelines/deployments/state_topic.h"
 #include "pipelines/plan.h"
 #include "pipelines/reporter.h"
 #include "pipelines/selector.h"
 #include "pipelines/target.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
-#include "subjects/topic_subjects.h"
 #include "web/user_client.h"
 
 namespace dlog::pipelines {

@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "deployments/state.h"
 #include "node/core.h"
-#include "transform/transformer.h"
+#include "pipelines/deployments/state.h"
+#include "wasm/transform/transformer.h"
 
 namespace dlog::pipelines {
 

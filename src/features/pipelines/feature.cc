@@ -7,12 +7,12 @@
 #include <vector>
 
 #include "node/core.h"
+#include "pipelines/console/routes.h"
 #include "pipelines/service.h"
 #include "reactor/reactor.h"
 #include "server/lists.h"
 #include "server/subprocess_launcher.h"
-#include "transform/transformer.h"
-#include "pipelines/console/routes.h"
+#include "wasm/transform/transformer.h"
 
 namespace dlog::pipelines {
 

@@ -12,9 +12,9 @@
 #include "metadata/copy_origin.h"
 #include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
+#include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
 #include "schema/live.h"
-#include "subjects/topic_subjects.h"
 #include "transfer/referenced_topics.h"
 #include "web/receiver.h"
 

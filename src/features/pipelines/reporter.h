@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "deployments/state.h"
-#include "deployments/state_topic.h"
 #include "node/core.h"
+#include "pipelines/deployments/state.h"
+#include "pipelines/deployments/state_topic.h"
 #include "port/stop_signal.h"
 #include "port/task.h"
 #include "web/user_client.h"

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
+#include "cel/rules/record_rule.h"
 #include "client/consumer/record_cursor.h"
-#include "decoding/record_decoder.h"
 #include "pipelines/plan.h"
 #include "record/reader.h"
-#include "rules/record_rule.h"
+#include "serde/decoding/record_decoder.h"
 
 namespace dlog::pipelines {
 

@@ -14,12 +14,12 @@
 #include "client/admin/delete_records.h"
 #include "client/producer/single_record.h"
 #include "client/producer/transactions.h"
-#include "deployments/deploy.h"
-#include "deployments/state_topic.h"
+#include "pipelines/deployments/deploy.h"
+#include "pipelines/deployments/state_topic.h"
 #include "pipelines/plan.h"
 #include "pipelines/reporter.h"
 #include "pipelines/run.h"
-#include "transform/messages.h"
+#include "wasm/transform/messages.h"
 #include "web/user_client.h"
 
 namespace dlog::pipelines {

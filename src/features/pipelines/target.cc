@@ -6,11 +6,11 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/text.h"
+#include "cel/rules/record_rule.h"
 #include "cel/value.h"
 #include "http/client.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
-#include "rules/record_rule.h"
 #include "tls/secure_net.h"
 #include "web/receiver.h"
 

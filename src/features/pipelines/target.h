@@ -11,7 +11,7 @@
 #include "pipelines/plan.h"
 #include "port/task.h"
 #include "record/reader.h"
-#include "transform/transformer.h"
+#include "wasm/transform/transformer.h"
 
 namespace dlog::pipelines {
 

@@ -7,8 +7,8 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "confluent/records.h"
 #include "port/task.h"
+#include "registry/confluent/records.h"
 
 namespace dlog::registry {
 

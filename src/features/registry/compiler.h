@@ -8,10 +8,10 @@
 #include <string>
 
 #include "base/lru.h"
-#include "confluent/analysis.h"
 #include "port/ports.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "registry/confluent/analysis.h"
 #include "subprocess/subprocess.h"
 
 namespace dlog::registry {

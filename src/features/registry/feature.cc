@@ -8,7 +8,7 @@
 #include "kafka/internal_net.h"
 #include "node/core.h"
 #include "registry/lookup.h"
-#include "registry/node/registry_route.h"
+#include "registry/registry_route.h"
 #include "registry/schema_log.h"
 #include "registry/service.h"
 #include "server/subprocess_launcher.h"

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "node/subjects/schema_source.h"
 #include "port/task.h"
-#include "subjects/schema_source.h"
 
 namespace dlog::registry {
 

@@ -1,4 +1,4 @@
-#include "registry/node/registry_route.h"
+#include "registry/registry_route.h"
 
 #include <functional>
 #include <memory>
@@ -10,10 +10,10 @@
 #include "base/result.h"
 #include "base/split.h"
 #include "base/trim.h"
-#include "confluent/request.h"
 #include "guard/core_guard.h"
 #include "kafka/compute_pool.h"
 #include "port/spawn.h"
+#include "registry/confluent/request.h"
 #include "registry/service.h"
 #include "web/large_text.h"
 

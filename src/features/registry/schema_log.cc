@@ -10,12 +10,9 @@
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
 #include "client/consumer/record_cursor.h"
-#include "confluent/decide.h"
 #include "control/catalog_calls.h"
 #include "control/controller_calls.h"
 #include "coordinators/transaction_calls.h"
-#include "definitions/peer.h"
-#include "definitions/redefinition.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
@@ -23,6 +20,9 @@
 #include "port/time_slice.h"
 #include "protocol/messages/describe_schemas.h"
 #include "registry/append.h"
+#include "registry/confluent/decide.h"
+#include "snapshots/definitions/peer.h"
+#include "snapshots/definitions/redefinition.h"
 
 namespace dlog::registry {
 

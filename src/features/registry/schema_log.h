@@ -13,11 +13,11 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "confluent/records.h"
-#include "confluent/state.h"
 #include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "registry/confluent/records.h"
+#include "registry/confluent/state.h"
 
 namespace dlog::client {
 class Fetcher;

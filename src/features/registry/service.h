@@ -5,11 +5,11 @@
 #include <string>
 
 #include "access/principal.h"
-#include "confluent/decide.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "registry/codec_cache.h"
 #include "registry/compiler.h"
+#include "registry/confluent/decide.h"
 #include "registry/lookup.h"
 #include "registry/schema_log.h"
 

@@ -9,13 +9,13 @@
 #include <string>
 #include <vector>
 
-#include "analyzer/analyze.h"
 #include "base/split.h"
 #include "broker/testing_nodes.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/rescue_partitions.h"
+#include "registry/analyzer/analyze.h"
 #include "serde/codec.h"
 #include "subprocess/in_process.h"
 

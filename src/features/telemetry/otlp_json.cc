@@ -14,7 +14,7 @@
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "base/parse_number.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "telemetry/otlp_values.h"
 
 namespace dlog::telemetry {

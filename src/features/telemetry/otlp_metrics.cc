@@ -15,7 +15,7 @@
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "codec/crc32c.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "telemetry/decoders.h"
 #include "telemetry/metric_names.h"
 #include "telemetry/otlp_values.h"

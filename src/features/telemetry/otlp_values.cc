@@ -3,7 +3,7 @@
 #include <cmath>
 
 #include "base/bytes.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "telemetry/json_values.h"
 #include "telemetry/rows.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "histograms/json.h"
+#include "telemetry/histograms/json.h"
 #include "telemetry/json_values.h"
 #include "telemetry/series_limit.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "histograms/histogram.h"
+#include "telemetry/histograms/histogram.h"
 #include "telemetry/intake.h"
 #include "telemetry/rows.h"
 

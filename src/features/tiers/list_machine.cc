@@ -1,4 +1,4 @@
-#include "tier/list_machine.h"
+#include "tiers/list_machine.h"
 
 #include <algorithm>
 #include <span>
@@ -6,9 +6,9 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "tier/segment_fields.h"
+#include "tiers/segment_fields.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::int64_t kListRequestVersion = 1;
@@ -379,4 +379,4 @@ storage::Result<ListRequest> decode_request(ByteView bytes) {
     return request;
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

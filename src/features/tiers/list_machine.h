@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 /// The values are sent between nodes. Each comment names the request's fields that apply.
 enum class ListOperation : std::uint8_t {
@@ -84,4 +84,4 @@ struct ListContext {
 [[nodiscard]] std::string encode_request(const ListRequest& request);
 [[nodiscard]] storage::Result<ListRequest> decode_request(ByteView bytes);
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

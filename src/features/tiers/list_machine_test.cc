@@ -1,4 +1,4 @@
-#include "tier/list_machine.h"
+#include "tiers/list_machine.h"
 
 #include <doctest/doctest.h>
 
@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tier/manifest.h"
+#include "tiers/manifest.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 using enum ListOperation;
@@ -337,4 +337,4 @@ TEST_CASE("only the name that a manifest version has is parsed") {
 }
 
 }  // namespace
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

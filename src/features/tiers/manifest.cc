@@ -1,4 +1,4 @@
-#include "tier/manifest.h"
+#include "tiers/manifest.h"
 
 #include <utility>
 
@@ -7,17 +7,17 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/split.h"
-#include "tier/segment_fields.h"
+#include "tiers/segment_fields.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::string_view kPartitionManifestMagic = "DLTL";
 constexpr std::string_view kTopicManifestMagic = "DLTT";
 constexpr std::size_t kManifestSettingsMax = 10'000;
 
-proof::Hash manifest_checksum(std::string_view name, ByteView contents) {
-    proof::Blake3 hasher;
+merkle::Hash manifest_checksum(std::string_view name, ByteView contents) {
+    merkle::Blake3 hasher;
     hasher.update(as_bytes(name));
     hasher.update(contents);
     return hasher.finish();
@@ -38,8 +38,8 @@ std::string end_manifest(std::string_view name, std::string out) {
 /// Verifies and removes the checksum and the header, and returns the time of writing.
 storage::Result<Timestamp> open_manifest(std::string_view name, std::string_view magic,
                                          ByteView& in) {
-    if (in.size() < sizeof(proof::Hash)) return unexpected(storage::Error::kBadChecksum);
-    ByteView checksum = in.last(sizeof(proof::Hash));
+    if (in.size() < sizeof(merkle::Hash)) return unexpected(storage::Error::kBadChecksum);
+    ByteView checksum = in.last(sizeof(merkle::Hash));
     in = in.first(in.size() - checksum.size());
     FieldReader fields(in);
     fields.require(FieldReader(checksum).hash() == manifest_checksum(name, in),
@@ -154,4 +154,4 @@ storage::Result<TopicManifest> decode_topic_manifest(std::string_view name, Byte
     return manifest;
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

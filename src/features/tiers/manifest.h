@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 inline constexpr std::size_t kManifestBytesMax = 16 << 20;
 
@@ -76,4 +76,4 @@ struct TopicManifest {
 [[nodiscard]] storage::Result<TopicManifest> decode_topic_manifest(std::string_view name,
                                                                    ByteView bytes);
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

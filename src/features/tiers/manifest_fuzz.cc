@@ -6,11 +6,11 @@
 
 #include "base/assert.h"
 #include "base/format_version.h"
-#include "tier/list_machine.h"
-#include "tier/manifest.h"
+#include "tiers/list_machine.h"
+#include "tiers/manifest.h"
 
 using namespace dlog;
-using namespace dlog::tier;
+using namespace dlog::tiers;
 
 namespace {
 
@@ -18,7 +18,7 @@ namespace {
 std::string with_checksum(const std::string& magic, ByteView body) {
     const std::string object =
         magic + char{kFormatVersion} + std::string(8, '\0') + std::string(as_text(body));
-    return object + std::string(as_text(proof::blake3(as_bytes(object))));
+    return object + std::string(as_text(merkle::blake3(as_bytes(object))));
 }
 
 }  // namespace
@@ -34,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     const std::string contents = "DLTP\1" + std::string(as_text(in));
     (void)decode_page({.size_bytes = contents.size(),
-                       .hash = proof::blake3(as_bytes(contents)),
+                       .hash = merkle::blake3(as_bytes(contents)),
                        .extent = {.end = Offset(INT64_MAX)}},
                       as_bytes(contents));
 

@@ -1,11 +1,11 @@
-#include "tier/policy.h"
+#include "tiers/policy.h"
 
 #include <algorithm>
 
 #include "base/assert.h"
 #include "storage/local_retention.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 namespace {
 
@@ -185,4 +185,4 @@ Offset RetentionScan::finish(const LocalLog& log) const {
     return start;
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -9,9 +9,9 @@
 #include "storage/leader_epochs.h"
 #include "storage/log_config.h"
 #include "storage/segment.h"
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 /// A replica's local log at one moment.
 struct LocalLog {
@@ -89,4 +89,4 @@ class RetentionScan {
     std::uint64_t remote_bytes_ = 0;  ///< A lower bound for the remaining remote-only records.
 };
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -1,10 +1,10 @@
-#include "tier/policy.h"
+#include "tiers/policy.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 /// Each record has 10 bytes, and the record before offset N was appended at time N.
@@ -137,4 +137,4 @@ TEST_CASE("the copy of a compacted log is replaced once it is twice as large, or
 }
 
 }  // namespace
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

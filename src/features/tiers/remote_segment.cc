@@ -1,4 +1,4 @@
-#include "tier/remote_segment.h"
+#include "tiers/remote_segment.h"
 
 #include <algorithm>
 #include <charconv>
@@ -8,10 +8,10 @@
 #include "base/hex.h"
 #include "base/split.h"
 #include "storage/record_count.h"
-#include "tier/segment_fields.h"
-#include "tier/segment_index.h"
+#include "tiers/segment_fields.h"
+#include "tiers/segment_index.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::size_t kClusterIdBytesMax = 64;
@@ -127,4 +127,4 @@ storage::Result<RemoteSegment> take_segment(ByteView& in) {
     return segment;
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

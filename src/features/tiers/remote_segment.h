@@ -13,10 +13,10 @@
 #include "base/hybrid_time.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "storage/error.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 /// Identifies a leader's right to add to a remote segment list. Later claims are greater.
 using ClaimId = StrongId<struct ClaimTag, std::int64_t>;
@@ -61,7 +61,7 @@ struct RemoteSegment {
     /// The size and the hash of the index at the start of the `.meta` object. The index has the
     /// hashes of all other bytes of both objects.
     std::uint64_t index_bytes = 0;
-    proof::Hash index_hash = {};
+    merkle::Hash index_hash = {};
     Timestamp max_timestamp = kNoTimestamp;  ///< The largest timestamp of a batch.
     Timestamp last_append = kNoTimestamp;    ///< No batch was appended later, by the node's clock.
     /// Bounds of the commit index entries. Both are 0 if the batches have no commit timestamps.
@@ -79,4 +79,4 @@ void put_segment(std::string& out, const RemoteSegment& segment);
 /// Removes an entry from the front of `in`. Fails if it is truncated or a field is out of range.
 [[nodiscard]] storage::Result<RemoteSegment> take_segment(ByteView& in);
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

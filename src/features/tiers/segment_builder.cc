@@ -1,4 +1,4 @@
-#include "tier/segment_builder.h"
+#include "tiers/segment_builder.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "storage/record_count.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 SegmentBuilder::SegmentBuilder(SegmentId id, std::size_t chunk_bytes)
     : segment_{.id = std::move(id)},
@@ -93,7 +93,7 @@ void SegmentBuilder::add_commit_page(storage::CommitPage page, Offset end) {
 void SegmentBuilder::attach(SectionKind kind, Offset start, Offset end, Buffer bytes) {
     DLOG_ASSERT(start <= end && bytes.size() <= kIndexBytesMax, start, end, bytes.size());
     index_.sections.push_back(
-        {.range = {.size_bytes = bytes.size(), .hash = proof::blake3(bytes.view())},
+        {.range = {.size_bytes = bytes.size(), .hash = merkle::blake3(bytes.view())},
          .kind = kind,
          .start = start,
          .end = end});
@@ -134,10 +134,10 @@ storage::Result<BuiltSegment> SegmentBuilder::finish(
     segment_.end = end;
     segment_.last_append = last_append;
     segment_.index_bytes = index.size();
-    segment_.index_hash = proof::blake3(as_bytes(index));
+    segment_.index_hash = merkle::blake3(as_bytes(index));
     segment_.meta_bytes += index.size();
     sections_.insert(sections_.begin(), Buffer::copy_of(as_bytes(index)));
     return BuiltSegment{.segment = std::move(segment_), .meta = std::move(sections_)};
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -7,13 +7,13 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "record/batch.h"
 #include "storage/error.h"
-#include "tier/remote_segment.h"
-#include "tier/segment_index.h"
+#include "tiers/remote_segment.h"
+#include "tiers/segment_index.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 inline constexpr std::size_t kChunkBytes = std::size_t{1} << 20;
 
@@ -68,10 +68,10 @@ class SegmentBuilder {
     Offset end_;
     SegmentIndex index_;
     Chunk chunk_;
-    proof::Blake3 hasher_;
+    merkle::Blake3 hasher_;
     Offset commits_end_;
     std::vector<Buffer> sections_;
     std::map<ProducerId, std::vector<TransactionPart>> transactions_;
 };
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -9,12 +9,12 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/time.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "storage/error.h"
 #include "storage/timestamps/commit_page.h"
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 class FieldWriter {
   public:
@@ -33,7 +33,7 @@ class FieldWriter {
         out_ += as_text(bytes);
     }
     void timestamp(Timestamp time) { word(static_cast<std::uint64_t>(time.ms)); }
-    void hash(const proof::Hash& value) { out_ += as_text(value); }
+    void hash(const merkle::Hash& value) { out_ += as_text(value); }
     void key(PartitionKey value) {
         word(value.topic.high);
         word(value.topic.low);
@@ -83,8 +83,8 @@ class FieldReader {
     }
     Timestamp timestamp() { return {static_cast<std::int64_t>(word())}; }
     std::string text(std::size_t bytes_max) { return std::string(as_text(bytes(size(bytes_max)))); }
-    proof::Hash hash() {
-        proof::Hash value = {};
+    merkle::Hash hash() {
+        merkle::Hash value = {};
         std::ranges::copy(bytes(value.size()), value.begin());
         return value;
     }
@@ -107,4 +107,4 @@ class FieldReader {
     storage::Result<void> result_;
 };
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -1,4 +1,4 @@
-#include "tier/segment_index.h"
+#include "tiers/segment_index.h"
 
 #include <algorithm>
 #include <map>
@@ -6,9 +6,9 @@
 
 #include "record/batch.h"
 #include "storage/record_count.h"
-#include "tier/segment_fields.h"
+#include "tiers/segment_fields.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::string_view kIndexMagic = "DLRS";
@@ -228,4 +228,4 @@ storage::Result<void> check_batches(const SegmentIndex& index, std::size_t numbe
     return {};
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -10,14 +10,14 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 #include "storage/aborted_transactions.h"
 #include "storage/error.h"
 #include "storage/leader_epochs.h"
 #include "storage/timestamps/commit_page.h"
-#include "tier/remote_segment.h"
+#include "tiers/remote_segment.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 /// The limit on the index and on each section. A chunk is limited like a batch.
 inline constexpr std::size_t kIndexBytesMax = std::size_t{64} << 20;
@@ -26,7 +26,7 @@ inline constexpr std::size_t kIndexBytesMax = std::size_t{64} << 20;
 struct ObjectRange {
     std::uint64_t position = 0;
     std::size_t size_bytes = 0;
-    proof::Hash hash = {};
+    merkle::Hash hash = {};
     bool operator==(const ObjectRange&) const = default;
 };
 
@@ -97,4 +97,4 @@ struct SegmentIndex {
 [[nodiscard]] storage::Result<void> check_batches(const SegmentIndex& index, std::size_t number,
                                                   ByteView bytes);
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -6,10 +6,10 @@
 #include <string>
 
 #include "base/assert.h"
-#include "tier/segment_index.h"
+#include "tiers/segment_index.h"
 
 using namespace dlog;
-using namespace dlog::tier;
+using namespace dlog::tiers;
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "tier/segment_index.h"
+#include "tiers/segment_index.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "storage/record_count.h"
-#include "tier/testing_segment.h"
+#include "tiers/testing_segment.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 using testing::TestSegment;
@@ -94,7 +94,7 @@ TEST_CASE("chunks end at batch boundaries, however the batches were passed to th
         const Chunk& chunk = index.chunks[number];
         CHECK(chunk.range.size_bytes <= 250);
         CHECK(chunk.max_timestamp.ms == 1000 + chunk.end.value - 1);
-        CHECK(dlog::proof::blake3(range_in(segment.log, chunk.range)) == chunk.range.hash);
+        CHECK(dlog::merkle::blake3(range_in(segment.log, chunk.range)) == chunk.range.hash);
         CHECK(check_batches(index, number, range_in(segment.log, chunk.range)));
         CHECK_FALSE(check_batches(index, number, as_bytes(segment.log)));
         CHECK(index.find_chunk(chunk.end) == number + 1);
@@ -175,4 +175,4 @@ TEST_CASE("a truncated index, or that of another segment, is rejected") {
 }
 
 }  // namespace
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

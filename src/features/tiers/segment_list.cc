@@ -1,4 +1,4 @@
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
 #include <algorithm>
 #include <string_view>
@@ -8,9 +8,9 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "storage/record_count.h"
-#include "tier/segment_fields.h"
+#include "tiers/segment_fields.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 namespace {
 
 constexpr std::int64_t kListVersion = 1;
@@ -242,7 +242,7 @@ std::string encode_page(std::span<const RemoteSegment> segments, ListPage& page)
     for (const RemoteSegment& segment : segments) put_segment(out, segment);
     DLOG_ASSERT(out.size() <= kPageBytesMax, out.size());
     page.size_bytes = out.size();
-    page.hash = proof::blake3(as_bytes(out));
+    page.hash = merkle::blake3(as_bytes(out));
     page.extent = extent_of(segments);
     return out;
 }
@@ -250,7 +250,7 @@ std::string encode_page(std::span<const RemoteSegment> segments, ListPage& page)
 storage::Result<std::vector<RemoteSegment>> decode_page(const ListPage& page, ByteView bytes) {
     FieldReader fields(bytes);
     fields.require(bytes.size() == page.size_bytes, storage::Error::kBadLength);
-    fields.require(proof::blake3(bytes) == page.hash, storage::Error::kBadChecksum);
+    fields.require(merkle::blake3(bytes) == page.hash, storage::Error::kBadChecksum);
     fields.require(as_text(fields.bytes(kPageMagic.size())) == kPageMagic,
                    storage::Error::kBadMagic);
     fields.require(fields.number() == kListVersion, storage::Error::kBadVersion);
@@ -268,4 +268,4 @@ storage::Result<std::vector<RemoteSegment>> decode_page(const ListPage& page, By
     return segments;
 }
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

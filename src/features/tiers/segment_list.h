@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "storage/error.h"
-#include "tier/remote_segment.h"
+#include "tiers/remote_segment.h"
 
-namespace dlog::tier {
+namespace dlog::tiers {
 
 class FieldReader;
 class FieldWriter;
@@ -63,7 +63,7 @@ struct ListPage {
     Timestamp created = {};
     std::uint64_t random = 0;
     std::uint64_t size_bytes = 0;
-    proof::Hash hash = {};
+    merkle::Hash hash = {};
     /// The entries of the page that count. After a trim or a replacement the object has more.
     Extent extent = {};
     bool operator==(const ListPage&) const = default;
@@ -157,4 +157,4 @@ void put_table(FieldWriter& fields, const TablePointer& table);
 [[nodiscard]] storage::Result<std::vector<RemoteSegment>> decode_page(const ListPage& page,
                                                                       ByteView bytes);
 
-}  // namespace dlog::tier
+}  // namespace dlog::tiers

@@ -8,9 +8,9 @@
 
 #include "record/builder.h"
 #include "record/end_marker.h"
-#include "tier/segment_builder.h"
+#include "tiers/segment_builder.h"
 
-namespace dlog::tier::testing {
+namespace dlog::tiers::testing {
 
 /// A record's timestamp is 1000 plus its offset.
 struct TestSegment {
@@ -65,4 +65,4 @@ struct TestSegment {
     std::string meta;
 };
 
-}  // namespace dlog::tier::testing
+}  // namespace dlog::tiers::testing

@@ -16,9 +16,9 @@
 #include "reactor/process.h"
 #include "server/config_keys.h"
 #include "server/executable.h"
-#include "wireguard/service.h"
+#include "tunnel/service.h"
 
-namespace dlog::wireguard {
+namespace dlog::tunnel {
 
 namespace {
 
@@ -169,7 +169,7 @@ class NodeService final : public server::Service {
   private:
     const Settings settings_;
     node::Core* home_ = nullptr;
-    std::optional<wireguard::Service> gateway_;
+    std::optional<tunnel::Service> gateway_;
 };
 
 server::ServiceResult configure(server::Setup& setup) {
@@ -184,4 +184,4 @@ server::Feature node_feature() {
     return {.settings = feature_settings, .configure = configure};
 }
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::tunnel

@@ -1,4 +1,4 @@
-#include "wireguard/gateway_process.h"
+#include "tunnel/gateway_process.h"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,7 @@
 #include "node/metric_sums.h"
 #include "port/close_after.h"
 
-namespace dlog::wireguard {
+namespace dlog::tunnel {
 
 namespace {
 
@@ -120,4 +120,4 @@ std::string GatewayProcess::metrics_text() const {
     return sums.text();
 }
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::tunnel

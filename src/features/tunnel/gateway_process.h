@@ -12,7 +12,7 @@
 #include "port/process.h"
 #include "port/task.h"
 
-namespace dlog::wireguard {
+namespace dlog::tunnel {
 
 /// Starts the gateway with one stream. It writes status lines to that stream, and exits when the
 /// node closes it.
@@ -43,4 +43,4 @@ class GatewayProcess {
     std::map<std::string_view, std::uint64_t> metrics_;
 };
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::tunnel

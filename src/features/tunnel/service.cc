@@ -1,4 +1,4 @@
-#include "wireguard/service.h"
+#include "tunnel/service.h"
 
 #include <cstdint>
 #include <functional>
@@ -8,9 +8,9 @@
 #include "kafka/admin_relay.h"
 #include "kafka/gateway.h"
 #include "port/spawn.h"
-#include "postgres/gateway.h"
+#include "sqlnode/postgres/gateway.h"
 
-namespace dlog::wireguard {
+namespace dlog::tunnel {
 
 namespace {
 
@@ -81,4 +81,4 @@ void Service::notified() {
     for (Socket& socket : sockets_) socket.acceptor.close();
 }
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::tunnel

@@ -11,10 +11,10 @@
 #include "node/listener.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "tunnel/gateway_process.h"
 #include "web/gateway.h"
-#include "wireguard/gateway_process.h"
 
-namespace dlog::wireguard {
+namespace dlog::tunnel {
 
 struct Settings {
     std::string address;  ///< The node's IPv4 address in the tunnel.
@@ -56,4 +56,4 @@ class Service final : private port::Notifier::Listener {
     std::list<Socket> sockets_;
 };
 
-}  // namespace dlog::wireguard
+}  // namespace dlog::tunnel

@@ -9,9 +9,9 @@
 /// 3. Any other query is rerun as a whole, which fails with 23505 if two rows have the same key.
 #pragma once
 
+#include "session/streamsession/live_session.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

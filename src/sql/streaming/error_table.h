@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "live/progress.h"
+#include "session/streamsession/live_session.h"
+#include "session/streamsession/record_guards.h"
+#include "statements/live/progress.h"
 #include "streaming/live_plan.h"
-#include "streamsession/live_session.h"
-#include "streamsession/record_guards.h"
 
 namespace dlog::duck {
 

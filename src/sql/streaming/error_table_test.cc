@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
-#include "live/progress.h"
+#include "statements/live/progress.h"
 
 namespace dlog::contract {
 namespace {

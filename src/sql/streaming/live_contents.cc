@@ -12,7 +12,7 @@
 #include "duck/statement_walk.h"
 #include "tables/keyed_table.h"
 #include "tables/scan_plan.h"
-#include "userfunctions/user_functions.h"
+#include "translate/userfunctions/user_functions.h"
 
 namespace dlog::duck {
 namespace {

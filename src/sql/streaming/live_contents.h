@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "duck/sql_trees.h"
-#include "streamsession/live_session.h"
+#include "session/streamsession/live_session.h"
 
 namespace dlog::duck {
 

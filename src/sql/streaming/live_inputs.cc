@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/sorted.h"
 #include "duck/errors.h"
-#include "live/cut_delta.h"
+#include "statements/live/cut_delta.h"
 #include "tables/keyed_rows.h"
 #include "tables/time_travel.h"
 

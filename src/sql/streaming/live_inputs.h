@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "contract/pause.h"
-#include "live/progress.h"
+#include "session/streamsession/live_session.h"
+#include "statements/live/progress.h"
 #include "streaming/live_plan.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

@@ -10,10 +10,10 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 
 #include "base/ascii.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/vector_type.h"
 #include "session/group_by.h"
-#include "types/jsonb_type.h"
-#include "types/sort_key.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,13 +9,13 @@
 #include <string_view>
 #include <vector>
 
-#include "live/definition.h"
 #include "schema/live.h"
+#include "session/streamsession/live_session.h"
 #include "session/windows.h"
+#include "statements/live/definition.h"
 #include "streaming/live_merge.h"
 #include "streaming/live_ranking.h"
 #include "streaming/live_sources.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

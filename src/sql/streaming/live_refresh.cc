@@ -9,12 +9,12 @@
 #include "base/sqlstate.h"
 #include "contract/node.h"
 #include "duck/errors.h"
+#include "duck/types/json_fields.h"
 #include "streaming/declared_key.h"
 #include "streaming/live_retention.h"
 #include "streaming/live_state.h"
 #include "streaming/row_writer.h"
 #include "tables/scan_plan.h"
-#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {

@@ -4,7 +4,8 @@
 /// 1. Plan (`live_plan.h`). Choose the row keys and a strategy. Replan when a topic is redefined.
 /// 2. Pin (`live_inputs.h`). Fix each input at its cut of one snapshot, for all queries of the
 ///    refresh. The records that the cuts in `live::Progress` do not show are new
-///    (`live/cut_delta.h`). Only an append-only result takes a large backlog in several refreshes.
+///    (`statements/live/cut_delta.h`). Only an append-only result takes a large backlog in several
+///    refreshes.
 /// 3. Validate. Recompute everything if the plan's shape changed or an input lost records.
 ///    Append-only and EMIT FINAL results are never recomputed. Of windows that have outlived some
 ///    of their records, only the complete ones are (`live_retention.h`).
@@ -37,11 +38,11 @@
 #include <vector>
 
 #include "contract/pause.h"
-#include "live/progress.h"
+#include "session/streamsession/live_session.h"
+#include "statements/live/progress.h"
 #include "streaming/live_inputs.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

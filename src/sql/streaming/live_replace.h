@@ -7,8 +7,8 @@
 #pragma once
 
 #include "ddl/database.h"
+#include "session/streamsession/live_session.h"
 #include "streaming/live_plan.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

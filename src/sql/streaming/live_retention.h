@@ -1,6 +1,7 @@
 /// Keeps a refresh from recomputing a time window after retention has deleted some of its records.
 ///
-/// 1. Count the new records of each refresh by their event time (`live/record_counts.h`).
+/// 1. Count the new records of each refresh by their event time
+/// (`statements/live/record_counts.h`).
 /// 2. Before windows are recomputed, check in the time index whether a deleted record can be recent
 ///    enough to belong to one. That is rare.
 /// 3. If so, count the remaining records. The windows that start before the end of the newest span
@@ -17,7 +18,7 @@
 #include <optional>
 #include <vector>
 
-#include "live/progress.h"
+#include "statements/live/progress.h"
 #include "streaming/live_inputs.h"
 #include "streaming/live_plan.h"
 

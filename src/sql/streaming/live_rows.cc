@@ -7,11 +7,11 @@
 #include "base/row_key.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/json_fields.h"
 #include "duck/vectors.h"
-#include "live/time_index.h"
+#include "statements/live/time_index.h"
 #include "tables/row_records.h"
 #include "tables/scan_plan.h"
-#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "duck/types/json_column.h"
+#include "session/streamsession/pinned_log.h"
 #include "streaming/live_plan.h"
-#include "streamsession/pinned_log.h"
-#include "types/json_column.h"
 
 namespace dlog::duck {
 

@@ -10,7 +10,7 @@
 #include <duckdb/parser/tableref/basetableref.hpp>
 
 #include "duck/sql_trees.h"
-#include "streamsession/live_session.h"
+#include "session/streamsession/live_session.h"
 
 namespace dlog::duck {
 

@@ -13,10 +13,10 @@
 
 #include "base/ascii.h"
 #include "duck/statement_walk.h"
+#include "duck/types/jsonb_type.h"
 #include "session/group_by.h"
 #include "streaming/live_contents.h"
 #include "streaming/live_subqueries.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

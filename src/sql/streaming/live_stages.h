@@ -12,10 +12,10 @@
 #include <optional>
 
 #include "duck/sql_trees.h"
-#include "live/definition.h"
+#include "session/streamsession/live_session.h"
 #include "session/windows.h"
+#include "statements/live/definition.h"
 #include "streaming/live_ranking.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

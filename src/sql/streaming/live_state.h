@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "ddl/database.h"
-#include "live/progress.h"
+#include "session/streamsession/live_session.h"
+#include "statements/live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

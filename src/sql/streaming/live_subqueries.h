@@ -14,8 +14,8 @@
 #include <string>
 
 #include "duck/sql_trees.h"
+#include "session/streamsession/live_session.h"
 #include "session/windows.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

@@ -20,10 +20,10 @@
 #include <variant>
 #include <vector>
 
-#include "live/progress.h"
+#include "session/streamsession/live_session.h"
+#include "statements/live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_refresh.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

@@ -8,8 +8,8 @@
 #include <unordered_map>
 #include <vector>
 
+#include "session/streamsession/live_session.h"
 #include "streaming/live_rows.h"
-#include "streamsession/live_session.h"
 
 namespace dlog::duck {
 

@@ -26,7 +26,7 @@
 
 #include "contract/locks.h"
 #include "contract/pause.h"
-#include "live/round.h"
+#include "statements/live/round.h"
 #include "streaming/materialized_view.h"
 
 namespace dlog::duck {

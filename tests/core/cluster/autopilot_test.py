@@ -1,4 +1,4 @@
-"""The autopilot with real nodes and clients. `src/cluster/autopilot` has its simulator tests."""
+"""The autopilot with real nodes and clients. `src/core/cluster/autopilot` has its simulator tests."""
 
 import contextlib
 import json

@@ -1,6 +1,6 @@
 """The module cel beside CEL's conformance cases, and beside Google's implementation on random expressions.
 
-Each test writes its cases in the format of src/format/cel/testdata/cases.txt, and the unit test evaluates them.
+Each test writes its cases in the format of src/core/format/cel/testdata/cases.txt, and the unit test evaluates them.
 """
 
 import base64

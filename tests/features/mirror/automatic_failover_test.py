@@ -1,4 +1,4 @@
-"""Automatic failover between real nodes. The simulator's tests are in src/copies/mirror/automatic."""
+"""Automatic failover between real nodes. The simulator's tests are in src/features/mirror/automatic."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""`dlog mirror` between real nodes. The simulator's tests are in src/copies/mirror."""
+"""`dlog mirror` between real nodes. The simulator's tests are in src/features/mirror."""
 
 import base64
 import contextlib

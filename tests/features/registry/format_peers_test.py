@@ -1,6 +1,6 @@
 """Compares the Avro and Protobuf code with other implementations, on random schemas and values.
 
-The cases are written in the language of src/format/idl/cases_test.cc, which runs them.
+The cases are written in the language of src/core/format/idl/cases_test.cc, which runs them.
 """
 
 import base64

@@ -110,7 +110,7 @@ class Exporter(http.server.BaseHTTPRequestHandler):
 
 
 def test_prometheus_has_the_same_alerts_for_the_same_rules_and_samples(tmp_path):
-    lines = (ROOT / "src/observability/template/testdata/templates.txt").read_text().splitlines()
+    lines = (ROOT / "src/features/telemetry/promql/template/testdata/templates.txt").read_text().splitlines()
     templates = {f"t{n}": line.split(" => ")[0] for n, line in enumerate(lines) if not line.startswith("#")}
     rules = write_rules(
         tmp_path / "rules.yml",

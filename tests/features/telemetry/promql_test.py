@@ -1,4 +1,4 @@
-"""Prometheus' HTTP API on a real node. The cases of the language are in src/observability/promql/testdata."""
+"""Prometheus' HTTP API on a real node. The cases of the language are in src/features/telemetry/promql/testdata."""
 
 import concurrent.futures
 import json

@@ -30,7 +30,7 @@ PROGRAMS = pathlib.Path(__file__).with_name("programs")
 COUNT = 200
 EXPECTED = [(i, f"k{i}", f"v{i}") for i in range(COUNT)]
 PARTITIONS = 7
-HEADERS = sorted(path.name for path in (ROOT / "include/dlog").glob("*.h"))
+HEADERS = sorted(path.name for path in (ROOT / "sdk/cpp/include/dlog").glob("*.h"))
 USAGE_EXAMPLES = sorted(path.stem for path in (ROOT / "examples/python").glob("*.py"))
 # Of several lengths modulo 4, beyond ASCII, and enough to meet every partition.
 KEYS = [f"{'é' * (i % 5)}key-{i * i}" for i in range(300)]

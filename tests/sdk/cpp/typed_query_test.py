@@ -46,7 +46,7 @@ def compiler(request, tmp_path_factory) -> list[str]:
     folder = tmp_path_factory.mktemp("headers")
     common = folder / "common.h"
     common.write_text(COMMON)
-    command = [request.param, "-std=c++23", "-Wall", "-Wextra", f"-I{ROOT}/include"]
+    command = [request.param, "-std=c++23", "-Wall", "-Wextra", f"-I{ROOT}/sdk/cpp/include"]
     made = folder / ("common.h.gch" if request.param == "g++" else "common.h.pch")
     subprocess.run([*command, "-x", "c++-header", str(common), "-o", str(made)], check=True, timeout=PATIENCE_S)
     return [*command, "-include", str(common)]

@@ -1,4 +1,4 @@
-"""`dlog topic import` and POST /v1/import. Inference and conversion are tested in src/engine/import."""
+"""`dlog topic import` and POST /v1/import. Inference and conversion are tested in src/sql/execution/import."""
 
 import decimal
 import gzip

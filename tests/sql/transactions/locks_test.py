@@ -1,4 +1,4 @@
-"""Row locks beside advisory locks, engines and the system views. src/query/lockmanager tests failovers."""
+"""Row locks beside advisory locks, engines and the system views. src/sql/node/lockmanager tests failovers."""
 
 import concurrent.futures
 import contextlib

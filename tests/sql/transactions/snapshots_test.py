@@ -1,4 +1,4 @@
-"""Snapshots and time travel on a real node. src/engine/session/snapshots_test.cc has the finer cases."""
+"""Snapshots and time travel on a real node. src/sql/execution/session/snapshots_test.cc has the finer cases."""
 
 import psycopg
 import pytest

@@ -35,7 +35,7 @@ class Tree:
     def __init__(self, directory: pathlib.Path, preset: str):
         self.directory, self.preset = directory, preset
         self.root = directory / "tree"
-        (self.root / "src/base").mkdir(parents=True)
+        (self.root / "src/core/base").mkdir(parents=True)
         (self.root / "tools").mkdir()
         for name in ("build.sh", "compile.sh", "machine.sh", "outdated.py", "progress.sh"):
             shutil.copy(ROOT / "tools" / name, self.root / "tools")
@@ -44,7 +44,7 @@ class Tree:
         (self.root / "layers.txt").write_text("small:\n")
         (self.root / "CMakeLists.txt").write_text(CMAKE)
         (self.root / "src/CMakeLists.txt").write_text(PROGRAM)
-        (self.root / "src/base/doctest_main.cc").touch()  # modules.cmake names it
+        (self.root / "src/core/base/doctest_main.cc").touch()  # modules.cmake names it
         (self.root / "src/small.cc").write_text(
             "#include <first.h>\n#include <second.h>\n#include <cstdio>\nint main() { std::puts(kVersion); }\n"
         )

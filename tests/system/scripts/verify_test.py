@@ -11,7 +11,7 @@ from waiting import PATIENCE_S
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
-DATA = ROOT / "src/proofs/proof/testdata"
+DATA = ROOT / "src/core/format/merkle/testdata"
 RECEIPT = DATA / "receipt.txt"
 FILE = DATA / "notarized.txt"
 OTHER_KEY = (DATA / "go_keys.txt").read_text().split("\n")[1]

@@ -4,8 +4,7 @@ file(GLOB sim_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sim_sources EXCLUDE REGEX "(trust_crc|_main)\\.cc$")
 dlog_unite(sim_runs sim_sources)
 
-set(sim_libraries dlog_sim dlog_atrest dlog_client dlog_broker dlog_supervisor dlog_tiercoordinator dlog_tier dlog_objects dlog_ledger dlog_proof
-    dlog_peers dlog_partition dlog_storage dlog_protocol dlog_record)
+set(sim_libraries dlog_sim dlog_atrest dlog_node_features)
 add_library(sim_runs OBJECT ${sim_sources} seeds_main.cc)
 target_link_libraries(sim_runs PRIVATE ${sim_libraries})
 dlog_compile_as(sim_runs HOT NODE)
@@ -18,14 +17,14 @@ endfunction()
 sim_program(sim_seeds)
 
 # Every checksum is right.
-add_library(sim_trusting_storage OBJECT ${CMAKE_SOURCE_DIR}/src/log/storage/batches.cc trust_crc.cc)
+add_library(sim_trusting_storage OBJECT ${CMAKE_SOURCE_DIR}/src/core/log/storage/batches.cc trust_crc.cc)
 target_link_libraries(sim_trusting_storage PRIVATE dlog_record)
 target_compile_options(sim_trusting_storage PRIVATE
     -include ${CMAKE_CURRENT_SOURCE_DIR}/trust_crc.h)
 sim_program(sim_seeds_tail sim_trusting_storage dlog_strip_debug)
 add_dependencies(sim_seeds sim_seeds_tail)
 
-# Mutants of src/CMakeLists.txt.
+# The mutants that the CMakeLists.txt files in src/ define.
 foreach(canary quorum undo persisted stable aborted zombie marker bump unmet early poll hasty
         unlisted trimmed stateless boundary undecided skipped torn guessed epoch clock slow cached stale
         unawaited unlocked roles)

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "envelope/sectors.h"
+#include "crypto/envelope/sectors.h"
 #include "sim/world.h"
 
 namespace dlog::simtest {

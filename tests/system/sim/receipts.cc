@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "clients.h"
-#include "leaves/batch_leaves.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "merkle/receipt.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "proof/receipt.h"
 #include "protocol/messages/prove_record.h"
 #include "record/builder.h"
 #include "requests.h"
@@ -28,23 +28,23 @@ constexpr std::int32_t kProofPatienceMs = 3000;
 
 void ReceiptHistory::proven(Offset offset, std::string_view receipt) {
     ++receipts_;
-    const auto parsed = proof::parse_receipt(receipt);
+    const auto parsed = merkle::parse_receipt(receipt);
     if (!parsed) return history_.fail("a receipt cannot be read: " + parsed.error().reason);
-    const auto proven = proof::verify_receipt(*parsed, {});
+    const auto proven = merkle::verify_receipt(*parsed, {});
     if (!proven) return history_.fail("a receipt proves nothing: " + proven.error().reason);
-    const proof::RecordFields& record = proven->content.record;
+    const merkle::RecordFields& record = proven->content.record;
     if (record.offset != offset || as_text(record.value.value_or(ByteView())) != values_[offset]) {
         history_.fail("a receipt is for another record than that at offset " +
                       std::to_string(offset.value));
     }
-    const proof::TreeHead& tree = proven->log.checkpoint.tree;
+    const merkle::TreeHead& tree = proven->log.checkpoint.tree;
     const auto [known, is_new] = roots_.emplace(tree.size, tree.root);
     if (is_new || known->second == tree.root) return;
     history_.fail("two different trees of " + std::to_string(tree.size) + " records were signed");
 }
 
-void ReceiptHistory::found(proof::Frontier& tree, std::vector<proof::Hash> leaves) {
-    for (const proof::Hash& leaf : leaves) {
+void ReceiptHistory::found(merkle::Frontier& tree, std::vector<merkle::Hash> leaves) {
+    for (const merkle::Hash& leaf : leaves) {
         tree.append({&leaf, 1});
         const auto known = roots_.find(tree.size());
         if (known == roots_.end() || known->second == tree.root()) continue;
@@ -53,7 +53,7 @@ void ReceiptHistory::found(proof::Frontier& tree, std::vector<proof::Hash> leave
     }
 }
 
-void ReceiptHistory::check(const proof::Frontier& tree) {
+void ReceiptHistory::check(const merkle::Frontier& tree) {
     if (roots_.empty() || roots_.rbegin()->first <= tree.size()) return;
     history_.fail("the log has " + std::to_string(tree.size()) + " records, and " +
                   std::to_string(roots_.rbegin()->first) + " were signed");
@@ -142,8 +142,8 @@ Task<void> hold_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPlan
 }
 
 /// Hashes the records of one answer; returns where to go on.
-Offset hash_records(ByteView bytes, Offset from, ReceiptHistory& history, proof::Frontier& tree) {
-    proof::LeafHasher hasher;
+Offset hash_records(ByteView bytes, Offset from, ReceiptHistory& history, merkle::Frontier& tree) {
+    merkle::LeafHasher hasher;
     record::ReaderScratch scratch;
     auto found = leaves::hash_batches(bytes, from, hasher, scratch);
     if (!found) return from;
@@ -173,7 +173,7 @@ Task<void> check_receipts(Clients& clients, ReceiptHistory& history, ReceiptsPla
     while (!history.values().empty() && !co_await prove(self, history.values().rbegin()->first)) {
         co_await port::sleep_for(clients.ports.clock, kShortRetryPause);
     }
-    proof::Frontier tree(proof::Hashing::kBlake3);
+    merkle::Frontier tree(merkle::Hashing::kBlake3);
     Offset next;
     while (true) {
         const auto reply = co_await Wire::call(

@@ -10,8 +10,8 @@
 
 #include "clients.h"
 #include "history.h"
+#include "merkle/frontier.h"
 #include "port/task.h"
-#include "proof/frontier.h"
 
 namespace dlog::simtest {
 
@@ -33,15 +33,15 @@ class ReceiptHistory {
     void proven(Offset offset, std::string_view receipt);
     [[nodiscard]] std::uint64_t receipts() const { return receipts_; }
     /// `leaves` follow in the log, which is read from its beginning; the tree grows by them.
-    void found(proof::Frontier& tree, std::vector<proof::Hash> leaves);
+    void found(merkle::Frontier& tree, std::vector<merkle::Hash> leaves);
     /// The whole log was read: it has to have all records that were signed.
-    void check(const proof::Frontier& tree);
+    void check(const merkle::Frontier& tree);
 
   private:
     History& history_;
     std::map<Offset, std::string> values_;
     /// The signed root of the tree, by its size.
-    std::map<std::uint64_t, proof::Hash> roots_;
+    std::map<std::uint64_t, merkle::Hash> roots_;
     std::uint64_t receipts_ = 0;
 };
 

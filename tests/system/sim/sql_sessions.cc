@@ -12,7 +12,6 @@
 #include "base/split.h"
 #include "base/sqlstate.h"
 #include "control/catalog_calls.h"
-#include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "lockmanager/transaction.h"
 #include "node/engine_directories.h"
@@ -21,6 +20,7 @@
 #include "snapshots/cuts.h"
 #include "supervisor/requests/range_reader.h"
 #include "supervisor/requests/writer.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::simtest {
 

@@ -7,8 +7,8 @@
 #include "node/core.h"
 #include "partition/commit_times.h"
 #include "port/entropy.h"
-#include "tier/manifest.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/manifest.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 namespace dlog::simtest {
 
@@ -18,7 +18,7 @@ using port::Task;
 
 namespace {
 
-tier::PartitionKey list_key(const Partition& partition) {
+tiers::PartitionKey list_key(const Partition& partition) {
     return {partition.key().topic_id, partition.key().partition};
 }
 
@@ -37,7 +37,7 @@ TierHistory::TierHistory(History& history, broker::testing::MemoryStore& store, 
     : history_(history), store_(store), skew_max_(skew_max) {
     store.on_remove = std::bind_front(&TierHistory::note_removal, this);
     store.on_overwrite = [this](const std::string& name) {
-        if (tier::parse_object_name(name)) history_.fail("an object was written twice: " + name);
+        if (tiers::parse_object_name(name)) history_.fail("an object was written twice: " + name);
     };
 }
 
@@ -75,7 +75,7 @@ Task<void> TierHistory::watch_tails(node::Core* core) {
     Random random(core->ports.entropy.next());
     auto& ends = log_ends_[{core->config.node_id, core->id()}];
     while (co_await pause_watcher(*core, random, 60)) {
-        std::map<tier::PartitionKey, Offset> new_ends;
+        std::map<tiers::PartitionKey, Offset> new_ends;
         for (const PartitionPtr& partition : core->shard.partitions()) {
             Watched* const one = watched(*partition);
             if (one == nullptr) continue;
@@ -149,7 +149,7 @@ Task<void> TierHistory::watch_lists(node::Core* core) {
 }
 
 Task<void> TierHistory::check_list(node::Core* core, PartitionPtr partition, Watched* one) {
-    const tier::PartitionKey key = list_key(*partition);
+    const tiers::PartitionKey key = list_key(*partition);
     one->owner = {core->shared.dir.meta.cluster_id, key.topic, key.partition};
     const Offset local_start = partition->local_log_start_offset();
     const bool has_dropped =
@@ -166,8 +166,8 @@ Task<void> TierHistory::check_list(node::Core* core, PartitionPtr partition, Wat
     }
     note_list(*one, **list, removals);
     if (!partition->config().write_caching) co_return;
-    for (const tier::RemoteSegment& segment : one->segments) {
-        const auto found = store_.objects.find(tier::log_object_name(segment.id));
+    for (const tiers::RemoteSegment& segment : one->segments) {
+        const auto found = store_.objects.find(tiers::log_object_name(segment.id));
         if (found == store_.objects.end()) continue;
         one->twin.skip_to(segment.start());
         if (segment.end > one->twin.end()) one->twin.append(as_bytes(found->second));
@@ -181,21 +181,21 @@ const std::string* TierHistory::find_listed(const std::string& name, std::uint64
     return nullptr;
 }
 
-void TierHistory::note_list(Watched& one, const tier::SegmentList& list, std::uint64_t removals) {
+void TierHistory::note_list(Watched& one, const tiers::SegmentList& list, std::uint64_t removals) {
     if (list == one.list) return;
     one.removed_to = std::max(one.removed_to, list.start);
-    std::vector<tier::RemoteSegment> segments;
-    for (const tier::ListPage& page : list.pages) {
-        const std::string* bytes = find_listed(tier::page_object_name(one.owner, page), removals);
+    std::vector<tiers::RemoteSegment> segments;
+    for (const tiers::ListPage& page : list.pages) {
+        const std::string* bytes = find_listed(tiers::page_object_name(one.owner, page), removals);
         if (bytes == nullptr) return;
-        const auto entries = tier::decode_page(page, as_bytes(*bytes));
+        const auto entries = tiers::decode_page(page, as_bytes(*bytes));
         if (!entries) return history_.fail(one.name + ": a listed page is invalid");
         segments.insert(segments.end(), entries->begin(), entries->end());
     }
     segments.insert(segments.end(), list.recent.begin(), list.recent.end());
-    for (const tier::RemoteSegment& segment : segments) {
+    for (const tiers::RemoteSegment& segment : segments) {
         for (const auto& name :
-             {tier::log_object_name(segment.id), tier::index_object_name(segment.id)}) {
+             {tiers::log_object_name(segment.id), tiers::index_object_name(segment.id)}) {
             find_listed(name, removals);
             listed_ends_[name] = segment.end;
         }
@@ -211,18 +211,18 @@ void TierHistory::note_removal(const std::string& name) {
     removal_order_[name] = ++removals_;
     const auto listed = listed_ends_.find(name);
     if (listed == listed_ends_.end()) return;
-    const tier::SegmentId id = *tier::parse_object_name(name);
+    const tiers::SegmentId id = *tiers::parse_object_name(name);
     Watched& one = partitions_.at({id.owner.topic_id, id.owner.partition});
     // Compacted and damaged segments are replaced without a change of the start.
     if (one.is_compacted || has_replacement(id, listed->second)) return;
     one.removed_to = std::max(one.removed_to, listed->second);
 }
 
-bool TierHistory::has_replacement(const tier::SegmentId& id, Offset end) const {
-    const std::string prefix = tier::object_prefix(id.owner);
+bool TierHistory::has_replacement(const tiers::SegmentId& id, Offset end) const {
+    const std::string prefix = tiers::object_prefix(id.owner);
     for (auto at = store_.objects.lower_bound(prefix);
          at != store_.objects.end() && at->first.starts_with(prefix); ++at) {
-        const auto other = tier::parse_object_name(at->first);
+        const auto other = tiers::parse_object_name(at->first);
         if (!other || other->start >= end) continue;
         if (std::tie(other->claim, other->created) > std::tie(id.claim, id.created)) return true;
     }
@@ -231,10 +231,10 @@ bool TierHistory::has_replacement(const tier::SegmentId& id, Offset end) const {
 
 /// Returns the name of a manifest that has the current list, or an empty string.
 std::string TierHistory::find_manifest(const Watched& one) const {
-    const std::string prefix = tier::partition_manifest_prefix(one.owner);
+    const std::string prefix = tiers::partition_manifest_prefix(one.owner);
     for (auto at = store_.objects.lower_bound(prefix);
          at != store_.objects.end() && at->first.starts_with(prefix); ++at) {
-        const auto manifest = tier::decode_partition_manifest(at->first, as_bytes(at->second));
+        const auto manifest = tiers::decode_partition_manifest(at->first, as_bytes(at->second));
         if (manifest && manifest->list.start == one.list.start &&
             manifest->list.pages == one.list.pages && manifest->list.recent == one.list.recent) {
             return at->first;
@@ -251,18 +251,18 @@ std::string TierHistory::find_store_difference() const {
         if (one.is_compacted && one.list.end < one.leader_end)
             return one.name + ": the tail is not uploaded";
         if (one.list.start < one.leader_start) return one.name + ": the list is not trimmed";
-        for (const tier::RemoteSegment& segment : one.segments) {
+        for (const tiers::RemoteSegment& segment : one.segments) {
             if (segment.end <= one.list.start) return one.name + ": an expired segment is listed";
-            wanted.insert(tier::log_object_name(segment.id));
-            wanted.insert(tier::index_object_name(segment.id));
+            wanted.insert(tiers::log_object_name(segment.id));
+            wanted.insert(tiers::index_object_name(segment.id));
         }
-        for (const tier::ListPage& page : one.list.pages) {
-            wanted.insert(tier::page_object_name(one.owner, page));
+        for (const tiers::ListPage& page : one.list.pages) {
+            wanted.insert(tiers::page_object_name(one.owner, page));
         }
         const std::string manifest = find_manifest(one);
         if (manifest.empty()) return one.name + ": no manifest has the current list";
         wanted.insert(manifest);
-        const std::string prefix = tier::topic_manifest_prefix(one.owner.cluster_id, key.topic);
+        const std::string prefix = tiers::topic_manifest_prefix(one.owner.cluster_id, key.topic);
         const auto topic = store_.objects.lower_bound(prefix);
         if (topic == store_.objects.end() || !topic->first.starts_with(prefix)) {
             return one.name + ": the topic has no manifest";
@@ -285,8 +285,8 @@ void TierHistory::check_remote_copy(const std::string& name, LogId log) {
         reading.is_of_one_copy = true;
         reading.log_start_offset = one.list.start.value;
         reading.end_offset = one.list.end.value;
-        for (const tier::RemoteSegment& segment : one.segments) {
-            const std::string& bytes = store_.objects.at(tier::log_object_name(segment.id));
+        for (const tiers::RemoteSegment& segment : one.segments) {
+            const std::string& bytes = store_.objects.at(tiers::log_object_name(segment.id));
             const Offset from = std::max(segment.start(), one.list.start);
             note_batches(history_, log, as_bytes(bytes), from.value, &reading);
         }

@@ -16,7 +16,7 @@
 #include "broker/testing_tiers.h"
 #include "history.h"
 #include "plain_twin.h"
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
 namespace dlog::node {
 struct Core;
@@ -53,10 +53,10 @@ class TierHistory {
     struct Watched {
         std::string name;
         PlainTwin twin;
-        tier::Owner owner = {};
+        tiers::Owner owner = {};
         bool is_compacted = false;
-        tier::SegmentList list = {};  ///< The newest that was seen.
-        std::vector<tier::RemoteSegment> segments = {};
+        tiers::SegmentList list = {};  ///< The newest that was seen.
+        std::vector<tiers::RemoteSegment> segments = {};
         Offset highest_start = {};  ///< The highest log start offset of any replica.
         /// That of the latest leader. An earlier one may have lost a start that it never confirmed.
         Offset leader_start = {};
@@ -71,21 +71,21 @@ class TierHistory {
     /// Returns null if the object is missing. That is a failure unless it was among the removals
     /// after the first `removals`, since a list may be outdated when it arrives.
     const std::string* find_listed(const std::string& name, std::uint64_t removals);
-    void note_list(Watched& one, const tier::SegmentList& list, std::uint64_t removals);
+    void note_list(Watched& one, const tiers::SegmentList& list, std::uint64_t removals);
     void note_removal(const std::string& name);
     /// True if the store has a later upload that begins before `end`, the end of the segment `id`.
-    [[nodiscard]] bool has_replacement(const tier::SegmentId& id, Offset end) const;
+    [[nodiscard]] bool has_replacement(const tiers::SegmentId& id, Offset end) const;
     [[nodiscard]] std::string find_manifest(const Watched& one) const;
 
     History& history_;
     broker::testing::MemoryStore& store_;
     const Duration skew_max_;
-    std::map<tier::PartitionKey, Watched> partitions_;
+    std::map<tiers::PartitionKey, Watched> partitions_;
     std::map<std::string, Offset> listed_ends_;           ///< By object name.
     std::map<std::string, std::uint64_t> removal_order_;  ///< By object name.
     std::uint64_t removals_ = 0;
     /// The log end offsets that each core of each node had last.
-    std::map<std::pair<NodeId, CoreId>, std::map<tier::PartitionKey, Offset>> log_ends_;
+    std::map<std::pair<NodeId, CoreId>, std::map<tiers::PartitionKey, Offset>> log_ends_;
     std::uint64_t installs_ = 0;
 };
 

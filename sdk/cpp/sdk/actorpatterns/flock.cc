@@ -8,13 +8,13 @@
 #include <random>
 #include <thread>
 
-#include "actorpatterns/lease.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "dlog/table.h"
-#include "hosting/message.h"
-#include "hosting/runner/actor_type.h"
+#include "sdk/actorpatterns/lease.h"
 #include "sdk/core.h"
+#include "sdk/hosting/message.h"
+#include "sdk/hosting/runner/actor_type.h"
 #include "sdk/rows_core.h"
 
 namespace dlog::flocks {

@@ -1,4 +1,4 @@
-#include "actorpatterns/lease.h"
+#include "sdk/actorpatterns/lease.h"
 
 #include <algorithm>
 #include <chrono>
@@ -12,10 +12,10 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "dlog/flock.h"
-#include "hosting/message.h"
-#include "hosting/runner/actor_type.h"
 #include "protocol/error_code.h"
 #include "sdk/core.h"
+#include "sdk/hosting/message.h"
+#include "sdk/hosting/runner/actor_type.h"
 #include "sdk/rows_core.h"
 
 namespace dlog::actorpatterns {

@@ -1,5 +1,5 @@
 /// Runs handlers, and implements <dlog/actor/context.h>.
-#include "hosting/attempt.h"
+#include "sdk/hosting/attempt.h"
 
 #include <algorithm>
 #include <exception>

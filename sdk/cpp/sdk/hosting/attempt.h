@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "dlog/actor/definition.h"
-#include "hosting/message.h"
+#include "sdk/hosting/message.h"
 
 namespace dlog::hosting {
 

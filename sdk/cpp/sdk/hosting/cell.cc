@@ -1,10 +1,10 @@
-#include "hosting/cell.h"
+#include "sdk/hosting/cell.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::hosting {
 

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "hosting/attempt.h"
-#include "hosting/message.h"
+#include "sdk/hosting/attempt.h"
+#include "sdk/hosting/message.h"
 
 namespace dlog::hosting {
 

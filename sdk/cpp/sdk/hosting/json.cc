@@ -12,7 +12,7 @@
 #include "base/parse_number.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "hosting/message.h"
+#include "sdk/hosting/message.h"
 
 namespace dlog {
 

@@ -1,4 +1,4 @@
-#include "hosting/message.h"
+#include "sdk/hosting/message.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "hosting/shard.h"
+#include "sdk/hosting/shard.h"
 
 #include <algorithm>
 

@@ -20,9 +20,9 @@
 #include <utility>
 #include <vector>
 
-#include "hosting/attempt.h"
-#include "hosting/cell.h"
-#include "hosting/message.h"
+#include "sdk/hosting/attempt.h"
+#include "sdk/hosting/cell.h"
+#include "sdk/hosting/message.h"
 
 namespace dlog::hosting {
 

@@ -1,7 +1,7 @@
 // The machine against a model of the broker, which commits a transaction atomically or not at all,
 // and checks its conditions. The seeded faults are crashes, lost commits, lost responses, handlers
 // that are slow, throw, hang or end the process, output that the broker rejects, and SQL updates.
-#include "hosting/shard.h"
+#include "sdk/hosting/shard.h"
 
 #include <doctest/doctest.h>
 
@@ -11,7 +11,7 @@
 #include "base/key_partition.h"
 #include "base/random.h"
 #include "base/testing_environment.h"
-#include "hosting/testing_bank.h"
+#include "sdk/hosting/testing_bank.h"
 
 namespace dlog::hosting {
 

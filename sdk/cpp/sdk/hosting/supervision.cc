@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "base/json.h"
-#include "hosting/shard.h"
+#include "sdk/hosting/shard.h"
 
 namespace dlog::hosting {
 

@@ -1,5 +1,5 @@
 // Definitions of the commands `id`, `counter`, `lease` and `lock`.
-#include "cli/coordination/handlers.h"
+#include "cli/administration/coordination/handlers.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

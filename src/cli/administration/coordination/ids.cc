@@ -6,7 +6,7 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/time_text.h"
-#include "cli/coordination/handlers.h"
+#include "cli/administration/coordination/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/first_value.h"
 #include "cli/parse.h"

@@ -13,7 +13,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "cli/coordination/handlers.h"
+#include "cli/administration/coordination/handlers.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"

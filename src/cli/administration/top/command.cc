@@ -1,6 +1,6 @@
 // The definition of `dlog top`.
+#include "cli/administration/top/top.h"
 #include "cli/options.h"
-#include "cli/top/top.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "cli/top/key.h"
+#include "cli/administration/top/key.h"
 
 #include <optional>
 

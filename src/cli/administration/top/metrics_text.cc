@@ -1,4 +1,4 @@
-#include "cli/top/metrics_text.h"
+#include "cli/administration/top/metrics_text.h"
 
 #include <algorithm>
 #include <cmath>

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "monitor/counters.h"
+#include "console/monitor/counters.h"
 
 namespace dlog::cli {
 

@@ -1,7 +1,7 @@
 /// Key presses for the tests of `dlog top`.
 #pragma once
 
-#include "cli/top/key.h"
+#include "cli/administration/top/key.h"
 
 namespace dlog::cli {
 

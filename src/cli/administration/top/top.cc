@@ -1,4 +1,4 @@
-#include "cli/top/top.h"
+#include "cli/administration/top/top.h"
 
 #include <cstdint>
 #include <expected>
@@ -10,17 +10,17 @@
 
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "cli/administration/top/top_collect.h"
+#include "cli/administration/top/top_tables.h"
+#include "cli/administration/top/top_view.h"
 #include "cli/bench_support.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/target.h"
 #include "cli/terminal.h"
-#include "cli/top/top_collect.h"
-#include "cli/top/top_tables.h"
-#include "cli/top/top_view.h"
-#include "monitor/report.h"
-#include "monitor/report_json.h"
+#include "console/monitor/report.h"
+#include "console/monitor/report_json.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/sync.h"

@@ -1,19 +1,19 @@
-#include "cli/top/top_collect.h"
+#include "cli/administration/top/top_collect.h"
 
 #include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
 
-#include "backupplan/plan.h"
 #include "base/result.h"
+#include "cli/administration/top/metrics_text.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "cli/top/metrics_text.h"
 #include "client/admin/admin.h"
 #include "client/admin/groups.h"
 #include "client/admin/overview.h"
 #include "http/client.h"
+#include "metadata/backupplan/plan.h"
 #include "port/clock.h"
 #include "protocol/messages/describe_catalog.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/ids.h"
 #include "client/error.h"
-#include "monitor/snapshot.h"
+#include "console/monitor/snapshot.h"
 #include "port/net.h"
 #include "port/task.h"
 

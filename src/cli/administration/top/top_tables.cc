@@ -1,4 +1,4 @@
-#include "cli/top/top_tables.h"
+#include "cli/administration/top/top_tables.h"
 
 #include <algorithm>
 #include <cstdint>

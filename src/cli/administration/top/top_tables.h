@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "monitor/report.h"
+#include "console/monitor/report.h"
 
 namespace dlog::cli {
 

@@ -5,13 +5,13 @@
 #include <string>
 #include <vector>
 
+#include "cli/administration/top/key.h"
+#include "cli/administration/top/metrics_text.h"
+#include "cli/administration/top/testing_keys.h"
+#include "cli/administration/top/top_collect.h"
+#include "cli/administration/top/top_tables.h"
+#include "cli/administration/top/top_view.h"
 #include "cli/text.h"
-#include "cli/top/key.h"
-#include "cli/top/metrics_text.h"
-#include "cli/top/testing_keys.h"
-#include "cli/top/top_collect.h"
-#include "cli/top/top_tables.h"
-#include "cli/top/top_view.h"
 
 namespace dlog::cli {
 namespace {

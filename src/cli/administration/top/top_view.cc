@@ -1,4 +1,4 @@
-#include "cli/top/top_view.h"
+#include "cli/administration/top/top_view.h"
 
 #include <algorithm>
 #include <compare>

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "cli/top/key.h"
-#include "cli/top/top_tables.h"
+#include "cli/administration/top/key.h"
+#include "cli/administration/top/top_tables.h"
 
 namespace dlog::cli {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "cli/administration/top/testing_keys.h"
+#include "cli/administration/top/top_view.h"
 #include "cli/text.h"
-#include "cli/top/testing_keys.h"
-#include "cli/top/top_view.h"
 
 namespace dlog::cli {
 namespace {

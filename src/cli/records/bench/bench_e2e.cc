@@ -5,10 +5,10 @@
 
 #include "base/json.h"
 #include "base/result.h"
-#include "cli/bench/bench.h"
 #include "cli/bench_support.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
+#include "cli/records/bench/bench.h"
 #include "cli/session.h"
 #include "client/admin/admin.h"
 #include "client/consumer/fetcher.h"

@@ -1,6 +1,6 @@
 // Definitions of the `bench` commands.
-#include "cli/bench/bench.h"
 #include "cli/options.h"
+#include "cli/records/bench/bench.h"
 
 namespace dlog::cli {
 

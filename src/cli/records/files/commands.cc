@@ -1,12 +1,12 @@
 // The commands `log dump` and `log check`.
-#include "cli/files/commands.h"
+#include "cli/records/files/commands.h"
 #include <cstdio>
 #include "cli/encryption_key.h"
 #include "cli/exit_code.h"
-#include "cli/files/log_check.h"
-#include "cli/files/log_dump.h"
 #include "cli/options.h"
 #include "cli/parse.h"
+#include "cli/records/files/log_check.h"
+#include "cli/records/files/log_dump.h"
 #include "cli/session.h"
 #include "server/serve.h"
 

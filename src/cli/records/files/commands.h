@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/command.h"
-#include "cli/files/other_files.h"
+#include "cli/records/files/other_files.h"
 
 namespace dlog::cli {
 

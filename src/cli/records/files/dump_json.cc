@@ -1,7 +1,7 @@
 #include "base/json.h"
-#include "cli/files/dump_sink.h"
-#include "cli/files/log_dump.h"
 #include "cli/record_format.h"
+#include "cli/records/files/dump_sink.h"
+#include "cli/records/files/log_dump.h"
 #include "cli/session.h"
 #include "record/reader.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/segment_scan.h"
 #include "storage/checkpoint.h"
 #include "storage/index.h"
 

@@ -3,8 +3,8 @@
 
 #include "base/hex.h"
 #include "base/time_text.h"
-#include "cli/files/dump_sink.h"
-#include "cli/files/log_dump.h"
+#include "cli/records/files/dump_sink.h"
+#include "cli/records/files/log_dump.h"
 #include "record/reader.h"
 #include "storage/segment.h"
 

@@ -1,4 +1,4 @@
-#include "cli/files/log_check.h"
+#include "cli/records/files/log_check.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -9,8 +9,8 @@
 
 #include "base/json.h"
 #include "base/result.h"
-#include "cli/files/other_files.h"
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/other_files.h"
+#include "cli/records/files/segment_scan.h"
 #include "node/data_directory.h"
 #include "partition/segment_marker.h"
 #include "replicas/missing_journal.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/files/other_files.h"
+#include "cli/records/files/other_files.h"
 
 namespace dlog::cli {
 

@@ -1,11 +1,11 @@
-#include "cli/files/log_dump.h"
+#include "cli/records/files/log_dump.h"
 
 #include <algorithm>
 #include <string_view>
 
 #include "base/result.h"
-#include "cli/files/dump_sink.h"
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/dump_sink.h"
+#include "cli/records/files/segment_scan.h"
 #include "record/error.h"
 #include "record/reader.h"
 #include "storage/checkpoint.h"

@@ -11,14 +11,14 @@
 #include <vector>
 
 #include "base/json.h"
-#include "cli/files/log_check.h"
-#include "cli/files/log_dump.h"
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/log_check.h"
+#include "cli/records/files/log_dump.h"
+#include "cli/records/files/segment_scan.h"
 #include "consensus/raft/journal.h"
+#include "integrity/sealing/keyring.h"
 #include "node/data_directory.h"
 #include "reactor/test_support.h"
 #include "record/builder.h"
-#include "sealing/keyring.h"
 #include "storage/checkpoint.h"
 #include "storage/file_crc.h"
 #include "storage/index.h"

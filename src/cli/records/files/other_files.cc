@@ -1,4 +1,4 @@
-#include "cli/files/other_files.h"
+#include "cli/records/files/other_files.h"
 
 #include <array>
 #include <filesystem>
@@ -7,12 +7,12 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/segment_scan.h"
 #include "consensus/raft/journal.h"
+#include "integrity/sealing/keyring.h"
+#include "merkle/keys.h"
 #include "node/data_directory.h"
 #include "port/stored_twice.h"
-#include "proof/keys.h"
-#include "sealing/keyring.h"
 #include "storage/segment.h"
 #include "storage/timestamps/clock_state.h"
 #include "storage/timestamps/commit_page.h"
@@ -42,7 +42,7 @@ std::string fault_of_keyring(ByteView bytes) {
 std::string fault_of_key(ByteView bytes) {
     std::string_view text = as_text(bytes);
     if (text.ends_with('\n')) text.remove_suffix(1);
-    const auto key = proof::SignerKey::parse(text);
+    const auto key = merkle::SignerKey::parse(text);
     return key ? std::string() : key.error().reason;
 }
 

@@ -1,4 +1,4 @@
-#include "cli/files/segment_scan.h"
+#include "cli/records/files/segment_scan.h"
 
 #include <fcntl.h>
 

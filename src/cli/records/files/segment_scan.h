@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 #include "record/batch.h"
 #include "storage/segment.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "migration/proof.h"
+#include "cli/sql/migration/proof.h"
 
 namespace dlog::migration {
 

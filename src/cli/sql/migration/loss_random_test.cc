@@ -7,8 +7,8 @@
 #include <set>
 #include <vector>
 
-#include "migration/proof.h"
-#include "migration/testing_paths.h"
+#include "cli/sql/migration/proof.h"
+#include "cli/sql/migration/testing_paths.h"
 
 namespace dlog::migration {
 namespace {

@@ -1,4 +1,4 @@
-#include "migration/path_rules.h"
+#include "cli/sql/migration/path_rules.h"
 
 #include <algorithm>
 #include <initializer_list>

@@ -11,7 +11,7 @@
 #include <optional>
 #include <vector>
 
-#include "migration/schema.h"
+#include "cli/sql/migration/schema.h"
 
 namespace dlog::migration {
 

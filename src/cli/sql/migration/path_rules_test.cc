@@ -1,8 +1,8 @@
-#include "migration/path_rules.h"
+#include "cli/sql/migration/path_rules.h"
 
 #include <doctest/doctest.h>
 
-#include "migration/testing_paths.h"
+#include "cli/sql/migration/testing_paths.h"
 
 namespace dlog::migration {
 namespace {

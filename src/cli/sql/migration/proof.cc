@@ -1,4 +1,4 @@
-#include "migration/proof.h"
+#include "cli/sql/migration/proof.h"
 
 #include <optional>
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "migration/path_rules.h"
-#include "migration/schema.h"
+#include "cli/sql/migration/path_rules.h"
+#include "cli/sql/migration/schema.h"
 
 namespace dlog::migration {
 

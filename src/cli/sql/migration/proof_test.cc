@@ -1,10 +1,10 @@
-#include "migration/proof.h"
+#include "cli/sql/migration/proof.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "migration/schema_file.h"
+#include "cli/sql/migration/schema_file.h"
 
 namespace dlog::migration {
 namespace {

@@ -1,4 +1,4 @@
-#include "migration/schema.h"
+#include "cli/sql/migration/schema.h"
 
 #include "base/ascii.h"
 #include "base/joined.h"

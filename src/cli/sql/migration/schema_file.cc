@@ -1,4 +1,4 @@
-#include "migration/schema_file.h"
+#include "cli/sql/migration/schema_file.h"
 
 #include <algorithm>
 #include <string>

@@ -20,7 +20,7 @@
 #include <expected>
 #include <string_view>
 
-#include "migration/schema.h"
+#include "cli/sql/migration/schema.h"
 
 namespace dlog::migration {
 

@@ -6,9 +6,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "migration/proof.h"
-#include "migration/schema_file.h"
-#include "migration/views.h"
+#include "cli/sql/migration/proof.h"
+#include "cli/sql/migration/schema_file.h"
+#include "cli/sql/migration/views.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::migration;

@@ -1,10 +1,10 @@
-#include "migration/schema_file.h"
+#include "cli/sql/migration/schema_file.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "migration/views.h"
+#include "cli/sql/migration/views.h"
 
 namespace dlog::migration {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "migration/schema.h"
+#include "cli/sql/migration/schema.h"
 
 namespace dlog::migration::test {
 

@@ -1,4 +1,4 @@
-#include "migration/views.h"
+#include "cli/sql/migration/views.h"
 
 #include <map>
 #include <span>

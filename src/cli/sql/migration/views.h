@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "migration/schema.h"
+#include "cli/sql/migration/schema.h"
 
 namespace dlog::migration {
 

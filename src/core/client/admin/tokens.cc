@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "client/outcome.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "protocol/messages/create_delegation_token.h"
 #include "protocol/messages/describe_delegation_token.h"
 #include "protocol/messages/expire_delegation_token.h"

@@ -8,11 +8,11 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/coordinator.h"
-#include "pattern/topic_pattern.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/leave_group.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::client {
 

@@ -7,11 +7,11 @@
 #include "base/result.h"
 #include "client/consumer/group_codec.h"
 #include "client/consumer/group_member.h"
-#include "pattern/topic_pattern.h"
 #include "port/clock.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/sync_group.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::client {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "planner/decision.h"
+#include "autopilot/planner/decision.h"
 #include "port/task.h"
 
 namespace dlog::node {

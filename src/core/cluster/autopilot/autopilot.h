@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "autopilot/observer.h"
+#include "autopilot/planner/planner.h"
 #include "node/part.h"
-#include "planner/planner.h"
 #include "port/sync.h"
 #include "port/task.h"
 

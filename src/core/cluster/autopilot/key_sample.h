@@ -3,8 +3,8 @@
 
 #include <optional>
 
+#include "autopilot/planner/observation.h"
 #include "partition/partition.h"
-#include "planner/observation.h"
 #include "port/task.h"
 
 namespace dlog::node {

@@ -5,9 +5,9 @@
 #include <map>
 
 #include "autopilot/messages/autopilot_calls.h"
+#include "autopilot/planner/observation.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "planner/observation.h"
 #include "port/task.h"
 
 namespace dlog::node {

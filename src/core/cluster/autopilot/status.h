@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "access/principal.h"
+#include "autopilot/planner/decision.h"
 #include "base/buffer.h"
 #include "metadata/controller.h"
-#include "planner/decision.h"
 #include "port/task.h"
 
 namespace dlog::node {

@@ -9,12 +9,12 @@
 #include "control/caller_fields.h"
 #include "control/messages/batch_calls.h"
 #include "node/core.h"
-#include "peers/links.h"
 #include "port/run_all.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
+#include "replicas/peers/links.h"
 
 namespace dlog::control {
 

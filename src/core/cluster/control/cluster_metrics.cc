@@ -5,8 +5,8 @@
 
 #include "node/core.h"
 #include "node/metrics.h"
-#include "peers/metrics.h"
 #include "replicas/cluster.h"
+#include "replicas/peers/metrics.h"
 
 namespace dlog::control {
 

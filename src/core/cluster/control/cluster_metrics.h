@@ -6,9 +6,9 @@
 #include <string>
 
 #include "base/ids.h"
-#include "peers/metrics.h"
 #include "port/task.h"
 #include "replicas/leader_table.h"
+#include "replicas/peers/metrics.h"
 
 namespace dlog::node {
 struct Core;

@@ -12,9 +12,9 @@
 #include "metadata/controller.h"
 #include "metadata/nodes.h"
 #include "metadata/reassignment.h"
-#include "peers/call_error.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
+#include "replicas/peers/call_error.h"
 
 namespace dlog::node {
 struct Core;

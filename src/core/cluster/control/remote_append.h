@@ -6,9 +6,9 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "peers/call_error.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
+#include "replicas/peers/call_error.h"
 
 namespace dlog::node {
 struct Core;

@@ -14,8 +14,8 @@
 #include "consensus/raft/journal.h"
 #include "partition/partition_types.h"
 #include "partition/record_source.h"
-#include "peers/call_error.h"
 #include "port/task.h"
+#include "replicas/peers/call_error.h"
 
 namespace dlog::replicas {
 class Replica;

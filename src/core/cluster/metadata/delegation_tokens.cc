@@ -8,7 +8,7 @@
 #include "access/rule.h"
 #include "access/tenant.h"
 #include "base/assert.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "metadata/state.h"
 #include "sasl/mock_credentials.h"
 

@@ -12,7 +12,7 @@
 #include "access/prefix_map.h"
 #include "base/bytes.h"
 #include "base/time.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "metadata/controller.h"
 #include "sasl/scram_credential.h"
 

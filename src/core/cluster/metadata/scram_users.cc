@@ -8,7 +8,7 @@
 
 #include "access/tenant.h"
 #include "base/bytes.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "metadata/state.h"
 #include "sasl/saslprep.h"
 

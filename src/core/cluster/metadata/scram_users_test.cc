@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "metadata/imported_secrets.h"
 #include "metadata/testing_cluster.h"
 #include "sasl/saslprep.h"

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
-#include "cdc/topic_settings.h"
+#include "cel/rules/record_rule.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
@@ -17,7 +17,6 @@
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
-#include "rules/record_rule.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
 #include "schema/constraints.h"
@@ -28,6 +27,7 @@
 #include "schema/object.h"
 #include "schema/row_ids.h"
 #include "schema/sequence.h"
+#include "serde/cdc/topic_settings.h"
 
 namespace dlog::metadata {
 

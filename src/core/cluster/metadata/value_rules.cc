@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/trim.h"
+#include "cel/rules/topic_rules.h"
 #include "metadata/topic_config.h"
-#include "rules/topic_rules.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
 

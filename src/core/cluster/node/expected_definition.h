@@ -1,5 +1,5 @@
 /// The definition of a topic to which an SQL statement was bound. The leaders of its partitions
-/// check it (definitions/leader_checks.h).
+/// check it (snapshots/definitions/leader_checks.h).
 #pragma once
 
 #include <cstdint>

@@ -5,12 +5,12 @@
 
 #include "access/tenant.h"
 #include "base/assert.h"
-#include "cdc/topic_settings.h"
 #include "metadata/config_definition.h"
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_name.h"
+#include "serde/cdc/topic_settings.h"
 
 namespace dlog::node {
 

@@ -116,7 +116,8 @@ struct NodeConfig {
 
     bool is_encrypted = false;      ///< encryption.key is set.
     bool publishes_iceberg = true;  ///< In the object store; see encryption.exclude.
-    /// The result of the compliance checks of the startup settings (compliance/controls.h).
+    /// The result of the compliance checks of the startup settings
+    /// (metadata/compliance/controls.h).
     metadata::ConfigMap findings;
 
     ProofConfig proofs;

@@ -14,8 +14,6 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "consensus/raft/journal.h"
-#include "peers/handler.h"
-#include "peers/mesh.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/task.h"
@@ -24,6 +22,8 @@
 #include "replicas/leader_table.h"
 #include "replicas/observer.h"
 #include "replicas/partition_owner.h"
+#include "replicas/peers/handler.h"
+#include "replicas/peers/mesh.h"
 
 namespace dlog::partition {
 class Shard;

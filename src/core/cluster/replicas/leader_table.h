@@ -12,11 +12,11 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
-#include "peers/links.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "replicas/peers/links.h"
 
 namespace dlog::replicas {
 

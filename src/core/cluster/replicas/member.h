@@ -14,8 +14,6 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "peers/handler.h"
-#include "peers/links.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
@@ -24,6 +22,8 @@
 #include "replicas/group_journal.h"
 #include "replicas/leader_table.h"
 #include "replicas/observer.h"
+#include "replicas/peers/handler.h"
+#include "replicas/peers/links.h"
 #include "replicas/replicas.h"
 
 namespace dlog::replicas {

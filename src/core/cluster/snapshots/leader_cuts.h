@@ -10,7 +10,8 @@
 /// 5. Check that this replica still has its lease, so that it has those markers, and that the
 ///    snapshot covers the partition (coverage.h).
 ///
-/// Before step 2, the topic's definition must be the expected one (definitions/verdict.h).
+/// Before step 2, the topic's definition must be the expected one
+/// (snapshots/definitions/verdict.h).
 #pragma once
 
 #include <optional>

@@ -43,7 +43,7 @@ std::string repeated(std::string_view text, int count) {
 // The file describes its format. tests/core/rules/cel_test.py sets DLOG_CEL_CASES.
 TEST_CASE("expressions have the results in cases.txt") {
     const char* const other = std::getenv("DLOG_CEL_CASES");
-    std::ifstream file(other != nullptr ? other : "src/format/cel/testdata/cases.txt");
+    std::ifstream file(other != nullptr ? other : "src/core/format/cel/testdata/cases.txt");
     std::string json;
     std::string text;
     int count = 0;

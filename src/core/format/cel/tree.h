@@ -10,7 +10,7 @@
 
 #include "cel/functions.h"
 #include "cel/program.h"
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::cel {
 

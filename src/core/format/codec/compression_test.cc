@@ -20,7 +20,7 @@ constexpr Compression kAll[] = {Compression::kNone, Compression::kGzip, Compress
                                 Compression::kLz4, Compression::kZstd};
 
 Bytes read_testdata(const std::string& name) {
-    const std::string path = source_path("src/format/codec/testdata/" + name);
+    const std::string path = source_path("src/core/format/codec/testdata/" + name);
     std::FILE* file = std::fopen(path.c_str(), "rb");
     REQUIRE_MESSAGE(file != nullptr, path);
     Bytes bytes(1 << 20);

@@ -169,16 +169,16 @@ class CaseRunner {
 };
 
 TEST_CASE("the Avro cases pass") {
-    CaseRunner(true).run_file(source_path("src/format/idl/testdata/avro.txt"));
+    CaseRunner(true).run_file(source_path("src/core/format/idl/testdata/avro.txt"));
 }
 
 TEST_CASE("the Protobuf cases pass") {
-    CaseRunner(true).run_file(source_path("src/format/idl/testdata/protobuf.txt"));
+    CaseRunner(true).run_file(source_path("src/core/format/idl/testdata/protobuf.txt"));
 }
 
 TEST_CASE("the JSON Schema cases pass, or those in the file DLOG_IDL_CASES") {
     const char* const path = std::getenv("DLOG_IDL_CASES");
-    CaseRunner(false).run_file(path ? path : source_path("src/format/idl/testdata/json.txt"));
+    CaseRunner(false).run_file(path ? path : source_path("src/core/format/idl/testdata/json.txt"));
 }
 
 }  // namespace

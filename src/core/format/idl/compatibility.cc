@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "idl/compile.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 #include "serde/table.h"
 #include "serde/wire.h"
 

@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "idl/compilers.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 
 namespace dlog::idl {
 namespace {

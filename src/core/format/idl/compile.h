@@ -37,7 +37,7 @@ struct Compiled {
 
 /// `references` must contain every schema that is referred to, directly or not, in any order.
 /// Protobuf text is either .proto source or a FileDescriptorProto in Base64. The well-known imports
-/// (`google/protobuf/`, `google/type/`, `confluent/`) need no reference.
+/// (`google/protobuf/`, `google/type/`, `registry/confluent/`) need no reference.
 [[nodiscard]] std::expected<Compiled, std::string> compile(serde::SchemaType type,
                                                            std::string_view text,
                                                            std::span<const Reference> references);

@@ -1,4 +1,4 @@
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
 // `blake3_hash_many` is not part of the library's public API, so our tests compare it with the
 // public functions.
@@ -12,7 +12,7 @@ extern "C" {
 
 #include "base/assert.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -114,4 +114,4 @@ void blake3_many(std::span<const std::uint8_t> inputs, std::size_t blocks, const
     }
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 using Hash = std::array<std::uint8_t, 32>;
 
@@ -40,4 +40,4 @@ inline constexpr std::size_t kBlocksMax = 32;
 void blake3_many(std::span<const std::uint8_t> inputs, std::size_t blocks, const Hash* key,
                  std::span<Hash> hashes);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,4 +1,4 @@
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
 #include <doctest/doctest.h>
 
@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "base/random.h"
-#include "proof/hashing.h"
-#include "proof/testing_tree.h"
+#include "merkle/hashing.h"
+#include "merkle/testing_tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 std::vector<std::uint8_t> random_bytes(std::size_t count, Random& random) {
@@ -67,4 +67,4 @@ TEST_CASE("a node is the keyed hash of its children, a leaf is none") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

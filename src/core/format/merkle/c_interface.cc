@@ -1,4 +1,4 @@
-/// The functions of include/dlog/verify.h.
+/// The functions of sdk/cpp/include/dlog/verify.h.
 #include <algorithm>
 #include <cstring>
 #include <string>
@@ -8,10 +8,10 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "dlog/verify.h"
-#include "proof/consistency_proof.h"
-#include "proof/receipt.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/receipt.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -104,28 +104,28 @@ Hash hash_at(const unsigned char* bytes) {
 
 }  // namespace
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle
 
 void dlog_hash(const void* bytes, size_t size, unsigned char hash[32]) {
-    const dlog::proof::Hash made =
-        dlog::proof::blake3({static_cast<const std::uint8_t*>(bytes), size});
+    const dlog::merkle::Hash made =
+        dlog::merkle::blake3({static_cast<const std::uint8_t*>(bytes), size});
     std::memcpy(hash, made.data(), made.size());
 }
 
 int dlog_verify_file(const char* receipt, const unsigned char hash[32], const char* key, char* text,
                      size_t text_size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     return OutputBuffer{text, text_size}.answer(check_file(receipt, hash_at(hash), key));
 }
 
 int dlog_verify_record(const char* receipt, const dlog_record* record, const char* key, char* text,
                        size_t text_size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     return OutputBuffer{text, text_size}.answer(check_record(receipt, record, key));
 }
 
 int dlog_verify_growth(const char* checkpoint, const char* growth, const char* key, char* text,
                        size_t text_size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     return OutputBuffer{text, text_size}.answer(check_growth(checkpoint, growth, key));
 }

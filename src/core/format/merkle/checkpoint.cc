@@ -1,4 +1,4 @@
-#include "proof/checkpoint.h"
+#include "merkle/checkpoint.h"
 
 #include <set>
 #include <utility>
@@ -6,9 +6,9 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "proof/lines.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -175,4 +175,4 @@ Result<SignedCheckpoint> open_checkpoint(std::string_view text, const Trust& tru
                             .witnesses = std::move(witnesses)};
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -10,12 +10,12 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "proof/error.h"
-#include "proof/keys.h"
-#include "proof/note.h"
-#include "proof/tree.h"
+#include "merkle/error.h"
+#include "merkle/keys.h"
+#include "merkle/note.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// The first three lines are the standard ones. DLog's own fields follow as extension lines.
 struct Checkpoint {
@@ -73,4 +73,4 @@ struct SignedCheckpoint {
 /// kUntrusted if no trusted key has signed it.
 [[nodiscard]] Result<SignedCheckpoint> open_checkpoint(std::string_view note, const Trust& trust);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,15 +1,15 @@
-#include "proof/checkpoint.h"
+#include "merkle/checkpoint.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "proof/consistency_proof.h"
-#include "proof/frontier.h"
-#include "proof/lines.h"
-#include "proof/testing_log.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/frontier.h"
+#include "merkle/lines.h"
+#include "merkle/testing_log.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using testing::reason_of;
@@ -167,4 +167,4 @@ TEST_CASE("the growth of a log that Go's sumdb/tlog keeps verifies, and its root
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

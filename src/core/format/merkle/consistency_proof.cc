@@ -1,9 +1,9 @@
-#include "proof/consistency_proof.h"
+#include "merkle/consistency_proof.h"
 
 #include "base/text.h"
-#include "proof/lines.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -54,4 +54,4 @@ Result<SignedCheckpoint> verify_growth(const Checkpoint& older, const Growth& gr
     return newer;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -7,10 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "proof/checkpoint.h"
-#include "proof/error.h"
+#include "merkle/checkpoint.h"
+#include "merkle/error.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 struct Growth {
     std::uint64_t old_size = 0;
@@ -30,4 +30,4 @@ struct Growth {
 [[nodiscard]] Result<SignedCheckpoint> verify_growth(const Checkpoint& older, const Growth& growth,
                                                      const Trust& trust);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

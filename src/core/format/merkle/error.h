@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 enum class Fault : std::uint8_t {
     kMalformed,  ///< The input does not have the expected format.
@@ -34,4 +34,4 @@ using Result = std::expected<T, Error>;
     return std::unexpected(Error{Fault::kForged, std::move(reason)});
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,4 +1,4 @@
-#include "proof/frontier.h"
+#include "merkle/frontier.h"
 
 #include <algorithm>
 #include <bit>
@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "proof/tiles.h"
+#include "merkle/tiles.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -104,4 +104,4 @@ Result<Frontier> Frontier::of_bytes(ByteView bytes) {
     return frontier;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// A Merkle tree node whose subtree became complete during an append.
 struct NewNode {
@@ -57,4 +57,4 @@ class Frontier {
     std::vector<Hash> edge_;
 };
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

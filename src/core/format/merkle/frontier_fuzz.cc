@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <vector>
 
-#include "proof/frontier.h"
-#include "proof/testing_expect.h"
+#include "merkle/frontier.h"
+#include "merkle/testing_expect.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     using testing::expect;
     auto frontier = Frontier::of_bytes({data, size});
     if (!frontier) {

@@ -1,14 +1,14 @@
-#include "proof/frontier.h"
+#include "merkle/frontier.h"
 
 #include <doctest/doctest.h>
 
 #include <vector>
 
 #include "base/random.h"
-#include "proof/testing_tree.h"
-#include "proof/tiles.h"
+#include "merkle/testing_tree.h"
+#include "merkle/tiles.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 TEST_CASE("leaves one by one and many at once make the tree of RFC 9162 §2.1.1") {
@@ -106,4 +106,4 @@ TEST_CASE("a frontier's bytes are read back, and no others") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

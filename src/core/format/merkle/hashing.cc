@@ -1,13 +1,13 @@
-#include "proof/hashing.h"
+#include "merkle/hashing.h"
 
 #include <algorithm>
 #include <cstring>
 #include <string_view>
 
 #include "base/assert.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -70,4 +70,4 @@ std::vector<Hash> hashes_in(ByteView bytes) {
     return hashes;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 enum class Hashing : std::uint8_t {
     kBlake3,  ///< DLog's own trees: a node is a keyed BLAKE3 of its children, 64 bytes.
@@ -35,4 +35,4 @@ void hash_nodes(Hashing hashing, std::span<const Hash> children, std::span<Hash>
 /// The inverse of `bytes_of`. A partial hash at the end is ignored.
 [[nodiscard]] std::vector<Hash> hashes_in(ByteView bytes);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

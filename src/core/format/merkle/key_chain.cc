@@ -1,4 +1,4 @@
-#include "proof/key_chain.h"
+#include "merkle/key_chain.h"
 
 #include <algorithm>
 #include <array>
@@ -8,10 +8,10 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "proof/lines.h"
-#include "proof/note.h"
+#include "merkle/lines.h"
+#include "merkle/note.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -175,4 +175,4 @@ void trust_successors(Trust& trust, const KeyChain& chain) {
     }
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "base/time.h"
-#include "proof/checkpoint.h"
-#include "proof/error.h"
-#include "proof/keys.h"
-#include "proof/note.h"
+#include "merkle/checkpoint.h"
+#include "merkle/error.h"
+#include "merkle/keys.h"
+#include "merkle/note.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 inline constexpr std::size_t kKeyRotationsMax = 256;
 
@@ -71,4 +71,4 @@ class KeyChain {
 /// because an attacker who stole one of them could forge a backdated receipt.
 void trust_successors(Trust& trust, const KeyChain& chain);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -4,11 +4,11 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proof/key_chain.h"
-#include "proof/testing_expect.h"
+#include "merkle/key_chain.h"
+#include "merkle/testing_expect.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     using testing::expect;
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     if (const auto rotation = parse_key_rotation(text)) {

@@ -1,13 +1,13 @@
-#include "proof/key_chain.h"
+#include "merkle/key_chain.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "proof/testing_log.h"
+#include "merkle/testing_log.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using testing::reason_of;
@@ -134,4 +134,4 @@ TEST_CASE("a receipt leads whoever trusts an earlier key to the one that has sig
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,4 +1,4 @@
-#include "proof/keys.h"
+#include "merkle/keys.h"
 
 #include <algorithm>
 #include <array>
@@ -6,9 +6,9 @@
 
 #include "base/hex.h"
 #include "base/text.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -170,4 +170,4 @@ digest::Bytes SignerKey::sign(std::string_view message) const {
     return key_.sign(as_bytes(message));
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

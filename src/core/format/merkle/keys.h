@@ -7,12 +7,12 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "digest/hash.h"
-#include "digest/signature.h"
-#include "digest/signing_key.h"
-#include "proof/error.h"
+#include "crypto/digest/hash.h"
+#include "crypto/digest/signature.h"
+#include "crypto/digest/signing_key.h"
+#include "merkle/error.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// The numeric values are part of the format.
 enum class KeyKind : std::uint8_t {
@@ -90,4 +90,4 @@ class SignerKey {
     digest::SigningKey key_;
 };
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,4 +1,4 @@
-#include "proof/leaf.h"
+#include "merkle/leaf.h"
 
 #include <climits>
 #include <cstring>
@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -223,4 +223,4 @@ Result<LeafContent> decode_leaf(ByteView encoding) {
     return content;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -12,10 +12,10 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "proof/blake3.h"
-#include "proof/error.h"
+#include "merkle/blake3.h"
+#include "merkle/error.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 struct HeaderFields {
     ByteView key;
@@ -81,4 +81,4 @@ struct LeafContent {
 /// Accepts only the output of `encode_leaf`.
 [[nodiscard]] Result<LeafContent> decode_leaf(ByteView encoding);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,4 +1,4 @@
-#include "proof/leaf.h"
+#include "merkle/leaf.h"
 
 #include <doctest/doctest.h>
 
@@ -8,9 +8,9 @@
 
 #include "base/random.h"
 #include "base/testing_hex.h"
-#include "proof/lines.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 TEST_CASE("a record's encoding is the one of docs/formats/record-leaf.md") {
@@ -170,4 +170,4 @@ TEST_CASE("sizes that no encoding can have are refused in words") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

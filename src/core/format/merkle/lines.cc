@@ -1,11 +1,11 @@
-#include "proof/lines.h"
+#include "merkle/lines.h"
 
 #include <algorithm>
 
-#include "digest/base64.h"
-#include "proof/tree.h"
+#include "crypto/digest/base64.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 std::string text_of(const Hash& hash) {
     return digest::to_base64(hash);
@@ -37,4 +37,4 @@ Result<std::vector<Hash>> take_proof(std::string_view& rest) {
     return malformed("the proof is truncated: no empty line follows it");
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

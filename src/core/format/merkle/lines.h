@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/parse_number.h"
-#include "proof/blake3.h"
-#include "proof/error.h"
+#include "merkle/blake3.h"
+#include "merkle/error.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 inline constexpr std::string_view kTimeField = "time";
 
@@ -47,4 +47,4 @@ inline constexpr std::string_view kTimeField = "time";
 /// Consumes the lines of a proof, one hash each, and the empty line after them.
 [[nodiscard]] Result<std::vector<Hash>> take_proof(std::string_view& rest);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

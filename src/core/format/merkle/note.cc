@@ -1,14 +1,14 @@
-#include "proof/note.h"
+#include "merkle/note.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "digest/base64.h"
-#include "proof/lines.h"
+#include "crypto/digest/base64.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -134,4 +134,4 @@ Result<std::vector<NoteSigner>> verify(const Note& note, std::span<const Verifie
     return signers;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/time.h"
-#include "digest/hash.h"
-#include "proof/error.h"
-#include "proof/keys.h"
+#include "crypto/digest/hash.h"
+#include "merkle/error.h"
+#include "merkle/keys.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 inline constexpr std::size_t kNoteBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kSignaturesMax = 100;
@@ -55,4 +55,4 @@ struct NoteSigner {
 [[nodiscard]] Result<std::vector<NoteSigner>> verify(const Note& note,
                                                      std::span<const VerifierKey> keys);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proof/checkpoint.h"
-#include "proof/note.h"
-#include "proof/testing_expect.h"
+#include "merkle/checkpoint.h"
+#include "merkle/note.h"
+#include "merkle/testing_expect.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     using testing::expect;
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     if (const auto note = parse_note(text)) {

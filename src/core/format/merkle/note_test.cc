@@ -1,14 +1,14 @@
-#include "proof/note.h"
+#include "merkle/note.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "proof/lines.h"
-#include "proof/testing_log.h"
+#include "merkle/lines.h"
+#include "merkle/testing_log.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 std::string parse_error_of(std::string_view text) {
@@ -151,4 +151,4 @@ TEST_CASE("a key stands for the logs below its name") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

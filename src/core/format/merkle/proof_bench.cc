@@ -5,12 +5,12 @@
 #include <vector>
 
 #include "base/testing_cpu_time.h"
-#include "proof/frontier.h"
-#include "proof/leaf.h"
+#include "merkle/frontier.h"
+#include "merkle/leaf.h"
 
 namespace {
 
-using namespace dlog::proof;
+using namespace dlog::merkle;
 
 constexpr int kRounds = 21;
 constexpr int kRecords = 20'000;

@@ -1,14 +1,14 @@
-#include "proof/receipt.h"
+#include "merkle/receipt.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text.h"
 #include "base/time_text.h"
-#include "digest/base64.h"
-#include "proof/lines.h"
+#include "crypto/digest/base64.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -204,4 +204,4 @@ std::string describe(const ProvenRecord& proven) {
     return text;
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/checkpoint.h"
-#include "proof/error.h"
-#include "proof/key_chain.h"
-#include "proof/keys.h"
-#include "proof/leaf.h"
+#include "merkle/checkpoint.h"
+#include "merkle/error.h"
+#include "merkle/key_chain.h"
+#include "merkle/keys.h"
+#include "merkle/leaf.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// The maximum receipt size. A record value that would exceed it is omitted (`encode_leaf`), and
 /// passed to the verifier separately.
@@ -70,4 +70,4 @@ struct ProvenRecord {
 /// signers.
 [[nodiscard]] std::string describe(const ProvenRecord& proven);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -4,12 +4,12 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proof/consistency_proof.h"
-#include "proof/receipt.h"
-#include "proof/testing_expect.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/receipt.h"
+#include "merkle/testing_expect.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     using testing::expect;
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     if (const auto receipt = parse_receipt(text)) {
@@ -19,7 +19,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         } else {
             expect(!proven.error().reason.empty());
         }
-        if (const auto content = dlog::proof::decode_leaf(receipt->leaf)) {
+        if (const auto content = dlog::merkle::decode_leaf(receipt->leaf)) {
             const bool with_value = !content->missing_value_bytes;
             expect(!with_value || encode_leaf(content->record) == receipt->leaf);
         }

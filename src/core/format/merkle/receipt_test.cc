@@ -1,4 +1,4 @@
-#include "proof/receipt.h"
+#include "merkle/receipt.h"
 
 #include <doctest/doctest.h>
 
@@ -7,11 +7,11 @@
 #include <string>
 
 #include "base/random.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "dlog/verify.h"
-#include "proof/testing_log.h"
+#include "merkle/testing_log.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using testing::reason_of;
@@ -229,4 +229,4 @@ TEST_CASE("the C interface checks that a log has only grown") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

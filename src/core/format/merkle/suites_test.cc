@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "base/testing_suites.h"
-#include "digest/base64.h"
-#include "digest/signature.h"
-#include "proof/blake3.h"
-#include "proof/tree.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/signature.h"
+#include "merkle/blake3.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using nlohmann::json;
@@ -142,4 +142,4 @@ TEST_CASE("Ed25519 signatures are judged as Wycheproof says" *
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

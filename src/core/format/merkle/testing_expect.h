@@ -3,11 +3,11 @@
 
 #include <cstdlib>
 
-namespace dlog::proof::testing {
+namespace dlog::merkle::testing {
 
 /// Crashes if the condition is false, so that the fuzzer keeps the input.
 inline void expect(bool condition) {
     if (!condition) std::abort();
 }
 
-}  // namespace dlog::proof::testing
+}  // namespace dlog::merkle::testing

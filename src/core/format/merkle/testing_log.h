@@ -12,16 +12,16 @@
 
 #include "base/assert.h"
 #include "base/testing_files.h"
-#include "proof/consistency_proof.h"
-#include "proof/leaf.h"
-#include "proof/receipt.h"
-#include "proof/testing_tree.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/leaf.h"
+#include "merkle/receipt.h"
+#include "merkle/testing_tree.h"
 
-namespace dlog::proof::testing {
+namespace dlog::merkle::testing {
 
-/// A file of src/proofs/proof/testdata.
+/// A file of src/core/format/merkle/testdata.
 inline std::string testdata(const std::string& name) {
-    std::ifstream stream(source_path("src/proofs/proof/testdata/" + name));
+    std::ifstream stream(source_path("src/core/format/merkle/testdata/" + name));
     DLOG_ASSERT(stream.is_open(), name);
     return {std::istreambuf_iterator<char>(stream), {}};
 }
@@ -102,4 +102,4 @@ class TestingLog {
     SignerKey witness = signer(KeyKind::kWitness, "witness.example/w1", 2);
 };
 
-}  // namespace dlog::proof::testing
+}  // namespace dlog::merkle::testing

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof::testing {
+namespace dlog::merkle::testing {
 
 inline Hash random_hash(Random& random) {
     Hash hash;
@@ -77,4 +77,4 @@ class LeafNodes : public NodeSource {
     std::span<const Hash> leaves_;
 };
 
-}  // namespace dlog::proof::testing
+}  // namespace dlog::merkle::testing

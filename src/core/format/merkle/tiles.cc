@@ -1,13 +1,13 @@
-#include "proof/tiles.h"
+#include "merkle/tiles.h"
 
 #include <algorithm>
 #include <optional>
 #include <set>
 
 #include "base/assert.h"
-#include "proof/lines.h"
+#include "merkle/lines.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -143,4 +143,4 @@ std::optional<Hash> TileNodes::find(NodeId node) const {
     return hashes.front();
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

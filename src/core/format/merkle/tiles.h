@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 inline constexpr unsigned kTileHeight = 8;
 inline constexpr std::uint32_t kTileHashes = 1U << kTileHeight;
@@ -71,4 +71,4 @@ class TileNodes : public NodeSource {
     std::map<std::pair<std::uint8_t, std::uint64_t>, std::vector<Hash>> tiles_;
 };
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

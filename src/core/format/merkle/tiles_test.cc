@@ -1,4 +1,4 @@
-#include "proof/tiles.h"
+#include "merkle/tiles.h"
 
 #include <doctest/doctest.h>
 
@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/random.h"
-#include "proof/frontier.h"
-#include "proof/testing_tree.h"
+#include "merkle/frontier.h"
+#include "merkle/testing_tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 TEST_CASE("a tile's path is that of c2sp.org/tlog-tiles, and read back") {
@@ -145,4 +145,4 @@ TEST_CASE("a tile of another size is refused") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

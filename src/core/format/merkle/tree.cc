@@ -1,4 +1,4 @@
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
 #include <algorithm>
 #include <bit>
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -195,4 +195,4 @@ Result<void> verify_consistency(Hashing hashing, const TreeHead& older, const Tr
     return verify_part(hashing, {0, older.size}, older.root, newer, proof);
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

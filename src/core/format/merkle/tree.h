@@ -10,10 +10,10 @@
 #include <span>
 #include <vector>
 
-#include "proof/error.h"
-#include "proof/hashing.h"
+#include "merkle/error.h"
+#include "merkle/hashing.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// Tree sizes are below 2^63, like offsets.
 inline constexpr std::uint64_t kLeavesMax = INT64_MAX;
@@ -87,4 +87,4 @@ struct TreeHead {
 [[nodiscard]] Result<void> verify_consistency(Hashing hashing, const TreeHead& older,
                                               const TreeHead& newer, std::span<const Hash> proof);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

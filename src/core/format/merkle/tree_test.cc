@@ -1,4 +1,4 @@
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
 #include <doctest/doctest.h>
 
@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/random.h"
-#include "proof/testing_tree.h"
+#include "merkle/testing_tree.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using testing::LeafNodes;
@@ -153,4 +153,4 @@ TEST_CASE("a node that is missing is named") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -1,13 +1,13 @@
-#include "proof/witness.h"
+#include "merkle/witness.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/text.h"
-#include "proof/consistency_proof.h"
-#include "proof/note.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/note.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 namespace {
 
@@ -104,4 +104,4 @@ WitnessResponse answer_add_checkpoint(std::string_view request, std::string_view
             .signed_checkpoint = asked->growth.checkpoint};
 }
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -7,10 +7,10 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "proof/checkpoint.h"
-#include "proof/keys.h"
+#include "merkle/checkpoint.h"
+#include "merkle/keys.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 
 /// An HTTP response.
 struct WitnessResponse {
@@ -37,4 +37,4 @@ struct WitnessResponse {
                                                     std::string_view latest, const Trust& logs,
                                                     const SignerKey& key, Timestamp now);
 
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -5,11 +5,11 @@
 #include <string_view>
 #include <vector>
 
-#include "proof/testing_expect.h"
-#include "proof/witness.h"
+#include "merkle/testing_expect.h"
+#include "merkle/witness.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    using namespace dlog::proof;
+    using namespace dlog::merkle;
     using testing::expect;
     static const SignerKey kWitness =
         *SignerKey::make(KeyKind::kWitness, "w", std::vector<std::uint8_t>(32, 1));

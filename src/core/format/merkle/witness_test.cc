@@ -1,12 +1,12 @@
-#include "proof/witness.h"
+#include "merkle/witness.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "proof/testing_log.h"
+#include "merkle/testing_log.h"
 
-namespace dlog::proof {
+namespace dlog::merkle {
 namespace {
 
 using testing::signer;
@@ -112,4 +112,4 @@ TEST_CASE("a witness checks logs over SHA-256 too, as others keep them") {
 }
 
 }  // namespace
-}  // namespace dlog::proof
+}  // namespace dlog::merkle

@@ -27,7 +27,7 @@ struct ClientBatch {
 
 std::vector<ClientBatch> read_client_batches() {
     std::FILE* file =
-        std::fopen(source_path("src/format/record/testdata/client_batches.txt").c_str(), "r");
+        std::fopen(source_path("src/core/format/record/testdata/client_batches.txt").c_str(), "r");
     REQUIRE(file != nullptr);
     std::vector<ClientBatch> batches;
     char buffer[4096];

@@ -115,7 +115,7 @@ std::optional<std::array<int, 2>> parse_numbers(std::string_view text) {
 }
 
 std::optional<ColumnType> parse_decimal(std::string_view numbers) {
-    // The default for NUMERIC and DECIMAL without a precision (types/numeric.h).
+    // The default for NUMERIC and DECIMAL without a precision (duck/types/numeric.h).
     std::array<int, 2> width_and_scale{38, 18};
     if (!numbers.empty()) {
         const auto given = parse_numbers(numbers);

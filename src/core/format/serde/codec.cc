@@ -5,8 +5,8 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "jsonschema/schema.h"
 #include "serde/encoder.h"
+#include "serde/jsonschema/schema.h"
 #include "serde/plan.h"
 
 namespace dlog::serde {

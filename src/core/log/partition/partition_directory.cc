@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "envelope/sectors.h"
+#include "crypto/envelope/sectors.h"
 #include "partition/services.h"
 
 namespace dlog::partition {

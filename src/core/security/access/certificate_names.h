@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "pattern/rewrite.h"
+#include "strings/pattern/rewrite.h"
 
 namespace dlog::access {
 

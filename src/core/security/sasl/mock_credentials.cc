@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::sasl {
 

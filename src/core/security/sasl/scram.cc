@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "sasl/mock_credentials.h"
 #include "sasl/saslprep.h"
 #include "sasl/scram_message.h"

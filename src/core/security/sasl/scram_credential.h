@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::sasl {
 

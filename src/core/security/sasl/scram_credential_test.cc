@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::sasl {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::sasl {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::sasl {
 

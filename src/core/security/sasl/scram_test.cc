@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "sasl/plain.h"
 #include "sasl/saslprep.h"
 #include "sasl/scram_message.h"

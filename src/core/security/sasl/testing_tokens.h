@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "digest/base64.h"
-#include "digest/testing_signer.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/testing_signer.h"
 
 namespace dlog::sasl::testing {
 

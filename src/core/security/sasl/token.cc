@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "sasl/json.h"
 
 namespace dlog::sasl {

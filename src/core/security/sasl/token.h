@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "digest/signature.h"
+#include "crypto/digest/signature.h"
 #include "sasl/exchange.h"
 
 namespace dlog::sasl {

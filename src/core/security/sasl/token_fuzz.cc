@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/assert.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "sasl/token.h"
 
 using namespace dlog::sasl;

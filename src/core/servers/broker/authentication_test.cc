@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "broker/testing_node.h"
+#include "broker/testing_sign_in.h"
 #include "node/token_issuers.h"
 #include "port/clock.h"
-#include "postgres/server.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_delegation_token.h"
 #include "protocol/messages/describe_configs.h"
@@ -20,70 +20,26 @@
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
-#include "protocol/messages/start_sql.h"
 #include "sasl/bearer.h"
 #include "sasl/plain.h"
 #include "sasl/scram.h"
 #include "sasl/testing_tokens.h"
-#include "supervisor/testing_service.h"
-#include "wire/testing_client.h"
 
 namespace dlog::broker {
 namespace {
 
 using port::Task;
 using protocol::ErrorCode;
+using testing::asking_config;
 using testing::call;
 using testing::Cluster;
+using testing::greet;
+using testing::issuer;
+using testing::SaslResult;
+using testing::say;
+using testing::sign_in;
+using testing::token_of;
 using testing::Wire;
-
-const sasl::testing::Issuer& issuer() {
-    static const sasl::testing::Issuer kIssuer;
-    return kIssuer;
-}
-
-/// Configures a node that requires authentication and accepts tokens from the test's issuer.
-node::NodeConfig asking_config(Duration session_max = {}) {
-    node::NodeConfig config;
-    config.listeners.front().protocol = protocol::SecurityProtocol::kSaslPlaintext;
-    config.sign_in = {.mechanisms = {sasl::Mechanism::kOauthBearer, sasl::Mechanism::kPlain},
-                      .session_max = session_max,
-                      .tokens = std::make_shared<node::TokenIssuers>(sasl::TokenRules{})};
-    config.sign_in.tokens->replace(*sasl::KeySet::parse(issuer().key_set()));
-    return config;
-}
-
-std::string token_of(const std::string& user) {
-    return issuer().sign(R"({"sub":")" + user + R"(","exp":99999999999})");
-}
-
-Task<ErrorCode> greet(Wire& wire, std::string mechanism) {
-    const auto reply =
-        co_await call(wire, 1, protocol::SaslHandshakeRequest{.mechanism = std::move(mechanism)});
-    co_return reply.message.error_code;
-}
-
-struct SaslResult {
-    ErrorCode error = ErrorCode::kNone;
-    std::string text;
-    std::int64_t lifetime_ms = 0;
-};
-
-Task<SaslResult> say(Wire& wire, std::string message) {
-    protocol::SaslAuthenticateRequest request;
-    request.auth_bytes = as_bytes(message);
-    const auto reply = co_await call(wire, 2, request);
-    co_return SaslResult{.error = reply.message.error_code,
-                         .text = reply.message.error_message.value_or(
-                             std::string(as_text(reply.message.auth_bytes))),
-                         .lifetime_ms = reply.message.session_lifetime_ms};
-}
-
-Task<SaslResult> sign_in(Wire& wire, std::string user) {
-    const ErrorCode greeted = co_await greet(wire, "OAUTHBEARER");
-    if (greeted != ErrorCode::kNone) co_return SaslResult{.error = greeted};
-    co_return co_await say(wire, sasl::BearerClient(token_of(user)).begin());
-}
 
 /// Returns true if the node responds to a Metadata request, false if the connection is closed.
 Task<bool> is_metadata_served(Wire& wire) {
@@ -171,55 +127,6 @@ TEST_CASE("an address whose sign-ins fail is slowed down") {
         });
     }
     CHECK((cluster.world.now() - began).ms() > 5'000);
-    cluster.stop();
-}
-
-/// Sends `bytes` on a connection that has switched to SQL. Returns all responses until the node is
-/// ready for the next query or closes the connection.
-Task<std::vector<std::string>> talk_sql(Wire& wire, Buffer bytes) {
-    CHECK(co_await testing::send_bytes(wire, std::move(bytes)));
-    std::vector<std::uint8_t> heard;
-    std::uint8_t room[4096];
-    while (true) {
-        ByteView view(heard);
-        const auto lines = wire::testing::lines_of(view);
-        if (!lines.empty() && lines.back().starts_with('Z')) co_return lines;
-        const auto count = co_await wire.connection->read(room);
-        if (!count || *count == 0) co_return lines;
-        heard.insert(heard.end(), room, room + *count);
-    }
-}
-
-Task<void> serve_sql(Broker* node, supervisor::Service* service, bool* is_served) {
-    postgres::Server server(*service, std::nullopt);
-    co_await server.serve(node->cores()[0]);
-    *is_served = true;
-}
-
-TEST_CASE("a session of SQL on Kafka's port ends with the sign-in before it") {
-    Cluster cluster(1, asking_config(seconds(60)));
-    supervisor::testing::TestService service;
-    bool has_sql = false;
-    cluster.host.ports().spawn.spawn(serve_sql(cluster.program().node.get(), &service, &has_sql));
-    REQUIRE(cluster.world.run_until([&] { return has_sql; }, seconds(5)));
-    cluster.run([](Wire& wire) -> Task<void> {
-        using wire::testing::Says;
-        CHECK((co_await sign_in(wire, "ann")).error == ErrorCode::kNone);
-        const auto begun = co_await call(wire, 0, protocol::StartSqlRequest());
-        CHECK(begun.message.error_code == ErrorCode::kNone);
-        wire::Output startup;
-        startup.begin_length();
-        startup.number(std::int32_t{3 << 16});
-        for (const char* const text : {"user", "ann", ""}) startup.c_string(text);
-        startup.end_length();
-        CHECK((co_await talk_sql(wire, startup.take())).back() == "Z I");
-        co_await port::sleep_for(wire.ports.clock, seconds(50));
-        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())).back() == "Z I");
-        co_await port::sleep_for(wire.ports.clock, seconds(11));
-        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())) ==
-              std::vector<std::string>{"E 28000"});
-    });
-    CHECK(service.last_caller.principal.name == "ann");
     cluster.stop();
 }
 

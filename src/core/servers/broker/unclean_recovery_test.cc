@@ -7,7 +7,7 @@
 #include "base/testing_environment.h"
 #include "broker/testing_disaster.h"
 #include "control/controller_recovery.h"
-#include "proof/receipt.h"
+#include "merkle/receipt.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/elect_leaders.h"
@@ -202,7 +202,7 @@ struct Drill : Disaster {
             if (reply) text = as_text(reply->message.receipt);
             return reply && reply->message.error_code == ErrorCode::kNone;
         });
-        const auto proven = proof::verify_receipt(proof::parse_receipt(text).value(), {});
+        const auto proven = merkle::verify_receipt(merkle::parse_receipt(text).value(), {});
         REQUIRE_MESSAGE(proven.has_value(), proven.error().reason);
         CHECK(proven->log.witnesses.size() >= 2);
     }

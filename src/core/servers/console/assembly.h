@@ -11,7 +11,7 @@
 
 #include "base/ids.h"
 #include "console/messages/look_calls.h"
-#include "monitor/snapshot.h"
+#include "console/monitor/snapshot.h"
 #include "node/metadata_snapshot.h"
 
 namespace dlog::console {

@@ -8,8 +8,8 @@
 
 #include "access/tenant.h"
 #include "autopilot/status.h"
+#include "console/monitor/series.h"
 #include "http/accept.h"
-#include "monitor/series.h"
 #include "port/spawn.h"
 #include "web/json_response.h"
 

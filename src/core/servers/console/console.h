@@ -10,8 +10,8 @@
 
 #include "base/time.h"
 #include "client/admin/node_actors.h"
+#include "console/monitor/snapshot.h"
 #include "http/response.h"
-#include "monitor/snapshot.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "web/route.h"

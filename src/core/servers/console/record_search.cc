@@ -9,12 +9,12 @@
 #include "client/admin/overview.h"
 #include "client/consumer/record_cursor.h"
 #include "client/partition_text.h"
-#include "decoding/stored_record.h"
+#include "node/subjects/topic_subjects.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
 #include "record/batch.h"
-#include "subjects/topic_subjects.h"
+#include "serde/decoding/stored_record.h"
 
 namespace dlog::console {
 

@@ -17,11 +17,11 @@
 #include "client/consumer/fetcher.h"
 #include "client/error.h"
 #include "console/record_page.h"
-#include "decoding/topic_schemas.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::console {
 

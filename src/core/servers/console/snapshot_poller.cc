@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "backupplan/plan.h"
 #include "base/assert.h"
 #include "console/reporter.h"
 #include "control/cluster_side.h"
+#include "metadata/backupplan/plan.h"
 #include "node/health.h"
 #include "node/site_lease.h"
 #include "port/clock.h"

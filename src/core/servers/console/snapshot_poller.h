@@ -7,8 +7,8 @@
 
 #include "base/time.h"
 #include "console/assembly.h"
-#include "monitor/history.h"
-#include "monitor/report.h"
+#include "console/monitor/history.h"
+#include "console/monitor/report.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "access/principal.h"
-#include "monitor/snapshot.h"
-#include "monitor/visible_scope.h"
+#include "console/monitor/snapshot.h"
+#include "console/monitor/visible_scope.h"
 #include "port/disk.h"
 #include "port/task.h"
 

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <string_view>
 
-#include "backupplan/plan.h"
 #include "base/decimal.h"
 #include "base/json.h"
 #include "console/files.h"
+#include "console/monitor/health_checks.h"
+#include "console/monitor/report_json.h"
 #include "kafka/authorization.h"
-#include "monitor/health_checks.h"
-#include "monitor/report_json.h"
+#include "metadata/backupplan/plan.h"
 
 namespace dlog::console {
 

@@ -12,8 +12,8 @@
 #include "access/principal.h"
 #include "base/buffer.h"
 #include "base/time.h"
-#include "monitor/report.h"
-#include "monitor/visible_scope.h"
+#include "console/monitor/report.h"
+#include "console/monitor/visible_scope.h"
 #include "node/core.h"
 
 namespace dlog::console {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/result.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "metadata/delegation_tokens.h"
 #include "metadata/state.h"
 #include "node/core.h"

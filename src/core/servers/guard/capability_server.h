@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "capability/capability.h"
+#include "access/capability/capability.h"
 #include "node/core.h"
 #include "sasl/exchange.h"
 

@@ -2,9 +2,9 @@
 
 #include "access/tenant.h"
 #include "base/assert.h"
+#include "guard/tenants/accounts.h"
 #include "metadata/tenants/settings.h"
 #include "node/node_config.h"
-#include "tenants/accounts.h"
 
 namespace dlog::guard {
 

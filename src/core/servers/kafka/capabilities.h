@@ -7,9 +7,9 @@
 
 #include <string_view>
 
+#include "access/capability/capability.h"
 #include "access/rule.h"
 #include "base/buffer.h"
-#include "capability/capability.h"
 #include "kafka/authentication.h"
 #include "kafka/request.h"
 #include "node/metadata_snapshot.h"

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/joined.h"
 #include "codec/crc32c.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "kafka/capabilities.h"
 #include "kafka/handlers/respond.h"
 #include "node/broker_config.h"

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "integrity/sealing/sealer.h"
 #include "kafka/gateway.h"
 #include "kafka/loop_budget.h"
 #include "node/core.h"
@@ -18,7 +19,6 @@
 #include "port/entropy.h"
 #include "port/time_slice.h"
 #include "record/batch.h"
-#include "sealing/sealer.h"
 
 namespace dlog::kafka {
 

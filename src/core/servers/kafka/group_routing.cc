@@ -4,11 +4,11 @@
 #include <utility>
 
 #include "access/tenant.h"
+#include "guard/tenants/accounts.h"
 #include "kafka/authorization.h"
 #include "kafka/core_affinity.h"
 #include "node/core.h"
 #include "node/peer_address.h"
-#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 

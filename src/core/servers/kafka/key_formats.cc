@@ -8,15 +8,15 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "cdc/topic_settings.h"
-#include "decoding/table_keys.h"
-#include "definitions/redefinition.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
+#include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
+#include "serde/cdc/topic_settings.h"
+#include "serde/decoding/table_keys.h"
 #include "serde/frame.h"
 #include "snapshots/cuts.h"
-#include "subjects/topic_subjects.h"
+#include "snapshots/definitions/redefinition.h"
 
 namespace dlog::kafka {
 

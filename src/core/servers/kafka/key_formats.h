@@ -1,5 +1,5 @@
-/// Gives a table the `key.format` of its producer (cdc/key_format.h), and holds all producers to
-/// it.
+/// Gives a table the `key.format` of its producer (serde/cdc/key_format.h), and holds all producers
+/// to it.
 ///
 /// 1. A table without the setting has canonical keys. Its leaders watch for a batch that has
 ///    a *foreign* key: one of Kafka Connect, or one in the registry's wire format.

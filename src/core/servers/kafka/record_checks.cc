@@ -6,11 +6,11 @@
 #include "base/assert.h"
 #include "base/key_partition.h"
 #include "base/rank.h"
+#include "cel/rules/rank_rule.h"
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
 #include "record/expectation.h"
 #include "record/rank.h"
-#include "rules/rank_rule.h"
 
 namespace dlog::kafka {
 

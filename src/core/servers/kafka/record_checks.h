@@ -10,15 +10,15 @@
 #include <utility>
 #include <vector>
 
-#include "capability/capability.h"
+#include "access/capability/capability.h"
+#include "cel/rules/topic_rules.h"
 #include "kafka/key_formats.h"
 #include "kafka/record_errors.h"
 #include "node/metadata_snapshot.h"
+#include "node/subjects/batch_decoder.h"
 #include "record/reader.h"
 #include "record/validate.h"
-#include "rules/topic_rules.h"
 #include "storage/latest_records.h"
-#include "subjects/batch_decoder.h"
 
 namespace dlog::kafka {
 

@@ -8,9 +8,9 @@
 #include "base/result.h"
 #include "client/security.h"
 #include "node/token_issuers.h"
-#include "oidc/provider.h"
 #include "server/ldap_settings.h"
 #include "server/lists.h"
+#include "web/oidc/provider.h"
 
 namespace dlog::server {
 

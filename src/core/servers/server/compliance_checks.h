@@ -1,4 +1,4 @@
-/// The compliance checks of a node's startup settings (compliance/controls.h).
+/// The compliance checks of a node's startup settings (metadata/compliance/controls.h).
 #pragma once
 
 #include <vector>

@@ -13,6 +13,7 @@
 #include "base/trim.h"
 #include "port/net.h"
 #include "server/config_keys.h"
+#include "server/feature.h"
 #include "server/listeners.h"
 
 namespace dlog::server {
@@ -407,6 +408,9 @@ ConfigResult<Config> load_config(std::span<const NamedValue> flags,
     DLOG_TRY(apply_flags(config, flags));
     DLOG_TRY(place_on_loopback(config));
     DLOG_TRY(replicate_by_default(config));
+    for (const Feature& feature : features()) {
+        if (feature.set_defaults != nullptr) DLOG_TRY(feature.set_defaults(config));
+    }
     return config;
 }
 

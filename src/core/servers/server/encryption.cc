@@ -5,11 +5,10 @@
 #include <utility>
 
 #include "atrest/encrypted_store.h"
+#include "atrest/kms/master_keys.h"
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "columnar/build_request.h"
-#include "kms/master_keys.h"
 #include "objects/directory.h"
 #include "port/spawn.h"
 #include "server/executable.h"
@@ -22,7 +21,7 @@ namespace {
 constexpr Duration kRotationPollInterval = seconds(2);
 constexpr Duration kRotationRetryInterval = seconds(30);
 
-/// See `tier::table_prefix`.
+/// See `tiers::table_prefix`.
 bool is_iceberg_object(std::string_view name) {
     return name.substr(name.find('/') + 1).starts_with("iceberg/");
 }
@@ -139,10 +138,7 @@ port::Task<void> DirectoryEncryption::stop() {
 
 std::string DirectoryEncryption::engine_keys(const std::string& privileges) const {
     if (keys_ == nullptr) return {};
-    // The column builder reads the files of the fully privileged engine.
-    return startup_keys_
-        ->derive("engine " + (privileges == columnar::kBuilderName ? "" : privileges))
-        .encode();
+    return startup_keys_->derive("engine " + privileges).encode();
 }
 
 std::string DirectoryEncryption::metrics_text() const {

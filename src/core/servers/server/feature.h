@@ -114,6 +114,8 @@ using ServiceResult = ConfigResult<std::unique_ptr<Service>>;
 /// Each member may be null.
 struct Feature {
     std::vector<ConfigKey> (*settings)() = nullptr;
+    /// Changes the defaults that depend on other settings.
+    ConfigResult<void> (*set_defaults)(Config& config) = nullptr;
     /// Adds the parts that a core also has in the simulator. Core 0 comes first.
     void (*add_parts)(node::Core& core) = nullptr;
     /// Checks the feature's settings. The result is null if they leave it nothing to do.

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "node/token_issuers.h"
 #include "sasl/testing_tokens.h"
 #include "sim/run_task.h"

@@ -7,13 +7,13 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "digest/hash.h"
-#include "ldap/ber.h"
-#include "ldap/message.h"
+#include "crypto/digest/hash.h"
 #include "port/clock.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
 #include "port/sync.h"
+#include "server/ldap/ber.h"
+#include "server/ldap/message.h"
 #include "tls/secure_net.h"
 
 namespace dlog::server {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/time.h"
-#include "ldap/exchange.h"
 #include "node/user_directory.h"
 #include "port/net.h"
+#include "server/ldap/exchange.h"
 #include "tls/credentials.h"
 
 namespace dlog::server {

@@ -4,7 +4,7 @@
 
 #include "base/ascii.h"
 #include "base/bytes.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "sasl/bearer.h"
 #include "sasl/plain.h"
 

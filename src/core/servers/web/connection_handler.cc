@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "node/core.h"
 #include "node/health.h"
 #include "port/clock.h"

@@ -10,7 +10,7 @@
 
 #include "access/principal.h"
 #include "base/time.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "guard/acceptor.h"
 #include "guard/memory_budget.h"
 #include "http/server.h"

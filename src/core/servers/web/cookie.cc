@@ -7,8 +7,8 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/trim.h"
-#include "digest/base64.h"
-#include "digest/hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/hash.h"
 #include "metadata/settings/sign_outs.h"
 #include "sasl/json.h"
 

@@ -6,7 +6,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/result.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "http/client.h"
 #include "http/request_head.h"
 #include "port/net.h"

@@ -2,10 +2,10 @@
 
 #include <utility>
 
+#include "guard/tenants/report.h"
 #include "http/response.h"
 #include "node/cross_core.h"
 #include "node/health.h"
-#include "tenants/report.h"
 #include "web/authentication.h"
 
 namespace dlog::web {

@@ -10,17 +10,17 @@
 #include "base/json.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
-#include "digest/base64.h"
-#include "digest/hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/hash.h"
 #include "node/core.h"
 #include "node/token_issuers.h"
-#include "oidc/provider.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "sasl/bearer.h"
 #include "web/authentication.h"
 #include "web/cookie.h"
 #include "web/json_response.h"
+#include "web/oidc/provider.h"
 
 namespace dlog::web {
 

@@ -5,8 +5,8 @@
 
 #include "atrest/encrypted_disk.h"
 #include "atrest/encrypted_store.h"
-#include "envelope/chunks.h"
-#include "envelope/sectors.h"
+#include "crypto/envelope/chunks.h"
+#include "crypto/envelope/sectors.h"
 #include "objects/directory.h"
 #include "sim/world.h"
 

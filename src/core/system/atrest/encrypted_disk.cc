@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "base/result.h"
-#include "envelope/sectors.h"
+#include "crypto/envelope/sectors.h"
 #include "port/entropy.h"
 #include "port/sync.h"
 #include "port/turn.h"

@@ -1,4 +1,4 @@
-/// A Disk that encrypts the files of one directory (envelope/sectors.h).
+/// A Disk that encrypts the files of one directory (crypto/envelope/sectors.h).
 #pragma once
 
 #include <memory>
@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 #include "port/forwarding_disk.h"
 #include "port/ports.h"
 

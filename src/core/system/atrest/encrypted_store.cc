@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "envelope/chunks.h"
+#include "crypto/envelope/chunks.h"
 #include "port/entropy.h"
 #include "port/turn.h"
 

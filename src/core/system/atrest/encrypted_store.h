@@ -1,4 +1,5 @@
-/// An object store that encrypts and authenticates the objects of another (envelope/chunks.h).
+/// An object store that encrypts and authenticates the objects of another
+/// (crypto/envelope/chunks.h).
 #pragma once
 
 #include <memory>

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "atrest/master_key.h"
-#include "envelope/key_file.h"
+#include "crypto/envelope/key_file.h"
 #include "objects/store.h"
 #include "port/ports.h"
 #include "port/sync.h"

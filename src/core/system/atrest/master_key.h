@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 #include "port/task.h"
 
 namespace dlog::atrest {

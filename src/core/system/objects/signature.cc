@@ -6,7 +6,7 @@
 #include "base/hex.h"
 #include "base/split.h"
 #include "base/time_text.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::objects {
 

@@ -9,7 +9,7 @@
 #include <cstdlib>
 
 #include "base/parse_number.h"
-#include "sandbox/sandbox.h"
+#include "subprocess/sandbox/sandbox.h"
 
 namespace dlog::subprocess {
 

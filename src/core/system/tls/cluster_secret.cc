@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::tls {
 

@@ -11,7 +11,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "digest/signature.h"
+#include "crypto/digest/signature.h"
 #include "tls/errors.h"
 
 namespace dlog::tls {

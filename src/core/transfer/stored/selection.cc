@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::transfer::stored {
 

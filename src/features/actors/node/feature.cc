@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "actors/console/routes.h"
+#include "actors/node/routes.h"
 
 namespace dlog::actors {
 

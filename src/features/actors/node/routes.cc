@@ -1,4 +1,4 @@
-#include "actors/console/routes.h"
+#include "actors/node/routes.h"
 
 #include <optional>
 #include <string>

@@ -4,7 +4,7 @@
 #include "backup/destination.h"
 #include "cli/options.h"
 #include "cli/stores/encryption.h"
-#include "backupplan/plan.h"
+#include "metadata/backupplan/plan.h"
 
 namespace dlog::cli {
 

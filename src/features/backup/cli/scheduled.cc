@@ -12,7 +12,6 @@
 #include "backup/cli/backup.h"
 #include "backup/create.h"
 #include "backup/prune.h"
-#include "backupplan/plan.h"
 #include "base/parse_number.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
@@ -21,6 +20,7 @@
 #include "cli/table.h"
 #include "client/admin/admin.h"
 #include "files/write_all.h"
+#include "metadata/backupplan/plan.h"
 #include "objects/open.h"
 #include "port/clock.h"
 #include "reactor/reactor.h"
@@ -42,7 +42,7 @@ struct ScheduledBackup {
     std::string previous_id;
 };
 
-/// Writes a line to the node (backuprunner/runner.h).
+/// Writes a line to the node (backup/node/backuprunner/runner.h).
 void report_to_node(std::string_view kind, std::string_view text = {}) {
     constexpr int kNodeStream = 3;
     const std::string line = std::string(kind) + ' ' + printable(text) + '\n';

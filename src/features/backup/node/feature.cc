@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "backupplan/plan.h"
-#include "backuprunner/relay.h"
-#include "backuprunner/runner.h"
+#include "backup/node/backuprunner/relay.h"
+#include "backup/node/backuprunner/runner.h"
 #include "base/result.h"
+#include "metadata/backupplan/plan.h"
 #include "node/core.h"
 #include "objects/open.h"
 #include "reactor/loop.h"

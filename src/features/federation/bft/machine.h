@@ -27,7 +27,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "bft/tally.h"
+#include "federation/bft/tally.h"
 
 namespace dlog::bft {
 

@@ -1,4 +1,4 @@
-#include "bft/machine.h"
+#include "federation/bft/machine.h"
 
 #include <doctest/doctest.h>
 

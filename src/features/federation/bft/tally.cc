@@ -1,4 +1,4 @@
-#include "bft/tally.h"
+#include "federation/bft/tally.h"
 
 #include <algorithm>
 #include <iterator>

@@ -6,8 +6,8 @@
 #include <span>
 #include <vector>
 
-#include "cometbft/validators.h"
-#include "cometbft/votes.h"
+#include "federation/cometbft/validators.h"
+#include "federation/cometbft/votes.h"
 
 namespace dlog::bft {
 

@@ -7,7 +7,7 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "chain/actions.h"
+#include "federation/chain/actions.h"
 
 namespace dlog::chain {
 

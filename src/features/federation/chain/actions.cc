@@ -1,4 +1,4 @@
-#include "chain/actions.h"
+#include "federation/chain/actions.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "chain/election.h"
+#include "federation/chain/election.h"
 
 namespace dlog::chain {
 

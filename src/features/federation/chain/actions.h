@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "chain/state.h"
-#include "chain/transaction.h"
+#include "federation/chain/state.h"
+#include "federation/chain/transaction.h"
 
 namespace dlog::chain {
 

@@ -1,4 +1,4 @@
-#include "chain/block.h"
+#include "federation/chain/block.h"
 
 #include <utility>
 
@@ -6,8 +6,8 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/time_text.h"
-#include "chain/actions.h"
-#include "leaves/batch_leaves.h"
+#include "federation/chain/actions.h"
+#include "integrity/leaves/batch_leaves.h"
 #include "record/builder.h"
 
 namespace dlog::chain {
@@ -157,10 +157,10 @@ Result<ExecutedPtr> build_block(StatePtr state, Origin origin, Body body,
     const Offset first(state->end_offset);
     const Offset end = assign_offsets(records, first);
     DLOG_ASSERT(end.value == execution.state.end_offset, end, execution.state.end_offset);
-    proof::LeafHasher hasher;
+    merkle::LeafHasher hasher;
     DLOG_TRY_ASSIGN(const auto hashed,
                     leaves::hash_batches(records.view(), first, hasher, scratch));
-    proof::Frontier tree(proof::Hashing::kBlake3);
+    merkle::Frontier tree(merkle::Hashing::kBlake3);
     tree.append(hashed.leaves);
     Buffer ledger = ledger_batch(execution, Offset(state->ledger_end));
     cometbft::Header header = seal(*state, execution, body, tree.root());
@@ -204,7 +204,7 @@ Result<std::vector<Buffer>> extract_runs(const Block& block, ByteView records) {
             record::set_leader_epoch(copy.mutable_view(), kNoEpoch);
             left -= (*batch)->header.record_count;
         }
-        if (proof::blake3(runs.emplace_back(concatenate(batches)).view()) != run.digest) {
+        if (merkle::blake3(runs.emplace_back(concatenate(batches)).view()) != run.digest) {
             return unexpected("the topic's records differ from those of block " +
                               std::to_string(block.header.height));
         }

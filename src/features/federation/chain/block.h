@@ -13,10 +13,10 @@
 #include <tuple>
 #include <vector>
 
-#include "chain/run.h"
-#include "chain/state.h"
-#include "chain/transaction.h"
-#include "cometbft/header.h"
+#include "federation/chain/run.h"
+#include "federation/chain/state.h"
+#include "federation/chain/transaction.h"
+#include "federation/cometbft/header.h"
 
 namespace dlog::chain {
 

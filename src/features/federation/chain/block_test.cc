@@ -1,4 +1,4 @@
-#include "chain/block.h"
+#include "federation/chain/block.h"
 
 #include <doctest/doctest.h>
 
@@ -8,10 +8,10 @@
 
 #include "base/hex.h"
 #include "base/parse_number.h"
-#include "chain/actions.h"
-#include "chain/election.h"
-#include "chain/receipt.h"
-#include "chain/testing_federation.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/election.h"
+#include "federation/chain/receipt.h"
+#include "federation/chain/testing_federation.h"
 #include "record/builder.h"
 
 namespace dlog::chain::testing {
@@ -165,7 +165,7 @@ TEST_CASE("a member's run is checked as untrusted input") {
     const auto error_of = [&](Buffer batches, auto change) {
         Run run = make_run(chain.state->charter, {"abc"});
         run.batches = std::move(batches);
-        run.head.digest = proof::blake3(run.batches.view());
+        run.head.digest = merkle::blake3(run.batches.view());
         change(run.head);
         const auto verified = verify_run(sign_run(*chain.state, 0, run), *chain.state->charter,
                                          chain.state->chain_id, chain.scratch);
@@ -361,9 +361,9 @@ TEST_CASE("a storage challenge pays once, and only for the challenged record") {
     Chain chain(Settings{{"storage.interval.ms", "1000"}});
     for (int i = 0; i < 11; ++i) chain.write(0, {"a", "b", "c"});
     chain.wait(1000);
-    struct Nodes final : proof::NodeSource {
+    struct Nodes final : merkle::NodeSource {
         explicit Nodes(const Chain& of) : chain(of) {}
-        std::optional<Hash> find(proof::NodeId node) const override {
+        std::optional<Hash> find(merkle::NodeId node) const override {
             return chain.stored(static_cast<Height>((node.index + 1) << node.level), {})
                 .history_node(node.level);
         }
@@ -372,7 +372,7 @@ TEST_CASE("a storage challenge pays once, and only for the challenged record") {
     const auto show = [&](int member, std::int64_t offset) {
         const auto index = static_cast<std::uint64_t>(offset / 3);
         const auto path =
-            proof::make_proof(proof::Hashing::kBlake3, Nodes(chain), {index, index + 1}, 11);
+            merkle::make_proof(merkle::Hashing::kBlake3, Nodes(chain), {index, index + 1}, 11);
         const StorageProof shown{chain.prove(offset / 3 + 1, offset),
                                  chain.blocks[index]->block.header.app_hash, index, *path};
         return chain.act(member, {"storage"}, encode(shown));

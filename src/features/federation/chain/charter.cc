@@ -1,4 +1,4 @@
-#include "chain/charter.h"
+#include "federation/chain/charter.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "cometbft/validators.h"
+#include "federation/cometbft/validators.h"
 
 namespace dlog::chain {
 

@@ -11,9 +11,9 @@
 #include <string>
 #include <string_view>
 
-#include "chain/encoding.h"
-#include "cometbft/keys.h"
-#include "rules/record_rule.h"
+#include "cel/rules/record_rule.h"
+#include "federation/chain/encoding.h"
+#include "federation/cometbft/keys.h"
 
 namespace dlog::chain {
 

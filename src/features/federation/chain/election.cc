@@ -1,4 +1,4 @@
-#include "chain/election.h"
+#include "federation/chain/election.h"
 
 #include <algorithm>
 #include <array>
@@ -87,7 +87,7 @@ Puzzle::Puzzle(const WorkState& work, const PublicKey& member)
 bool Puzzle::is_solved_by(std::int64_t nonce) const {
     std::array<std::uint8_t, sizeof(Hash) + sizeof(nonce)> input{};
     store_big_endian(std::ranges::copy(prefix_, input.data()).out, nonce);
-    return load_big_endian<std::uint64_t>(proof::blake3(input).data()) <= target_;
+    return load_big_endian<std::uint64_t>(merkle::blake3(input).data()) <= target_;
 }
 
 void add_solution(WorkState& work, const Charter& charter, const std::string& member,

@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "chain/state.h"
+#include "federation/chain/state.h"
 
 namespace dlog::chain {
 

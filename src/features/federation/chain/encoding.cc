@@ -1,4 +1,4 @@
-#include "chain/encoding.h"
+#include "federation/chain/encoding.h"
 
 #include "base/assert.h"
 

@@ -19,7 +19,7 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
 namespace dlog::chain {
 
@@ -166,8 +166,8 @@ template <class T>
     return decoder.is_complete() ? std::optional<T>(std::move(value)) : std::nullopt;
 }
 
-[[nodiscard]] proof::Hash hash_of(const auto&... values) {
-    return proof::blake3(encode(values...).view());
+[[nodiscard]] merkle::Hash hash_of(const auto&... values) {
+    return merkle::blake3(encode(values...).view());
 }
 
 }  // namespace dlog::chain

@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "chain/actions.h"
-#include "chain/election.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/election.h"
 
 namespace dlog::chain {
 

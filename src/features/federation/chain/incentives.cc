@@ -3,9 +3,9 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "chain/actions.h"
-#include "chain/election.h"
-#include "chain/receipt.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/election.h"
+#include "federation/chain/receipt.h"
 
 namespace dlog::chain {
 
@@ -38,13 +38,13 @@ Result<void> prove_storage(Execution& execution, const Transaction& transaction)
     if (member.proved_challenge_ms == challenge.time_ms) return unexpected("no challenge is open");
     const auto shown = decode<StorageProof>(transaction.data);
     if (!shown) return unexpected("the storage proof is malformed");
-    DLOG_TRY_ASSIGN(const proof::LeafContent content, shown->record.verify(shown->app_hash));
+    DLOG_TRY_ASSIGN(const merkle::LeafContent content, shown->record.verify(shown->app_hash));
     const std::int64_t offset = challenged_offset(challenge, transaction.account);
-    const proof::TreeHead history{static_cast<std::uint64_t>(challenge.height),
-                                  challenge.history_root};
+    const merkle::TreeHead history{static_cast<std::uint64_t>(challenge.height),
+                                   challenge.history_root};
     if (content.record.offset.value != offset ||
-        !proof::verify_inclusion(proof::Hashing::kBlake3, shown->block_index, shown->app_hash,
-                                 history, shown->path)) {
+        !merkle::verify_inclusion(merkle::Hashing::kBlake3, shown->block_index, shown->app_hash,
+                                  history, shown->path)) {
         return unexpected("the storage proof does not show the challenged record");
     }
     member.proved_challenge_ms = challenge.time_ms;

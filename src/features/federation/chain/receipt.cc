@@ -1,4 +1,4 @@
-#include "chain/receipt.h"
+#include "federation/chain/receipt.h"
 
 #include <set>
 #include <span>
@@ -6,24 +6,24 @@
 
 #include "base/result.h"
 #include "base/trim.h"
-#include "digest/base64.h"
-#include "leaves/batch_leaves.h"
-#include "leaves/record_fields.h"
-#include "proof/tree.h"
+#include "crypto/digest/base64.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "integrity/leaves/record_fields.h"
+#include "merkle/tree.h"
 
 namespace dlog::chain {
 
 namespace {
 
 constexpr std::string_view kReceiptFirstLine = "dlog federation receipt 1\n";
-constexpr proof::Hashing kHashing = proof::Hashing::kBlake3;
+constexpr merkle::Hashing kHashing = merkle::Hashing::kBlake3;
 
-class LeafNodes final : public proof::NodeSource {
+class LeafNodes final : public merkle::NodeSource {
   public:
     explicit LeafNodes(std::span<const Hash> leaves) : leaves_(leaves) {}
 
-    std::optional<Hash> find(proof::NodeId node) const override {
-        proof::Frontier tree(kHashing);
+    std::optional<Hash> find(merkle::NodeId node) const override {
+        merkle::Frontier tree(kHashing);
         tree.append(leaves_.subspan(node.index << node.level, std::size_t{1} << node.level));
         return tree.root();
     }
@@ -41,7 +41,7 @@ Buffer encode_record_at(ByteView records, Offset offset, record::ReaderScratch& 
         for (record::Record record; reader && reader->next(record).value_or(false);) {
             if (record.offset != offset) continue;
             const auto headers = leaves::header_fields(record.headers);
-            return Buffer::copy_of(proof::encode_leaf(leaves::fields_of(record, false, headers)));
+            return Buffer::copy_of(merkle::encode_leaf(leaves::fields_of(record, false, headers)));
         }
     }
     return {};
@@ -51,7 +51,7 @@ Buffer encode_record_at(ByteView records, Offset offset, record::ReaderScratch& 
 
 Result<RecordProof> RecordProof::make(ByteView records, Offset first, Offset offset) {
     record::ReaderScratch scratch;
-    proof::LeafHasher hasher;
+    merkle::LeafHasher hasher;
     DLOG_TRY_ASSIGN(const auto hashed, leaves::hash_batches(records, first, hasher, scratch));
     RecordProof made{.leaf = encode_record_at(records, offset, scratch),
                      .index = static_cast<std::uint64_t>(offset.since(first)),
@@ -59,17 +59,17 @@ Result<RecordProof> RecordProof::make(ByteView records, Offset first, Offset off
     if (made.leaf.empty() || made.index >= made.size) {
         return unexpected("the block's records are incomplete");
     }
-    made.path = proof::make_proof(kHashing, LeafNodes(hashed.leaves), {made.index, made.index + 1},
-                                  made.size)
+    made.path = merkle::make_proof(kHashing, LeafNodes(hashed.leaves), {made.index, made.index + 1},
+                                   made.size)
                     .value();
     return made;
 }
 
-Result<proof::LeafContent> RecordProof::verify(const Hash& app_hash) const {
-    auto content = proof::decode_leaf(leaf.view());
+Result<merkle::LeafContent> RecordProof::verify(const Hash& app_hash) const {
+    auto content = merkle::decode_leaf(leaf.view());
     if (!content || content->missing_value_bytes) return unexpected("the record is malformed");
-    if (!proof::verify_inclusion(kHashing, index, proof::leaf_of(content->record), {size, app_hash},
-                                 path)) {
+    if (!merkle::verify_inclusion(kHashing, index, merkle::leaf_of(content->record),
+                                  {size, app_hash}, path)) {
         return unexpected("the record is not in the block");
     }
     return *std::move(content);
@@ -102,10 +102,10 @@ std::optional<Hash> StoredBlock::history_node(int level) const {
     // A frontier's encoding ends with its smallest subtrees, which are this leaf's left siblings.
     const std::size_t size_bytes = sizeof(Hash) * static_cast<std::size_t>(level);
     if (history.size() < size_bytes) return std::nullopt;
-    const std::vector<Hash> siblings = proof::hashes_in(history.view().last(size_bytes));
+    const std::vector<Hash> siblings = merkle::hashes_in(history.view().last(size_bytes));
     Hash node = light.header.app_hash;
     for (auto at = siblings.rbegin(); at != siblings.rend(); ++at) {
-        node = proof::hash_node(kHashing, *at, node);
+        node = merkle::hash_node(kHashing, *at, node);
     }
     return node;
 }

@@ -8,8 +8,8 @@
 #include <tuple>
 #include <vector>
 
-#include "chain/block.h"
-#include "proof/leaf.h"
+#include "federation/chain/block.h"
+#include "merkle/leaf.h"
 
 namespace dlog::chain {
 
@@ -26,7 +26,7 @@ struct RecordProof {
     /// `records` are the batches of a block that starts at offset `first`.
     [[nodiscard]] static Result<RecordProof> make(ByteView records, Offset first, Offset offset);
     /// The result has views into `leaf`.
-    [[nodiscard]] Result<proof::LeafContent> verify(const Hash& app_hash) const;
+    [[nodiscard]] Result<merkle::LeafContent> verify(const Hash& app_hash) const;
 };
 
 /// Leads from a record to the root of `State::history`.
@@ -99,7 +99,7 @@ struct Receipt {
 };
 
 struct ProvenRecord {
-    proof::LeafContent content;  ///< Has views into the receipt.
+    merkle::LeafContent content;  ///< Has views into the receipt.
     /// The voting power that signed the record's block, out of `total_power`.
     std::int64_t power = 0;
     std::int64_t total_power = 0;

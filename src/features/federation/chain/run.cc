@@ -1,4 +1,4 @@
-#include "chain/run.h"
+#include "federation/chain/run.h"
 
 #include <algorithm>
 #include <utility>
@@ -113,7 +113,7 @@ Buffer RunHead::signed_bytes(const std::string& chain_id) const {
 
 Hash fingerprint_of(const record::Record& record) {
     const auto digest_of = [](std::optional<ByteView> bytes) {
-        return proof::blake3(bytes.value_or(ByteView()));
+        return merkle::blake3(bytes.value_or(ByteView()));
     };
     Hash fingerprint = hash_of(record.offset.value, record.timestamp.ms, digest_of(record.key));
     const Hash rest = hash_of(digest_of(record.value), digest_of(record.headers.bytes()));
@@ -164,7 +164,7 @@ Result<void> verify_run(const Run& run, const Charter& charter, const std::strin
         return unexpected("a run is not signed by a member");
     }
     if (head.size > kRunSizeMax || std::ssize(run.batches) > head.size ||
-        proof::blake3(run.batches.view()) != head.digest) {
+        merkle::blake3(run.batches.view()) != head.digest) {
         return unexpected("a run is too large, or does not match its digest");
     }
     std::int64_t record_count = 0;
@@ -289,7 +289,7 @@ Run RunBuilder::finish() const {
     DLOG_ASSERT(!is_empty());
     Run run{head_, concatenate(batches_)};
     run.head.charter = charter_->hash;
-    run.head.digest = proof::blake3(run.batches.view());
+    run.head.digest = merkle::blake3(run.batches.view());
     return run;
 }
 

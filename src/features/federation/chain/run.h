@@ -13,7 +13,7 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
-#include "chain/charter.h"
+#include "federation/chain/charter.h"
 #include "record/reader.h"
 
 namespace dlog::chain {

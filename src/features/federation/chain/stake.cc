@@ -5,7 +5,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "chain/actions.h"
+#include "federation/chain/actions.h"
 
 namespace dlog::chain {
 

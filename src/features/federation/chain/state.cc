@@ -1,10 +1,10 @@
-#include "chain/state.h"
+#include "federation/chain/state.h"
 
 #include <utility>
 
 #include "base/result.h"
-#include "chain/actions.h"
-#include "chain/election.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/election.h"
 
 namespace dlog::chain {
 
@@ -41,7 +41,7 @@ std::optional<State> decode_state(Buffer bytes) {
     auto encoded = decode<EncodedState>(std::move(bytes));
     if (!encoded) return std::nullopt;
     auto charter = make_charter(std::move(encoded->settings));
-    auto history = proof::Frontier::of_bytes(encoded->history.view());
+    auto history = merkle::Frontier::of_bytes(encoded->history.view());
     if (!charter || !history || !encoded->state.validators.is_well_formed()) return std::nullopt;
     encoded->state.charter = *std::move(charter);
     encoded->state.history = *std::move(history);

@@ -9,10 +9,10 @@
 #include <tuple>
 #include <vector>
 
-#include "chain/charter.h"
-#include "chain/run.h"
-#include "cometbft/validators.h"
-#include "proof/frontier.h"
+#include "federation/chain/charter.h"
+#include "federation/chain/run.h"
+#include "federation/cometbft/validators.h"
+#include "merkle/frontier.h"
 
 namespace dlog::chain {
 
@@ -122,7 +122,7 @@ struct Misbehavior {
 struct State {
     CharterPtr charter;
     /// A Merkle tree over the `app_hash` of all blocks.
-    proof::Frontier history{proof::Hashing::kBlake3};
+    merkle::Frontier history{merkle::Hashing::kBlake3};
 
     std::string chain_id = {};
     /// The height, hash, time and proposer of the last block.

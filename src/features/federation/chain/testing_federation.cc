@@ -1,4 +1,4 @@
-#include "chain/testing_federation.h"
+#include "federation/chain/testing_federation.h"
 
 #include <algorithm>
 #include <utility>

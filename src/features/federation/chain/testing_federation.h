@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "chain/block.h"
+#include "federation/chain/block.h"
 
 namespace dlog::chain::testing {
 

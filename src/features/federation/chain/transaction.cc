@@ -1,4 +1,4 @@
-#include "chain/transaction.h"
+#include "federation/chain/transaction.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

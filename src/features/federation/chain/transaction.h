@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "chain/charter.h"
+#include "federation/chain/charter.h"
 
 namespace dlog::chain {
 

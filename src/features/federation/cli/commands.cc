@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "cli/options.h"
-#include "federator/cli/commands.h"
-#include "federator/cli/handlers.h"
+#include "federation/cli/commands.h"
+#include "federation/cli/handlers.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "federator/cli/commands.h"
+#include "federation/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -1,4 +1,4 @@
-#include "federator/cli/identity_files.h"
+#include "federation/cli/identity_files.h"
 
 #include <filesystem>
 #include <utility>
@@ -7,13 +7,13 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "chain/state.h"
 #include "cli/exit_code.h"
 #include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
-#include "federator/cli/handlers.h"
+#include "federation/chain/state.h"
+#include "federation/cli/handlers.h"
 #include "files/new_file.h"
 #include "tls/cluster_secret.h"
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "chain/charter.h"
+#include "federation/chain/charter.h"
 
 namespace dlog::cli {
 

@@ -10,15 +10,15 @@
 #include "base/parse_number.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "chain/receipt.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "federator/archive.h"
-#include "federator/cli/handlers.h"
-#include "federator/cli/identity_files.h"
+#include "federation/chain/receipt.h"
+#include "federation/cli/federator/archive.h"
+#include "federation/cli/handlers.h"
+#include "federation/cli/identity_files.h"
 #include "files/new_file.h"
 #include "port/clock.h"
 
@@ -120,7 +120,7 @@ port::Task<int> write_federated_receipt(Session& session, std::string topic, Off
 std::string proven_text(const chain::ProvenRecord& proven, const cometbft::Header& header,
                         const chain::Charter& genesis) {
     constexpr std::size_t kShownBytesMax = 1000;
-    const proof::RecordFields& record = proven.content.record;
+    const merkle::RecordFields& record = proven.content.record;
     std::string text = "Proven: the record at offset " + std::to_string(record.offset.value) +
                        " of " + genesis.topic + " is in block " + std::to_string(header.height) +
                        " of " + utc_text(Timestamp{header.time_ms}) + ", signed by " +
@@ -187,7 +187,7 @@ int verify_federated(const Invocation& invocation) {
         if (!file) return tell(kFailed, file.error());
         const std::optional<ByteView>& value = proven->content.record.value;
         if (!value || (as_text(*value) != *file &&
-                       !std::ranges::equal(*value, proof::blake3(as_bytes(*file))))) {
+                       !std::ranges::equal(*value, merkle::blake3(as_bytes(*file))))) {
             return tell(kFailed, "NOT proven: the receipt does not match " +
                                      printable(invocation.arguments[1]));
         }

@@ -11,8 +11,8 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "federator/cli/handlers.h"
-#include "federator/cli/identity_files.h"
+#include "federation/cli/handlers.h"
+#include "federation/cli/identity_files.h"
 
 namespace dlog::cli {
 

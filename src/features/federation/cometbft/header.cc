@@ -1,17 +1,17 @@
-#include "cometbft/header.h"
+#include "federation/cometbft/header.h"
 
 #include <span>
 #include <vector>
 
-#include "cometbft/protobuf.h"
-#include "proof/frontier.h"
+#include "federation/cometbft/protobuf.h"
+#include "merkle/frontier.h"
 
 namespace dlog::cometbft {
 
 Hash merkle_root(std::span<const Protobuf> messages) {
     std::vector<Hash> leaves;
-    for (const Protobuf& message : messages) leaves.push_back(proof::sha256_leaf(message.view()));
-    proof::Frontier tree(proof::Hashing::kSha256);
+    for (const Protobuf& message : messages) leaves.push_back(merkle::sha256_leaf(message.view()));
+    merkle::Frontier tree(merkle::Hashing::kSha256);
     tree.append(leaves);
     return tree.root();
 }

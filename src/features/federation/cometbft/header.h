@@ -6,7 +6,7 @@
 #include <string>
 #include <tuple>
 
-#include "cometbft/keys.h"
+#include "federation/cometbft/keys.h"
 
 namespace dlog::cometbft {
 

@@ -1,4 +1,4 @@
-#include "cometbft/json.h"
+#include "federation/cometbft/json.h"
 
 #include <optional>
 #include <vector>
@@ -7,7 +7,7 @@
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/time_text.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::cometbft {
 

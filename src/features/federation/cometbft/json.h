@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "cometbft/header.h"
-#include "cometbft/validators.h"
-#include "cometbft/votes.h"
+#include "federation/cometbft/header.h"
+#include "federation/cometbft/validators.h"
+#include "federation/cometbft/votes.h"
 
 namespace dlog::cometbft {
 

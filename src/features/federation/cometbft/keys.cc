@@ -1,10 +1,10 @@
-#include "cometbft/keys.h"
+#include "federation/cometbft/keys.h"
 
 #include <algorithm>
 
 #include "base/assert.h"
-#include "digest/hash.h"
-#include "digest/signature.h"
+#include "crypto/digest/hash.h"
+#include "crypto/digest/signature.h"
 
 namespace dlog::cometbft {
 

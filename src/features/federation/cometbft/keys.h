@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/hex.h"
-#include "digest/signing_key.h"
+#include "crypto/digest/signing_key.h"
 
 namespace dlog::cometbft {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "cometbft/keys.h"
+#include "federation/cometbft/keys.h"
 
 namespace dlog::cometbft {
 

@@ -1,10 +1,10 @@
-#include "cometbft/validators.h"
+#include "federation/cometbft/validators.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "cometbft/protobuf.h"
+#include "federation/cometbft/protobuf.h"
 
 namespace dlog::cometbft {
 

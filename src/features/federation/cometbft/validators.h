@@ -9,9 +9,9 @@
 #include <tuple>
 #include <vector>
 
-#include "cometbft/header.h"
-#include "cometbft/keys.h"
-#include "cometbft/votes.h"
+#include "federation/cometbft/header.h"
+#include "federation/cometbft/keys.h"
+#include "federation/cometbft/votes.h"
 
 namespace dlog::cometbft {
 

@@ -1,8 +1,8 @@
-#include "cometbft/votes.h"
+#include "federation/cometbft/votes.h"
 
 #include <utility>
 
-#include "cometbft/protobuf.h"
+#include "federation/cometbft/protobuf.h"
 
 namespace dlog::cometbft {
 

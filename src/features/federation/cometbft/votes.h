@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "cometbft/keys.h"
+#include "federation/cometbft/keys.h"
 
 namespace dlog::cometbft {
 

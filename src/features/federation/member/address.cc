@@ -1,4 +1,4 @@
-#include "member/address.h"
+#include "federation/member/address.h"
 
 #include <algorithm>
 #include <utility>

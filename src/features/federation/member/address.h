@@ -5,7 +5,7 @@
 #include <string>
 #include <tuple>
 
-#include "cometbft/keys.h"
+#include "federation/cometbft/keys.h"
 
 namespace dlog::member {
 

@@ -1,11 +1,11 @@
-#include "member/agreement.h"
+#include "federation/member/agreement.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "chain/election.h"
+#include "federation/chain/election.h"
 
 namespace dlog::member {
 

@@ -7,10 +7,10 @@
 #include <set>
 #include <vector>
 
-#include "bft/machine.h"
-#include "member/journal.h"
-#include "member/pool.h"
-#include "member/token_bucket.h"
+#include "federation/bft/machine.h"
+#include "federation/member/journal.h"
+#include "federation/member/pool.h"
+#include "federation/member/token_bucket.h"
 
 namespace dlog::member {
 

@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "member/member.h"
+#include "federation/member/member.h"
 
 namespace dlog::member {
 
@@ -172,7 +172,7 @@ Result<void> Member::receive_decided(const Link& link, const Decided& decided) {
     if (block.header.chain_id != state_->chain_id)
         return unexpected("a block of another federation");
     DLOG_TRY(cometbft::verify_commit(block.header, votes, state_->validators));
-    const auto digest_of = [](const Buffer& bytes) { return proof::blake3(bytes.view()); };
+    const auto digest_of = [](const Buffer& bytes) { return merkle::blake3(bytes.view()); };
     if (chain::hash_of(block.body) != block.header.data_hash ||
         !std::ranges::equal(batches, block.body.runs, {}, digest_of, &chain::RunHead::digest)) {
         return unexpected("a block's contents do not match its header");

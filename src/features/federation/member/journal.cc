@@ -1,4 +1,4 @@
-#include "member/journal.h"
+#include "federation/member/journal.h"
 
 #include <utility>
 

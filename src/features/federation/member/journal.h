@@ -7,7 +7,7 @@
 #include <variant>
 #include <vector>
 
-#include "member/messages.h"
+#include "federation/member/messages.h"
 
 namespace dlog::member {
 

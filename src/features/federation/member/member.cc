@@ -1,4 +1,4 @@
-#include "member/member.h"
+#include "federation/member/member.h"
 
 #include <algorithm>
 #include <functional>

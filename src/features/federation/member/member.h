@@ -12,10 +12,10 @@
 #include <vector>
 
 #include "base/random.h"
-#include "member/agreement.h"
-#include "member/journal.h"
-#include "member/peers.h"
-#include "member/pool.h"
+#include "federation/member/agreement.h"
+#include "federation/member/journal.h"
+#include "federation/member/peers.h"
+#include "federation/member/pool.h"
 
 namespace dlog::member {
 

@@ -4,10 +4,10 @@
 #include <memory>
 #include <vector>
 
-#include "chain/election.h"
-#include "chain/receipt.h"
-#include "chain/testing_federation.h"
-#include "member/member.h"
+#include "federation/chain/election.h"
+#include "federation/chain/receipt.h"
+#include "federation/chain/testing_federation.h"
+#include "federation/member/member.h"
 
 namespace dlog::member {
 
@@ -20,7 +20,7 @@ std::vector<Message> sign_as_faulty(Message message, const chain::State& state, 
     const chain::PrivateKey key = key_of(faulty);
     if (auto* const run = std::get_if<chain::Run>(&message)) {
         run->head.charter = state.charter->hash;
-        run->head.digest = proof::blake3(run->batches.view());
+        run->head.digest = merkle::blake3(run->batches.view());
         *run = chain::testing::sign_run(state, faulty, *run);
     } else if (auto* const transaction = std::get_if<chain::Transaction>(&message)) {
         transaction->chain_id = state.chain_id;

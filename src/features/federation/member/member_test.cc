@@ -1,4 +1,4 @@
-#include "member/member.h"
+#include "federation/member/member.h"
 
 #include <doctest/doctest.h>
 
@@ -7,10 +7,10 @@
 
 #include "base/hex.h"
 #include "base/testing_environment.h"
-#include "chain/election.h"
-#include "chain/testing_federation.h"
-#include "member/report.h"
-#include "member/testing_network.h"
+#include "federation/chain/election.h"
+#include "federation/chain/testing_federation.h"
+#include "federation/member/report.h"
+#include "federation/member/testing_network.h"
 
 namespace dlog::member::testing {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "chain/block.h"
-#include "member/address.h"
+#include "federation/chain/block.h"
+#include "federation/member/address.h"
 
 namespace dlog::member {
 

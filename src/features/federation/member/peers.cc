@@ -1,4 +1,4 @@
-#include "member/peers.h"
+#include "federation/member/peers.h"
 
 #include <algorithm>
 #include <utility>

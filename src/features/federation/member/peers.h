@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "member/messages.h"
-#include "member/token_bucket.h"
+#include "federation/member/messages.h"
+#include "federation/member/token_bucket.h"
 
 namespace dlog::member {
 

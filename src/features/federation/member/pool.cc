@@ -1,11 +1,11 @@
-#include "member/pool.h"
+#include "federation/member/pool.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "chain/actions.h"
+#include "federation/chain/actions.h"
 
 namespace dlog::member {
 

@@ -1,4 +1,4 @@
-#include "member/report.h"
+#include "federation/member/report.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
-#include "chain/actions.h"
+#include "federation/chain/actions.h"
 
 namespace dlog::member {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "member/member.h"
+#include "federation/member/member.h"
 
 namespace dlog::member {
 

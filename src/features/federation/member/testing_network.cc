@@ -1,11 +1,11 @@
-#include "member/testing_network.h"
+#include "federation/member/testing_network.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "chain/actions.h"
-#include "chain/testing_federation.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/testing_federation.h"
 
 namespace dlog::member::testing {
 

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "member/member.h"
+#include "federation/member/member.h"
 
 namespace dlog::member::testing {
 

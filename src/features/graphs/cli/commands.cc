@@ -1,9 +1,9 @@
 // Definitions of the commands that query and import graphs.
-#include "cypher/cli/commands.h"
+#include "graphs/cli/commands.h"
 #include "cli/options.h"
-#include "cypher/cli/cypher.h"
-#include "cypher/cli/import.h"
-#include "cypher/cli/import_facts.h"
+#include "graphs/cli/cypher.h"
+#include "graphs/cli/import.h"
+#include "graphs/cli/import_facts.h"
 
 namespace dlog::cli {
 

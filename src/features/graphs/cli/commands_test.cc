@@ -1,4 +1,4 @@
-#include "cypher/cli/commands.h"
+#include "graphs/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -1,4 +1,4 @@
-#include "cypher/cli/csv.h"
+#include "graphs/cli/csv.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cypher/cli/cypher.h"
+#include "graphs/cli/cypher.h"
 
 #include <unistd.h>
 
@@ -17,9 +17,9 @@
 #include "cli/sql/results.h"
 #include "cli/terminal.h"
 #include "client/sql_session.h"
-#include "cypher/cli/picture.h"
-#include "cypher/parser/statements.h"
-#include "rows/printer.h"
+#include "graphs/cli/picture.h"
+#include "graphs/cypher/parser/statements.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::cli {
 

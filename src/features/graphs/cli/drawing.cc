@@ -1,4 +1,4 @@
-#include "cypher/cli/drawing.h"
+#include "graphs/cli/drawing.h"
 
 #include <algorithm>
 #include <compare>
@@ -10,7 +10,7 @@
 
 #include "base/joined.h"
 #include "base/text.h"
-#include "rows/printer.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "cypher/cli/drawing.h"
+#include "graphs/cli/drawing.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "rows/printer.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "cypher/cli/element_rows.h"
+#include "graphs/cli/element_rows.h"
 
 #include <algorithm>
 #include <cmath>
@@ -10,8 +10,8 @@
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "base/result.h"
-#include "cypher/interpreter/interpreter.h"
-#include "cypher/json.h"
+#include "graphs/cypher/interpreter/interpreter.h"
+#include "graphs/cypher/json.h"
 
 namespace dlog::cli {
 

@@ -1,11 +1,11 @@
-#include "cypher/cli/element_rows.h"
+#include "graphs/cli/element_rows.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "cypher/cli/csv.h"
+#include "graphs/cli/csv.h"
 
 namespace dlog::cli {
 namespace {

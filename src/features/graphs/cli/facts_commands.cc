@@ -3,8 +3,8 @@
 #include "cli/options.h"
 #include "cli/parse.h"
 #include "cli/sql/sql.h"
-#include "cypher/cli/import_facts.h"
-#include "rows/printer.h"
+#include "graphs/cli/import_facts.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "cypher/cli/graph_formats.h"
+#include "graphs/cli/graph_formats.h"
 
 #include <algorithm>
 #include <filesystem>

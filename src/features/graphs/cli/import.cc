@@ -1,4 +1,4 @@
-#include "cypher/cli/import.h"
+#include "graphs/cli/import.h"
 
 #include <unistd.h>
 
@@ -26,10 +26,10 @@
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
 #include "client/sql_session.h"
-#include "cypher/cli/csv.h"
-#include "cypher/cli/element_rows.h"
-#include "cypher/cli/graph_formats.h"
-#include "cypher/parser/statements.h"
+#include "graphs/cli/csv.h"
+#include "graphs/cli/element_rows.h"
+#include "graphs/cli/graph_formats.h"
+#include "graphs/cypher/parser/statements.h"
 #include "port/clock.h"
 
 namespace dlog::cli {

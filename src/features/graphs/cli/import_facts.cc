@@ -1,4 +1,4 @@
-#include "cypher/cli/import_facts.h"
+#include "graphs/cli/import_facts.h"
 
 #include <unistd.h>
 
@@ -24,13 +24,13 @@
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
 #include "client/sql_session.h"
-#include "cypher/cli/graph_formats.h"
+#include "graphs/cli/graph_formats.h"
+#include "graphs/sparql/fact_record.h"
+#include "graphs/sparql/rdf_reader.h"
+#include "graphs/sparql/term.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
-#include "sparql/fact_record.h"
-#include "sparql/rdf_reader.h"
-#include "sparql/term.h"
 
 namespace dlog::cli {
 

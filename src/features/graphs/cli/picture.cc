@@ -1,4 +1,4 @@
-#include "cypher/cli/picture.h"
+#include "graphs/cli/picture.h"
 
 #include <algorithm>
 #include <array>
@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "cli/text.h"
-#include "cypher/cli/drawing.h"
-#include "cypher/json.h"
-#include "cypher/operators.h"
+#include "graphs/cli/drawing.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/operators.h"
 
 namespace dlog::cli {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "cypher/value.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "cypher/cli/picture.h"
+#include "graphs/cli/picture.h"
 
 #include <doctest/doctest.h>
 

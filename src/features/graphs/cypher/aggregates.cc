@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "cypher/functions.h"
-#include "cypher/operators.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/operators.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/error.h"
+#include "graphs/cypher/error.h"
 
 #include <array>
 

@@ -1,12 +1,12 @@
-#include "cypher/evaluator.h"
+#include "graphs/cypher/evaluator.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
 #include "base/result.h"
-#include "cypher/functions.h"
-#include "cypher/operators.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/operators.h"
 
 namespace dlog::cypher {
 

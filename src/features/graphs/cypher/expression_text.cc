@@ -2,8 +2,8 @@
 #include <string>
 
 #include "base/quotes.h"
-#include "cypher/json.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 

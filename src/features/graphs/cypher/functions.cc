@@ -1,4 +1,4 @@
-#include "cypher/functions.h"
+#include "graphs/cypher/functions.h"
 
 #include <algorithm>
 #include <array>
@@ -11,9 +11,9 @@
 #include "base/result.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "cypher/operators.h"
-#include "cypher/temporal_functions.h"
-#include "cypher/text_functions.h"
+#include "graphs/cypher/operators.h"
+#include "graphs/cypher/temporal_functions.h"
+#include "graphs/cypher/text_functions.h"
 
 namespace dlog::cypher {
 

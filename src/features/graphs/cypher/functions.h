@@ -6,10 +6,10 @@
 #include <span>
 #include <string_view>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/tree.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/tree.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/graph.h"
+#include "graphs/cypher/graph.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sorted.h"
-#include "cypher/json.h"
+#include "graphs/cypher/json.h"
 
 namespace dlog::cypher {
 

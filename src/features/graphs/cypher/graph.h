@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/interpreter/shortest_paths.h"
-#include "cypher/interpreter/used_properties.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/interpreter/shortest_paths.h"
+#include "graphs/cypher/interpreter/used_properties.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/json.h"
+#include "graphs/cypher/json.h"
 
 #include <array>
 #include <charconv>
@@ -7,8 +7,8 @@
 #include "base/json_text.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "cypher/json_reader.h"
-#include "cypher/temporal.h"
+#include "graphs/cypher/json_reader.h"
+#include "graphs/cypher/temporal.h"
 
 namespace dlog::cypher {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "cypher/error.h"
-#include "cypher/graph.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/graph.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

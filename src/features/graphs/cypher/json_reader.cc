@@ -1,4 +1,4 @@
-#include "cypher/json_reader.h"
+#include "graphs/cypher/json_reader.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,7 +7,7 @@
 
 #include "base/result.h"
 #include "base/utf8.h"
-#include "cypher/temporal.h"
+#include "graphs/cypher/temporal.h"
 
 namespace dlog::cypher {
 

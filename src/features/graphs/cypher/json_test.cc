@@ -1,4 +1,4 @@
-#include "cypher/json.h"
+#include "graphs/cypher/json.h"
 
 #include <doctest/doctest.h>
 

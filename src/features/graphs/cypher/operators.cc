@@ -1,11 +1,11 @@
-#include "cypher/operators.h"
+#include "graphs/cypher/operators.h"
 
 #include <cmath>
 #include <utility>
 
 #include "base/result.h"
-#include "cypher/json.h"
-#include "cypher/temporal_functions.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/temporal_functions.h"
 
 namespace dlog::cypher {
 

@@ -4,10 +4,10 @@
 #include <optional>
 #include <string_view>
 
-#include "cypher/error.h"
-#include "cypher/temporal.h"
-#include "cypher/tree.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/temporal.h"
+#include "graphs/cypher/tree.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/property_graph.h"
+#include "graphs/cypher/property_graph.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -8,8 +8,8 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "cypher/parser/tokens.h"
-#include "cypher/translator/translator_state.h"
+#include "graphs/cypher/parser/tokens.h"
+#include "graphs/cypher/translator/translator_state.h"
 
 namespace dlog::cypher {
 

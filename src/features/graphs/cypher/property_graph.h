@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/translator/translator.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/translator/translator.h"
 
 namespace dlog::cypher {
 

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "cypher/binder/binder.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::cypher;

@@ -1,4 +1,4 @@
-#include "cypher/temporal.h"
+#include "graphs/cypher/temporal.h"
 
 #include <algorithm>
 #include <array>

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "base/calendar.h"
-#include "cypher/error.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/temporal_functions.h"
+#include "graphs/cypher/temporal_functions.h"
 
 #include <array>
 #include <cmath>

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "cypher/temporal.h"
+#include "graphs/cypher/temporal.h"
 
 namespace dlog::cypher {
 

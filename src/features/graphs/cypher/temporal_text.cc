@@ -3,9 +3,9 @@
 
 #include "base/ascii.h"
 #include "base/calendar.h"
-#include "cypher/parser/tokens.h"
-#include "cypher/temporal.h"
-#include "cypher/temporal_functions.h"
+#include "graphs/cypher/parser/tokens.h"
+#include "graphs/cypher/temporal.h"
+#include "graphs/cypher/temporal_functions.h"
 
 namespace dlog::cypher {
 

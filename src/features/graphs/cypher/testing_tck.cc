@@ -1,4 +1,4 @@
-#include "cypher/testing_tck.h"
+#include "graphs/cypher/testing_tck.h"
 
 #include <algorithm>
 #include <charconv>
@@ -8,10 +8,10 @@
 #include <sstream>
 
 #include "base/trim.h"
-#include "cypher/evaluator.h"
-#include "cypher/json.h"
-#include "cypher/operators.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/operators.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "cypher/value.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

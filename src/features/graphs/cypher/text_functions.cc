@@ -1,12 +1,12 @@
-#include "cypher/text_functions.h"
+#include "graphs/cypher/text_functions.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/result.h"
 #include "base/utf8.h"
-#include "cypher/operators.h"
-#include "unicode/text.h"
+#include "graphs/cypher/operators.h"
+#include "strings/unicode/text.h"
 
 namespace dlog::cypher {
 

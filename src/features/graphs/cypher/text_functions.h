@@ -5,9 +5,9 @@
 #include <string>
 #include <string_view>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/tree.h"
+#include "graphs/cypher/tree.h"
 
 #include <utility>
 

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "cypher/value.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

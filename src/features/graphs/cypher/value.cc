@@ -1,11 +1,11 @@
-#include "cypher/value.h"
+#include "graphs/cypher/value.h"
 
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
 
-#include "cypher/temporal.h"
+#include "graphs/cypher/temporal.h"
 
 namespace dlog::cypher {
 

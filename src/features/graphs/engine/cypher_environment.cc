@@ -1,4 +1,4 @@
-#include "graphs/cypher_environment.h"
+#include "graphs/engine/cypher_environment.h"
 
 #include <cmath>
 

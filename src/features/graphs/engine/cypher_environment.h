@@ -9,11 +9,11 @@
 #include <string_view>
 #include <utility>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/temporal.h"
 #include "duck/duckdb.h"
 #include "duck/regular_expressions.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/temporal.h"
 
 namespace dlog::duck {
 

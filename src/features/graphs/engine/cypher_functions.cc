@@ -1,4 +1,4 @@
-#include "graphs/cypher_functions.h"
+#include "graphs/engine/cypher_functions.h"
 
 #include <atomic>
 #include <memory>
@@ -10,19 +10,19 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
-#include "cypher/binder/binder.h"
-#include "cypher/functions.h"
-#include "cypher/json.h"
-#include "cypher/operators.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator.h"
 #include "duck/errors.h"
+#include "duck/types/json_document.h"
 #include "duck/vectors.h"
-#include "graphs/cypher_environment.h"
-#include "graphs/cypher_scan.h"
-#include "graphs/graph_elements.h"
-#include "graphs/graph_tables.h"
-#include "types/json_document.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/operators.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator.h"
+#include "graphs/engine/cypher_environment.h"
+#include "graphs/engine/cypher_scan.h"
+#include "graphs/engine/graph_elements.h"
+#include "graphs/engine/graph_tables.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,8 +1,8 @@
 /// The cypher() table function, and the scalar functions that its generated SQL calls.
 #pragma once
 
-#include "cypher/value.h"
 #include "duck/duckdb.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::duck {
 

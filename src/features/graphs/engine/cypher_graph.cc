@@ -1,4 +1,4 @@
-#include "graphs/cypher_graph.h"
+#include "graphs/engine/cypher_graph.h"
 
 #include <algorithm>
 #include <iterator>
@@ -11,11 +11,11 @@
 
 #include "base/joined.h"
 #include "base/result.h"
-#include "cypher/interpreter/lookup.h"
-#include "cypher/json.h"
-#include "cypher/translator/translator.h"
-#include "cypher/translator/translator_state.h"
 #include "duck/errors.h"
+#include "graphs/cypher/interpreter/lookup.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/translator/translator.h"
+#include "graphs/cypher/translator/translator_state.h"
 #include "operators/row_collector.h"
 #include "tables/keyed_rows.h"
 #include "tables/row_records.h"

@@ -9,12 +9,12 @@
 #include <string_view>
 #include <vector>
 
-#include "cypher/graph.h"
-#include "cypher/interpreter/interpreter.h"
 #include "duck/duckdb.h"
-#include "graphs/graph_elements.h"
-#include "graphs/graph_links.h"
-#include "graphs/graph_tables.h"
+#include "graphs/cypher/graph.h"
+#include "graphs/cypher/interpreter/interpreter.h"
+#include "graphs/engine/graph_elements.h"
+#include "graphs/engine/graph_links.h"
+#include "graphs/engine/graph_tables.h"
 
 namespace dlog::duck {
 

@@ -15,12 +15,12 @@
 #include <vector>
 
 #include "base/testing_environment.h"
-#include "cypher/binder/binder.h"
-#include "cypher/interpreter/interpreter.h"
-#include "cypher/json.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator_state.h"
-#include "graphs/testing_graphs.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/interpreter/interpreter.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator_state.h"
+#include "graphs/engine/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {

@@ -1,4 +1,4 @@
-#include "graphs/cypher_scan.h"
+#include "graphs/engine/cypher_scan.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,15 +11,15 @@
 #include <duckdb/planner/planner_extension.hpp>
 
 #include "base/assert.h"
-#include "cypher/interpreter/lookup.h"
-#include "cypher/json.h"
-#include "cypher/operators.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
-#include "graphs/cypher_environment.h"
-#include "graphs/cypher_graph.h"
+#include "graphs/cypher/interpreter/lookup.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/operators.h"
+#include "graphs/engine/cypher_environment.h"
+#include "graphs/engine/cypher_graph.h"
 #include "operators/index_scan.h"
-#include "streamsession/pinned_log.h"
+#include "session/streamsession/pinned_log.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
 

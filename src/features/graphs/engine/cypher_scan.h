@@ -12,9 +12,9 @@
 #include <string>
 
 #include "contract/log.h"
-#include "cypher/tree.h"
-#include "cypher/value.h"
 #include "duck/duckdb.h"
+#include "graphs/cypher/tree.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::duck {
 

@@ -1,26 +1,26 @@
-#include "graphs/cypher_statement.h"
+#include "graphs/engine/cypher_statement.h"
 
 #include <algorithm>
 #include <utility>
 
 #include <duckdb/parser/expression/function_expression.hpp>
 
-#include "cypher/binder/binder.h"
-#include "cypher/interpreter/lookup.h"
-#include "cypher/json.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
-#include "graphs/cypher_environment.h"
-#include "graphs/cypher_functions.h"
-#include "graphs/cypher_graph.h"
-#include "graphs/cypher_scan.h"
+#include "duck/types/values.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/interpreter/lookup.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator.h"
+#include "graphs/engine/cypher_environment.h"
+#include "graphs/engine/cypher_functions.h"
+#include "graphs/engine/cypher_graph.h"
+#include "graphs/engine/cypher_scan.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "types/values.h"
 
 namespace dlog::duck {
 namespace {

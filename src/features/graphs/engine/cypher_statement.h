@@ -11,9 +11,9 @@
 #include <duckdb/parser/statement/call_statement.hpp>
 
 #include "contract/engine.h"
-#include "cypher/interpreter/interpreter.h"
-#include "cypher/tree.h"
 #include "duck/duckdb.h"
+#include "graphs/cypher/interpreter/interpreter.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::duck {
 

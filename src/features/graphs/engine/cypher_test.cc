@@ -9,10 +9,10 @@
 #include <thread>
 
 #include "base/testing_suites.h"
-#include "cypher/json.h"
-#include "cypher/testing_tck.h"
-#include "cypher/translator/translator_state.h"
-#include "graphs/testing_graphs.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/testing_tck.h"
+#include "graphs/cypher/translator/translator_state.h"
+#include "graphs/engine/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {

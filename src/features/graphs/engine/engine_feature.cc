@@ -1,17 +1,17 @@
-#include "graphs/engine_feature.h"
+#include "graphs/engine/engine_feature.h"
 
 #include "backend/http_handlers.h"
-#include "graphs/cypher_functions.h"
-#include "graphs/cypher_scan.h"
-#include "graphs/cypher_statement.h"
-#include "graphs/graph_tables.h"
-#include "graphs/index_statement.h"
-#include "graphs/sparql_functions.h"
-#include "graphs/sparql_results.h"
-#include "graphs/sparql_statement.h"
+#include "graphs/engine/cypher_functions.h"
+#include "graphs/engine/cypher_scan.h"
+#include "graphs/engine/cypher_statement.h"
+#include "graphs/engine/graph_tables.h"
+#include "graphs/engine/index_statement.h"
+#include "graphs/engine/sparql_functions.h"
+#include "graphs/engine/sparql_results.h"
+#include "graphs/engine/sparql_statement.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/single_pattern.h"
 #include "session/session.h"
-#include "sparql/parser.h"
-#include "sparql/single_pattern.h"
 
 namespace dlog::graphs {
 namespace {

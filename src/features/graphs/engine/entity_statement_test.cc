@@ -1,7 +1,7 @@
 /// Queries about one entity return the same result on the fast path as with a plan.
 #include <doctest/doctest.h>
 
-#include "graphs/testing_graphs.h"
+#include "graphs/engine/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {

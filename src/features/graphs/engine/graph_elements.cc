@@ -1,9 +1,9 @@
-#include "graphs/graph_elements.h"
+#include "graphs/engine/graph_elements.h"
 
 #include <algorithm>
 #include <string_view>
 
-#include "cypher/json.h"
+#include "graphs/cypher/json.h"
 #include "operators/keyed_scan.h"
 #include "rowstore/store_table.h"
 #include "tables/transaction.h"

@@ -13,13 +13,13 @@
 #include <utility>
 #include <vector>
 
-#include "cypher/graph.h"
 #include "duck/duckdb.h"
+#include "duck/types/json_document.h"
+#include "graphs/cypher/graph.h"
 #include "rowstore/row_lookup.h"
 #include "tables/keyed_table.h"
 #include "tables/time_travel.h"
 #include "tables/write_set.h"
-#include "types/json_document.h"
 
 namespace dlog::duck {
 

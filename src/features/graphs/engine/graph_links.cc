@@ -1,4 +1,4 @@
-#include "graphs/graph_links.h"
+#include "graphs/engine/graph_links.h"
 
 #include <functional>
 #include <map>

@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "cypher/graph.h"
 #include "duck/duckdb.h"
+#include "graphs/cypher/graph.h"
 #include "rowstore/row_index.h"
 
 namespace dlog::duck {

@@ -1,4 +1,4 @@
-#include "graphs/graph_tables.h"
+#include "graphs/engine/graph_tables.h"
 
 #include <string_view>
 
@@ -6,12 +6,12 @@
 #include <duckdb/parser/keyword_helper.hpp>
 
 #include "base/sqlstate.h"
-#include "cypher/json.h"
-#include "cypher/property_graph.h"
-#include "cypher/translator/translator_state.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
-#include "graphs/cypher_environment.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/property_graph.h"
+#include "graphs/cypher/translator/translator_state.h"
+#include "graphs/engine/cypher_environment.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
 

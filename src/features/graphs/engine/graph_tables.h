@@ -5,8 +5,8 @@
 #include <string>
 
 #include "contract/log.h"
-#include "cypher/translator/translator.h"
 #include "duck/duckdb.h"
+#include "graphs/cypher/translator/translator.h"
 
 namespace dlog::duck {
 

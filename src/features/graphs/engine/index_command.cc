@@ -1,4 +1,4 @@
-#include "graphs/index_command.h"
+#include "graphs/engine/index_command.h"
 
 #include <initializer_list>
 #include <utility>
@@ -6,7 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "cypher/parser/tokens.h"
+#include "graphs/cypher/parser/tokens.h"
 
 namespace dlog::duck {
 namespace {

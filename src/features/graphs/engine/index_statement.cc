@@ -1,4 +1,4 @@
-#include "graphs/index_statement.h"
+#include "graphs/engine/index_statement.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,7 +15,7 @@
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
-#include "graphs/index_command.h"
+#include "graphs/engine/index_command.h"
 #include "session/session.h"
 #include "session/statement.h"
 

@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "graphs/testing_graphs.h"
+#include "graphs/engine/testing_graphs.h"
 
 namespace dlog::contract {
 namespace {

@@ -1,4 +1,4 @@
-#include "graphs/sparql_functions.h"
+#include "graphs/engine/sparql_functions.h"
 
 #include <algorithm>
 #include <memory>
@@ -17,9 +17,9 @@
 #include "duck/errors.h"
 #include "duck/regular_expressions.h"
 #include "duck/vectors.h"
-#include "sparql/evaluator.h"
-#include "sparql/parser.h"
-#include "sparql/term.h"
+#include "graphs/sparql/evaluator.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::duck {
 namespace {

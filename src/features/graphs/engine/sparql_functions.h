@@ -1,4 +1,4 @@
-/// The SQL functions that SPARQL's translator calls (`sparql/translator.h`).
+/// The SQL functions that SPARQL's translator calls (`graphs/sparql/translator.h`).
 #pragma once
 
 #include "duck/duckdb.h"

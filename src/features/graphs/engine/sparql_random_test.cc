@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "graphs/testing_graphs.h"
-#include "sparql/evaluator.h"
-#include "sparql/parser.h"
-#include "sparql/rdf_reader.h"
+#include "graphs/engine/testing_graphs.h"
+#include "graphs/sparql/evaluator.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/rdf_reader.h"
 
 namespace dlog::contract {
 namespace {

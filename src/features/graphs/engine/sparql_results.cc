@@ -1,4 +1,4 @@
-#include "graphs/sparql_results.h"
+#include "graphs/engine/sparql_results.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "graphs/sparql_statement.h"
+#include "graphs/engine/sparql_statement.h"
 
 #include <optional>
 #include <span>
@@ -12,12 +12,12 @@
 #include "contract/cluster_time.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/translator.h"
 #include "session/conflict_retries.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "sparql/parser.h"
-#include "sparql/term.h"
-#include "sparql/translator.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"
 

@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "base/testing_suites.h"
-#include "graphs/sparql_results.h"
-#include "graphs/testing_graphs.h"
-#include "graphs/testing_rdf.h"
-#include "sparql/parser.h"
-#include "sparql/term.h"
+#include "graphs/engine/sparql_results.h"
+#include "graphs/engine/testing_graphs.h"
+#include "graphs/engine/testing_rdf.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::contract {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "graphs/testing_graphs.h"
-#include "sparql/fact_record.h"
+#include "graphs/engine/testing_graphs.h"
+#include "graphs/sparql/fact_record.h"
 
 namespace dlog::contract {
 namespace {

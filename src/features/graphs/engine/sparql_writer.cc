@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "graphs/sparql_results.h"
+#include "graphs/engine/sparql_results.h"
 
 namespace dlog::graphs {
 

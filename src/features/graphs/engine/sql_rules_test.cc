@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "graphs/testing_graphs.h"
+#include "graphs/engine/testing_graphs.h"
 #include "instance/testing_transactions.h"
 #include "rowstore/testing_table_files.h"
 #include "schema/authors.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "graphs/engine_feature.h"
+#include "graphs/engine/engine_feature.h"
 #include "instance/testing_session.h"
 
 namespace dlog::contract {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sparql/rdf_reader.h"
+#include "graphs/sparql/rdf_reader.h"
 
 namespace dlog::duck::testing {
 

@@ -9,9 +9,9 @@
 
 #include <pugixml.hpp>
 
-#include "graphs/testing_rdf.h"
-#include "sparql/term.h"
-#include "sparql/value.h"
+#include "graphs/engine/testing_rdf.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/value.h"
 
 namespace dlog::duck::testing {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "base/joined.h"
 #include "base/quotes.h"
+#include "graphs/sparql/parser.h"
 #include "http/accept.h"
 #include "http/request_head.h"
 #include "kafka/compute_pool.h"
-#include "sparql/parser.h"
 #include "sqlnode/response_stream.h"
 #include "web/large_text.h"
 #include "wire/frames.h"

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "sparql/expression_text.h"
-#include "sparql/syntax.h"
-#include "sparql/term.h"
-#include "sparql/translation.h"
+#include "graphs/sparql/expression_text.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/translation.h"
 
 namespace dlog::sparql {
 

@@ -1,4 +1,4 @@
-#include "sparql/date_time.h"
+#include "graphs/sparql/date_time.h"
 
 #include <algorithm>
 #include <charconv>

@@ -1,12 +1,12 @@
-#include "sparql/evaluator.h"
+#include "graphs/sparql/evaluator.h"
 
 #include <algorithm>
 #include <bit>
 #include <cmath>
 
 #include "base/hex.h"
-#include "sparql/date_time.h"
-#include "sparql/term.h"
+#include "graphs/sparql/date_time.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

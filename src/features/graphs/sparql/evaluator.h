@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/query.h"
-#include "sparql/value.h"
+#include "graphs/sparql/query.h"
+#include "graphs/sparql/value.h"
 
 namespace dlog::sparql {
 

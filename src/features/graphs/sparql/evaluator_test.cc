@@ -1,11 +1,11 @@
-#include "sparql/evaluator.h"
+#include "graphs/sparql/evaluator.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "sparql/parser.h"
-#include "sparql/term.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 namespace {

@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "sparql/evaluator.h"
-#include "sparql/parser.h"
-#include "sparql/term.h"
+#include "graphs/sparql/evaluator.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/term.h"
 
 namespace {
 

@@ -1,10 +1,10 @@
-#include "sparql/expression_text.h"
+#include "graphs/sparql/expression_text.h"
 
 #include <algorithm>
 #include <span>
 
 #include "base/assert.h"
-#include "sparql/signatures.h"
+#include "graphs/sparql/signatures.h"
 
 namespace dlog::sparql {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <string>
 
-#include "sparql/query.h"
+#include "graphs/sparql/query.h"
 
 namespace dlog::sparql {
 

@@ -6,9 +6,9 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "sparql/signatures.h"
-#include "sparql/syntax.h"
-#include "sparql/term.h"
+#include "graphs/sparql/signatures.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

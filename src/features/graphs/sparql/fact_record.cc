@@ -1,4 +1,4 @@
-#include "sparql/fact_record.h"
+#include "graphs/sparql/fact_record.h"
 
 #include "base/json_text.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/rdf_reader.h"
+#include "graphs/sparql/rdf_reader.h"
 
 namespace dlog::sparql {
 

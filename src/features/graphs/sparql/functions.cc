@@ -6,13 +6,13 @@
 #include "base/hex.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "digest/hash.h"
-#include "digest/named_hash.h"
-#include "sparql/characters.h"
-#include "sparql/date_time.h"
-#include "sparql/evaluator.h"
-#include "sparql/term.h"
-#include "unicode/text.h"
+#include "crypto/digest/hash.h"
+#include "crypto/digest/named_hash.h"
+#include "graphs/sparql/characters.h"
+#include "graphs/sparql/date_time.h"
+#include "graphs/sparql/evaluator.h"
+#include "graphs/sparql/term.h"
+#include "strings/unicode/text.h"
 
 namespace dlog::sparql {
 

@@ -4,8 +4,8 @@
 
 #include "base/assert.h"
 #include "base/joined.h"
-#include "sparql/syntax.h"
-#include "sparql/translation.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/translation.h"
 
 namespace dlog::sparql {
 

@@ -1,4 +1,4 @@
-#include "sparql/lexer.h"
+#include "graphs/sparql/lexer.h"
 
 #include <algorithm>
 #include <array>
@@ -8,8 +8,8 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "base/utf8.h"
-#include "sparql/characters.h"
-#include "sparql/term.h"
+#include "graphs/sparql/characters.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/error.h"
+#include "graphs/sparql/error.h"
 
 namespace dlog::sparql {
 

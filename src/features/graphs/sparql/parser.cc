@@ -1,11 +1,11 @@
-#include "sparql/parser.h"
+#include "graphs/sparql/parser.h"
 
 #include <algorithm>
 #include <charconv>
 
 #include "base/result.h"
-#include "sparql/syntax.h"
-#include "sparql/term.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

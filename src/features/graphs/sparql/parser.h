@@ -6,8 +6,8 @@
 #include <string_view>
 #include <variant>
 
-#include "sparql/error.h"
-#include "sparql/query.h"
+#include "graphs/sparql/error.h"
+#include "graphs/sparql/query.h"
 
 namespace dlog::sparql {
 

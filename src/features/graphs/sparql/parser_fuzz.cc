@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "sparql/parser.h"
-#include "sparql/translator.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/translator.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::sparql;

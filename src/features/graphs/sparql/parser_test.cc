@@ -1,10 +1,10 @@
-#include "sparql/parser.h"
+#include "graphs/sparql/parser.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "sparql/expression_text.h"
+#include "graphs/sparql/expression_text.h"
 
 namespace dlog::sparql {
 namespace {

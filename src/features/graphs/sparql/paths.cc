@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "sparql/translation.h"
+#include "graphs/sparql/translation.h"
 
 namespace dlog::sparql {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "sparql/syntax.h"
-#include "sparql/term.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

@@ -1,9 +1,9 @@
-#include "sparql/rdf_reader.h"
+#include "graphs/sparql/rdf_reader.h"
 
 #include <utility>
 
 #include "base/result.h"
-#include "sparql/term.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

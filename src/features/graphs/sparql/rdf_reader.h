@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "sparql/error.h"
-#include "sparql/token_reader.h"
+#include "graphs/sparql/error.h"
+#include "graphs/sparql/token_reader.h"
 
 namespace dlog::sparql {
 

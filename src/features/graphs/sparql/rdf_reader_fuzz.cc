@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sparql/rdf_reader.h"
+#include "graphs/sparql/rdf_reader.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::sparql;

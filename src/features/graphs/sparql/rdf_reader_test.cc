@@ -1,12 +1,12 @@
-#include "sparql/rdf_reader.h"
+#include "graphs/sparql/rdf_reader.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <string>
 
-#include "sparql/fact_record.h"
-#include "sparql/term.h"
+#include "graphs/sparql/fact_record.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 namespace {

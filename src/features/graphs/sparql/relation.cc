@@ -1,4 +1,4 @@
-#include "sparql/relation.h"
+#include "graphs/sparql/relation.h"
 
 #include <algorithm>
 

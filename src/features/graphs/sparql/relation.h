@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sparql/query.h"
+#include "graphs/sparql/query.h"
 
 namespace dlog::sparql {
 

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "sparql/syntax.h"
-#include "sparql/term.h"
-#include "sparql/translation.h"
+#include "graphs/sparql/syntax.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/translation.h"
 
 namespace dlog::sparql {
 

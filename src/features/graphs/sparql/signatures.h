@@ -4,7 +4,7 @@
 #include <array>
 #include <string_view>
 
-#include "sparql/query.h"
+#include "graphs/sparql/query.h"
 
 namespace dlog::sparql {
 

@@ -1,4 +1,4 @@
-#include "sparql/single_pattern.h"
+#include "graphs/sparql/single_pattern.h"
 
 #include <cstddef>
 #include <map>

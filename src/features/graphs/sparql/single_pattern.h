@@ -3,8 +3,8 @@
 
 #include <optional>
 
+#include "graphs/sparql/query.h"
 #include "schema/triples.h"
-#include "sparql/query.h"
 
 namespace dlog::sparql {
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "sparql/parser.h"
-#include "sparql/query.h"
-#include "sparql/token_reader.h"
+#include "graphs/sparql/parser.h"
+#include "graphs/sparql/query.h"
+#include "graphs/sparql/token_reader.h"
 
 namespace dlog::sparql {
 

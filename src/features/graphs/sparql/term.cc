@@ -1,4 +1,4 @@
-#include "sparql/term.h"
+#include "graphs/sparql/term.h"
 
 #include <algorithm>
 

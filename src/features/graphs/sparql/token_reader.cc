@@ -1,10 +1,10 @@
-#include "sparql/token_reader.h"
+#include "graphs/sparql/token_reader.h"
 
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "sparql/term.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

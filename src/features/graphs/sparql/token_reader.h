@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
-#include "sparql/error.h"
-#include "sparql/lexer.h"
+#include "graphs/sparql/error.h"
+#include "graphs/sparql/lexer.h"
 
 namespace dlog::sparql {
 

@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "sparql/query.h"
-#include "sparql/relation.h"
-#include "sparql/translator.h"
+#include "graphs/sparql/query.h"
+#include "graphs/sparql/relation.h"
+#include "graphs/sparql/translator.h"
 
 namespace dlog::sparql {
 

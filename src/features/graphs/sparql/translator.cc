@@ -1,12 +1,12 @@
-#include "sparql/translator.h"
+#include "graphs/sparql/translator.h"
 
 #include <utility>
 
 #include "base/assert.h"
 #include "base/quotes.h"
-#include "sparql/relation.h"
-#include "sparql/term.h"
-#include "sparql/translation.h"
+#include "graphs/sparql/relation.h"
+#include "graphs/sparql/term.h"
+#include "graphs/sparql/translation.h"
 
 namespace dlog::sparql {
 

@@ -1,8 +1,8 @@
 /// Translates SPARQL to DuckDB SQL over any table with the columns subject, predicate, object and
 /// graph, which hold terms in N-Triples syntax. The default graph's name is empty.
 ///
-/// The SQL calls these engine functions (`graphs/sparql_functions`). Unbound variables and errors
-/// are NULL:
+/// The SQL calls these engine functions (`graphs/engine/sparql_functions`). Unbound variables and
+/// errors are NULL:
 ///   sparql_value(expression, arguments...)         the resulting term
 ///   sparql_random_value(expression, arguments...)  volatile: evaluated for each row
 ///   sparql_test(expression, arguments...)          the effective boolean value
@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "sparql/error.h"
-#include "sparql/query.h"
+#include "graphs/sparql/error.h"
+#include "graphs/sparql/query.h"
 
 namespace dlog::sparql {
 

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "sparql/syntax.h"
+#include "graphs/sparql/syntax.h"
 
 namespace dlog::sparql {
 

@@ -1,4 +1,4 @@
-#include "sparql/value.h"
+#include "graphs/sparql/value.h"
 
 #include <algorithm>
 #include <array>
@@ -8,8 +8,8 @@
 
 #include "base/ascii.h"
 #include "base/trim.h"
-#include "sparql/date_time.h"
-#include "sparql/term.h"
+#include "graphs/sparql/date_time.h"
+#include "graphs/sparql/term.h"
 
 namespace dlog::sparql {
 

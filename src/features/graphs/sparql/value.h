@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "sparql/xsd_decimal.h"
+#include "graphs/sparql/xsd_decimal.h"
 
 namespace dlog::sparql {
 

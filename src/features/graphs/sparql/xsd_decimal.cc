@@ -1,4 +1,4 @@
-#include "sparql/xsd_decimal.h"
+#include "graphs/sparql/xsd_decimal.h"
 
 #include <algorithm>
 #include <cmath>

@@ -9,8 +9,8 @@
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "mirror/cli/handlers.h"
+#include "mirror/repartition/repartition.h"
 #include "port/clock.h"
-#include "repartition/repartition.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "repartition/repartition.h"
+#include "mirror/repartition/repartition.h"
 
 #include <algorithm>
 #include <deque>
@@ -18,10 +18,10 @@
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
 #include "mirror/fence.h"
+#include "mirror/repartition/source.h"
+#include "mirror/repartition/target.h"
 #include "port/clock.h"
 #include "record/expectation.h"
-#include "repartition/source.h"
-#include "repartition/target.h"
 #include "schema/constraints.h"
 #include "schema/metric_packs.h"
 #include "transfer/describe_configs.h"

@@ -1,4 +1,4 @@
-#include "repartition/source.h"
+#include "mirror/repartition/source.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "repartition/target.h"
+#include "mirror/repartition/target.h"
 
 #include <algorithm>
 #include <string_view>

@@ -1,8 +1,8 @@
 // Definitions of the `function` and `trigger` commands.
 #include "pipelines/cli/commands.h"
 #include "cli/options.h"
-#include "deployments/describe.h"
 #include "pipelines/cli/handlers.h"
+#include "pipelines/deployments/describe.h"
 
 namespace dlog::cli {
 

@@ -13,8 +13,8 @@
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "deployments/deploy.h"
-#include "deployments/state_topic.h"
+#include "pipelines/deployments/deploy.h"
+#include "pipelines/deployments/state_topic.h"
 
 namespace dlog::cli {
 

@@ -2,8 +2,8 @@
 
 #include "base/json.h"
 #include "console/context.h"
-#include "deployments/describe.h"
-#include "deployments/state_topic.h"
+#include "pipelines/deployments/describe.h"
+#include "pipelines/deployments/state_topic.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 

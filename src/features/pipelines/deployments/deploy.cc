@@ -1,4 +1,4 @@
-#include "deployments/deploy.h"
+#include "pipelines/deployments/deploy.h"
 
 #include <optional>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
-#include "deployments/state_topic.h"
+#include "pipelines/deployments/state_topic.h"
 
 namespace dlog::deployments {
 

@@ -15,7 +15,7 @@
 
 #include "client/cluster.h"
 #include "client/error.h"
-#include "deployments/describe.h"
+#include "pipelines/deployments/describe.h"
 #include "port/task.h"
 #include "schema/pipeline.h"
 

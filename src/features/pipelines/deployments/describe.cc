@@ -1,4 +1,4 @@
-#include "deployments/describe.h"
+#include "pipelines/deployments/describe.h"
 
 #include <algorithm>
 #include <map>
@@ -12,8 +12,8 @@
 #include "base/time_text.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
-#include "deployments/state_topic.h"
 #include "metadata/copy_origin.h"
+#include "pipelines/deployments/state_topic.h"
 #include "schema/pipeline_copy.h"
 
 namespace dlog::deployments {

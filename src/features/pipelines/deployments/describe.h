@@ -10,7 +10,7 @@
 #include "client/admin/node_actors.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "deployments/state.h"
+#include "pipelines/deployments/state.h"
 #include "port/task.h"
 #include "schema/pipeline.h"
 

@@ -1,4 +1,4 @@
-#include "deployments/state.h"
+#include "pipelines/deployments/state.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "base/joined.h"
 #include "base/parse_number.h"
 #include "base/split.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::deployments {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "deployments/state.h"
+#include "pipelines/deployments/state.h"
 #include "schema/pipeline.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

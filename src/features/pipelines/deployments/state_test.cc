@@ -1,8 +1,8 @@
-#include "deployments/state.h"
+#include "pipelines/deployments/state.h"
 
 #include <doctest/doctest.h>
 
-#include "deployments/describe.h"
+#include "pipelines/deployments/describe.h"
 
 namespace dlog::deployments {
 

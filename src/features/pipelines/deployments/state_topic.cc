@@ -1,4 +1,4 @@
-#include "deployments/state_topic.h"
+#include "pipelines/deployments/state_topic.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,7 +10,7 @@
 #include "client/consumer/read_committed.h"
 #include "client/error.h"
 #include "client/producer/producer.h"
-#include "deployments/state.h"
+#include "pipelines/deployments/state.h"
 #include "port/task.h"
 
 namespace dlog::deployments {

@@ -11,15 +11,15 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "http/client.h"
-#include "ledger/cli/audit_directory.h"
-#include "ledger/cli/auditor.h"
-#include "ledger/cli/handlers.h"
-#include "ledger/cli/log_keys.h"
-#include "ledger/cli/state_files.h"
-#include "ledger/cli/trust.h"
+#include "merkle/keys.h"
 #include "port/entropy.h"
 #include "port/net.h"
-#include "proof/keys.h"
+#include "proofs/cli/audit_directory.h"
+#include "proofs/cli/auditor.h"
+#include "proofs/cli/handlers.h"
+#include "proofs/cli/log_keys.h"
+#include "proofs/cli/state_files.h"
+#include "proofs/cli/trust.h"
 #include "reactor/reactor.h"
 
 namespace dlog::cli {
@@ -61,7 +61,7 @@ AuditInput<LogAddress> parse_address(std::string_view text) {
 
 struct AuditPlan {
     std::vector<LogAddress> nodes;
-    proof::Trust trust;
+    merkle::Trust trust;
     AuditReading reading;
     AuditState state;
     Audited<AuditReport> report = std::unexpected(AuditFailure{});
@@ -87,10 +87,10 @@ AuditInput<AuditPlan> audit_plan(const Invocation& invocation) {
 
 /// Fetches the node's verification key. Without an explicit key, the auditor trusts the first key
 /// it sees and pins it (trust on first use).
-port::Task<AuditInput<proof::VerifierKey>> first_key(const Fetch* node) {
+port::Task<AuditInput<merkle::VerifierKey>> first_key(const Fetch* node) {
     auto text = co_await (*node)("key");
     if (!text) co_return unexpected(std::move(text).error());
-    const auto key = proof::VerifierKey::parse(text->substr(0, text->find('\n')));
+    const auto key = merkle::VerifierKey::parse(text->substr(0, text->find('\n')));
     if (!key)
         co_return unexpected("the node returned an invalid verification key: " +
                              key.error().reason);

@@ -1,4 +1,4 @@
-#include "ledger/cli/audit_directory.h"
+#include "proofs/cli/audit_directory.h"
 
 #include <unistd.h>
 
@@ -16,18 +16,18 @@
 #include "base/text.h"
 #include "cli/encryption_key.h"
 #include "cli/exit_code.h"
-#include "cli/files/segment_scan.h"
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/read_text.h"
+#include "cli/records/files/segment_scan.h"
 #include "cli/session.h"
-#include "ledger/cli/file_audit.h"
-#include "ledger/cli/state_files.h"
-#include "ledger/cli/trust.h"
-#include "ledger/signed_file.h"
-#include "proof/key_chain.h"
-#include "proof/lines.h"
-#include "proof/receipt.h"
+#include "merkle/key_chain.h"
+#include "merkle/lines.h"
+#include "merkle/receipt.h"
+#include "proofs/cli/file_audit.h"
+#include "proofs/cli/state_files.h"
+#include "proofs/cli/trust.h"
+#include "proofs/node/ledger/signed_file.h"
 
 namespace dlog::cli {
 
@@ -42,7 +42,7 @@ std::string end_of_origin(const std::string& dir) {
     const fs::path last = path.has_filename() ? path : path.parent_path();
     std::string name = last.filename();
     const std::size_t dash = name.find('-');
-    const bool is_one = dash != std::string::npos && proof::number_in(name.substr(0, dash)) &&
+    const bool is_one = dash != std::string::npos && merkle::number_in(name.substr(0, dash)) &&
                         name.size() == dash + 9;
     if (!is_one) return {};
     name[dash] = '/';
@@ -83,23 +83,23 @@ struct GivenReceipt {
     bool is_used = false;
 };
 
-AuditInput<GivenReceipt> read_receipt(const std::string& path, const proof::Trust& trust) {
+AuditInput<GivenReceipt> read_receipt(const std::string& path, const merkle::Trust& trust) {
     const auto refused = [&](const std::string& reason) {
         return unexpected("the receipt " + printable(path) + ": " + reason);
     };
     DLOG_TRY_ASSIGN(const std::string text, read_text(path));
-    const auto receipt = proof::parse_receipt(text);
+    const auto receipt = merkle::parse_receipt(text);
     if (!receipt) return refused(receipt.error().reason);
-    const auto proven = proof::verify_receipt(*receipt, trust);
+    const auto proven = merkle::verify_receipt(*receipt, trust);
     if (!proven) return refused(proven.error().reason);
-    const proof::Checkpoint& checkpoint = proven->log.checkpoint;
+    const merkle::Checkpoint& checkpoint = proven->log.checkpoint;
     const std::string source = "the receipt " + printable(path);
     return GivenReceipt{
         .path = path,
         .origin = checkpoint.origin,
         .tree = {.head = checkpoint.tree, .source = source, .note = receipt->checkpoint},
         .record = {.index = receipt->index,
-                   .leaf = proof::leaf_of(proven->content.record),
+                   .leaf = merkle::leaf_of(proven->content.record),
                    .source = source}};
 }
 
@@ -107,16 +107,16 @@ AuditInput<GivenReceipt> read_receipt(const std::string& path, const proof::Trus
 struct Known {
     std::string origin;
     /// The key rotation chain from a trusted log key to its successors.
-    std::optional<proof::KeyChain> chain;
+    std::optional<merkle::KeyChain> chain;
     Evidence evidence;
 };
 
-Audited<void> add_checkpoint(Known& known, const std::string& note, const proof::Trust& trust,
+Audited<void> add_checkpoint(Known& known, const std::string& note, const merkle::Trust& trust,
                              const std::string& source) {
-    const auto opened = proof::open_checkpoint(note, trust);
+    const auto opened = merkle::open_checkpoint(note, trust);
     if (!opened) {
         return std::unexpected(
-            AuditFailure{.is_proven = opened.error().fault == proof::Fault::kForged,
+            AuditFailure{.is_proven = opened.error().fault == merkle::Fault::kForged,
                          .text = source + ": " + opened.error().reason,
                          .evidence = {note}});
     }
@@ -231,10 +231,10 @@ class DirectoryAudit {
         if (text->empty()) return {};
         const auto file = ledger::parse_signed_file(as_text(*text));
         if (!file) return tampered(printable(path) + " is corrupt: " + file.error());
-        proof::Trust trust = trust_;
+        merkle::Trust trust = trust_;
         if (trust.logs.empty()) {
-            for (const proof::VerifierKey& key : file->keys) {
-                if (key.kind() == proof::KeyKind::kLog) trust.logs.push_back(key);
+            for (const merkle::VerifierKey& key : file->keys) {
+                if (key.kind() == merkle::KeyKind::kLog) trust.logs.push_back(key);
             }
         }
         // An ML-DSA key that the auditor has pinned also applies to the stored checkpoint.
@@ -245,7 +245,7 @@ class DirectoryAudit {
             if (!added) return unclear(added.error());
         }
         known.chain = file->chain;
-        if (known.chain) proof::trust_successors(trust, *known.chain);
+        if (known.chain) merkle::trust_successors(trust, *known.chain);
         return add_checkpoint(known, file->checkpoint, trust, ledger::kSignedFile);
     }
 
@@ -255,9 +255,9 @@ class DirectoryAudit {
         const auto state = files.load();
         if (!state) return unclear(state.error());
         if (state->checkpoint.empty()) return {};
-        proof::Trust trust = trust_;
+        merkle::Trust trust = trust_;
         if (const auto added = files.add_pinned_keys(trust); !added) return unclear(added.error());
-        if (known.chain) proof::trust_successors(trust, *known.chain);
+        if (known.chain) merkle::trust_successors(trust, *known.chain);
         return add_checkpoint(known, state->checkpoint, trust, "the last audit in " + state_);
     }
 
@@ -276,7 +276,7 @@ class DirectoryAudit {
                                 {"hashed", std::to_string(report.hashed)},
                                 {"deleted", std::to_string(report.deleted)},
                                 {"remote", std::to_string(report.remote)},
-                                {"root", json_string(proof::text_of(report.root))},
+                                {"root", json_string(merkle::text_of(report.root))},
                                 {"damaged_hashes", json_array(corrupt)}});
         } else {
             text = printable(origin_) + " has " + std::to_string(report.size) + " records here. " +
@@ -299,7 +299,7 @@ class DirectoryAudit {
 
     bool is_json_;
     std::string state_;
-    proof::Trust trust_;
+    merkle::Trust trust_;
     std::vector<GivenReceipt> receipts_;
     std::string origin_;
 };

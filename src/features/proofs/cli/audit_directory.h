@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "ledger/cli/auditor.h"
+#include "proofs/cli/auditor.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "ledger/cli/auditor.h"
+#include "proofs/cli/auditor.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,15 +6,15 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "leaves/batch_leaves.h"
-#include "ledger/cli/old_records.h"
-#include "proof/consistency_proof.h"
-#include "proof/tiles.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/tiles.h"
+#include "proofs/cli/old_records.h"
 
 namespace dlog::cli {
 
+using merkle::Hash;
 using port::Task;
-using proof::Hash;
 
 namespace {
 
@@ -23,32 +23,32 @@ std::unexpected<AuditFailure> silent(std::string text) {
 }
 
 /// An invalid signature or proof is evidence of tampering. An unsigned checkpoint proves nothing.
-std::unexpected<AuditFailure> proof_failure(const proof::Error& error, std::string text) {
-    if (error.fault == proof::Fault::kForged) return tampered(error.reason, {std::move(text)});
+std::unexpected<AuditFailure> proof_failure(const merkle::Error& error, std::string text) {
+    if (error.fault == merkle::Fault::kForged) return tampered(error.reason, {std::move(text)});
     return silent(error.reason);
 }
 
 /// A verified checkpoint and its signed note.
 struct Seen {
-    proof::Checkpoint checkpoint;
+    merkle::Checkpoint checkpoint;
     std::string note;
 };
 
-Audited<Seen> open_signed_note(std::string note, const proof::Trust& trust) {
-    const auto opened = proof::open_checkpoint(note, trust);
+Audited<Seen> open_signed_note(std::string note, const merkle::Trust& trust) {
+    const auto opened = merkle::open_checkpoint(note, trust);
     if (!opened) return proof_failure(opened.error(), std::move(note));
     return Seen{opened->checkpoint, std::move(note)};
 }
 
 /// Fetches and verifies a consistency proof that the node's tree extends `older`.
-Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const proof::Trust* trust) {
+Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const merkle::Trust* trust) {
     const auto text = co_await (*node)("growth/" + std::to_string(older.checkpoint.tree.size));
     if (!text) co_return silent(text.error());
-    const auto growth = proof::parse_growth(*text);
+    const auto growth = merkle::parse_growth(*text);
     if (!growth) co_return proof_failure(growth.error(), *text);
-    const auto newer = proof::verify_growth(older.checkpoint, *growth, *trust);
+    const auto newer = merkle::verify_growth(older.checkpoint, *growth, *trust);
     if (newer) co_return Seen{newer->checkpoint, growth->checkpoint};
-    if (newer.error().fault != proof::Fault::kForged) co_return silent(newer.error().reason);
+    if (newer.error().fault != merkle::Fault::kForged) co_return silent(newer.error().reason);
     co_return tampered(
         "the log is inconsistent with an earlier signed checkpoint: " + newer.error().reason,
         {older.note, growth->checkpoint});
@@ -57,7 +57,7 @@ Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const proof::Tr
 /// Checks a node's latest checkpoint against the known one. If the node lags, some node must
 /// provide a consistency proof from its checkpoint to the known one.
 Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, Seen known,
-                            const proof::Trust* trust) {
+                            const merkle::Trust* trust) {
     auto note = co_await (*node)("checkpoint");
     if (!note) co_return silent(std::move(note).error());
     DLOG_CO_TRY_ASSIGN(const Seen own, open_signed_note(*std::move(note), *trust));
@@ -85,22 +85,22 @@ Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, 
 /// blocks (tiles), so this returns only the part of [from, end) that is in the first block.
 Task<Audited<std::vector<Hash>>> take_leaves(const Fetch* node, std::uint64_t from,
                                              std::uint64_t end, std::uint64_t size) {
-    const std::uint64_t index = from / proof::kTileHashes;
-    const proof::TileId tile{.index = index, .hashes = proof::tile_hashes(0, index, size)};
-    const auto bytes = co_await (*node)(proof::path_of(tile));
+    const std::uint64_t index = from / merkle::kTileHashes;
+    const merkle::TileId tile{.index = index, .hashes = merkle::tile_hashes(0, index, size)};
+    const auto bytes = co_await (*node)(merkle::path_of(tile));
     if (!bytes) co_return silent(bytes.error());
     if (bytes->size() != tile.hashes * sizeof(Hash))
         co_return tampered("a Merkle tile has the wrong size");
-    const std::uint64_t first = from % proof::kTileHashes;
+    const std::uint64_t first = from % merkle::kTileHashes;
     const std::uint64_t count = std::min<std::uint64_t>(end - from, tile.hashes - first);
-    co_return proof::hashes_in(
+    co_return merkle::hashes_in(
         as_bytes(*bytes).subspan(first * sizeof(Hash), count * sizeof(Hash)));
 }
 
 /// Reads a node's records, and hashes them.
 class RecordReader {
   public:
-    RecordReader(const Fetch* node, const proof::Checkpoint& checkpoint)
+    RecordReader(const Fetch* node, const merkle::Checkpoint& checkpoint)
         : node_(node),
           size_(checkpoint.tree.size),
           start_(
@@ -141,18 +141,18 @@ class RecordReader {
     const Fetch* node_;
     std::uint64_t size_;   ///< tree size
     std::uint64_t start_;  ///< log start offset; earlier records were deleted
-    proof::LeafHasher hasher_;
+    merkle::LeafHasher hasher_;
     record::ReaderScratch scratch_;
     std::uint64_t hashed_ = 0;
     std::uint64_t deleted_ = 0;
 };
 
 /// Hashes the new records up to the checkpoint, and compares the result with the signed root.
-Task<Audited<void>> hash_records(const Fetch* node, Seen seen, proof::Frontier* hashed,
+Task<Audited<void>> hash_records(const Fetch* node, Seen seen, merkle::Frontier* hashed,
                                  AuditReport* report) {
-    const proof::TreeHead& tree = seen.checkpoint.tree;
+    const merkle::TreeHead& tree = seen.checkpoint.tree;
     RecordReader reader(node, seen.checkpoint);
-    proof::Frontier grown = *hashed;
+    merkle::Frontier grown = *hashed;
     while (grown.size() < tree.size) {
         DLOG_CO_TRY_ASSIGN(const std::vector<Hash> found,
                            co_await reader.next(grown.size(), tree.size));
@@ -172,21 +172,21 @@ Task<Audited<void>> hash_records(const Fetch* node, Seen seen, proof::Frontier* 
 
 /// Verifies that the signed tree contains the block of records with this root hash. The inclusion
 /// proof is built from hashes that the node serves.
-Task<Audited<void>> check_block(const Fetch* node, const Seen* seen, proof::LeafRange block,
+Task<Audited<void>> check_block(const Fetch* node, const Seen* seen, merkle::LeafRange block,
                                 Hash root) {
-    constexpr proof::Hashing kHashing = proof::Hashing::kBlake3;
-    const proof::TreeHead& tree = seen->checkpoint.tree;
-    proof::TileNodes nodes(kHashing);
-    for (const proof::TileId& tile :
-         proof::tiles_of(proof::nodes_of_proof(block, tree.size), tree.size)) {
-        const auto bytes = co_await (*node)(proof::path_of(tile));
+    constexpr merkle::Hashing kHashing = merkle::Hashing::kBlake3;
+    const merkle::TreeHead& tree = seen->checkpoint.tree;
+    merkle::TileNodes nodes(kHashing);
+    for (const merkle::TileId& tile :
+         merkle::tiles_of(merkle::nodes_of_proof(block, tree.size), tree.size)) {
+        const auto bytes = co_await (*node)(merkle::path_of(tile));
         if (!bytes) co_return silent(bytes.error());
         const auto added = nodes.add(tile, as_bytes(*bytes));
         if (!added) co_return silent(added.error().reason);
     }
-    const auto proof = proof::make_proof(kHashing, nodes, block, tree.size);
+    const auto proof = merkle::make_proof(kHashing, nodes, block, tree.size);
     if (!proof) co_return silent(proof.error().reason);
-    if (proof::verify_part(kHashing, block, root, tree, *proof)) co_return {};
+    if (merkle::verify_part(kHashing, block, root, tree, *proof)) co_return {};
     co_return tampered("records changed since an earlier audit: offsets " +
                            std::to_string(block.begin) + " to " + std::to_string(block.end - 1) +
                            " do not match the signed checkpoint",
@@ -195,9 +195,9 @@ Task<Audited<void>> check_block(const Fetch* node, const Seen* seen, proof::Leaf
 
 /// Re-reads and verifies one block. Returns the number of its records that have not been deleted.
 Task<Audited<std::uint64_t>> read_again(const Fetch* node, const Seen* seen,
-                                        proof::LeafRange block) {
+                                        merkle::LeafRange block) {
     RecordReader reader(node, seen->checkpoint);
-    proof::Frontier tree(proof::Hashing::kBlake3);
+    merkle::Frontier tree(merkle::Hashing::kBlake3);
     while (tree.size() < block.end - block.begin) {
         DLOG_CO_TRY_ASSIGN(const std::vector<Hash> found,
                            co_await reader.next(block.begin + tree.size(), block.end));
@@ -210,9 +210,9 @@ Task<Audited<std::uint64_t>> read_again(const Fetch* node, const Seen* seen,
 /// Re-reads blocks of old records, which is the only way to detect a modified record while the node
 /// still serves the original hashes. Returns the number of records read.
 Task<Audited<std::uint64_t>> read_all_again(const Fetch* node, const Seen* seen,
-                                            std::vector<proof::LeafRange> blocks) {
+                                            std::vector<merkle::LeafRange> blocks) {
     std::uint64_t count = 0;
-    for (const proof::LeafRange block : blocks) {
+    for (const merkle::LeafRange block : blocks) {
         DLOG_CO_TRY_ASSIGN(const std::uint64_t read, co_await read_again(node, seen, block));
         count += read;
     }
@@ -227,7 +227,7 @@ Task<bool> reports_change(const Fetch* node) {
 
 }  // namespace
 
-Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, proof::Trust trust,
+Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, merkle::Trust trust,
                                      AuditReading reading, AuditState* state) {
     AuditReport report;
     std::optional<Seen> known;
@@ -259,7 +259,7 @@ Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, proof::Trust trus
     report.size = known->checkpoint.tree.size;
     // Skip the records of the cluster's log of checkpoints: it uses another hash function, and
     // external tools verify its entries.
-    if (reading.has_records && known->checkpoint.hashing == proof::Hashing::kBlake3) {
+    if (reading.has_records && known->checkpoint.hashing == merkle::Hashing::kBlake3) {
         const std::uint64_t old_size = state->hashed.size();
         for (const Fetch* const node : answering) {
             if (!co_await reports_change(node)) continue;

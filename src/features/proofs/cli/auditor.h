@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "merkle/checkpoint.h"
+#include "merkle/frontier.h"
 #include "port/task.h"
-#include "proof/checkpoint.h"
-#include "proof/frontier.h"
 
 namespace dlog::cli {
 
@@ -19,7 +19,7 @@ struct AuditState {
     std::string checkpoint;  ///< the last signed checkpoint; empty before the first audit
     /// The subtree roots needed to extend the Merkle tree of the records that the auditor has
     /// hashed itself.
-    proof::Frontier hashed{proof::Hashing::kBlake3};
+    merkle::Frontier hashed{merkle::Hashing::kBlake3};
     /// A bitmask of the groups of old records that remain to be re-read; see `choose_old_blocks`.
     std::uint8_t parts_left = 0;
 };
@@ -69,7 +69,7 @@ using Fetch = std::function<port::Task<std::expected<std::string, std::string>>(
 /// Verifies that each node's latest checkpoint is consistent with `state` and with the other nodes,
 /// then verifies the records selected by `reading`. `state` advances only over what was verified.
 [[nodiscard]] port::Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes,
-                                                         proof::Trust trust, AuditReading reading,
+                                                         merkle::Trust trust, AuditReading reading,
                                                          AuditState* state);
 
 }  // namespace dlog::cli

@@ -1,11 +1,11 @@
 // Definitions of the commands that get receipts and verify logs.
-#include "ledger/cli/commands.h"
-#include "cli/files/commands.h"
+#include "proofs/cli/commands.h"
 #include "cli/options.h"
-#include "ledger/cli/handlers.h"
-#include "ledger/cli/log_keys.h"
-#include "ledger/signed_file.h"
-#include "ledger/tree_files.h"
+#include "cli/records/files/commands.h"
+#include "proofs/cli/handlers.h"
+#include "proofs/cli/log_keys.h"
+#include "proofs/node/ledger/signed_file.h"
+#include "proofs/node/ledger/tree_files.h"
 
 namespace dlog::cli {
 

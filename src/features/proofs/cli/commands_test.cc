@@ -1,4 +1,4 @@
-#include "ledger/cli/commands.h"
+#include "proofs/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -1,4 +1,4 @@
-#include "ledger/cli/file_audit.h"
+#include "proofs/cli/file_audit.h"
 
 #include <algorithm>
 #include <optional>
@@ -7,23 +7,23 @@
 #include <utility>
 
 #include "base/result.h"
-#include "ledger/tree_files.h"
-#include "proof/frontier.h"
-#include "proof/tiles.h"
+#include "merkle/frontier.h"
+#include "merkle/tiles.h"
+#include "proofs/node/ledger/tree_files.h"
 
 namespace dlog::cli {
 
 namespace {
 
-using proof::Hash;
+using merkle::Hash;
 
 constexpr std::uint64_t kEdgeBytesMax = 4096;
 
 /// Compares the stored Merkle tree files with the hashes computed from the records.
 class HashCheck {
   public:
-    HashCheck(const std::string& dir, proof::Hashing hashing) : hashing_(hashing) {
-        for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
+    HashCheck(const std::string& dir, merkle::Hashing hashing) : hashing_(hashing) {
+        for (std::uint8_t level = 0; level < merkle::kTileLevels; ++level) {
             levels_.emplace_back(dir + "/" + name_of(level));
         }
         const auto bytes = read_whole(dir + "/edge.tree", kEdgeBytesMax);
@@ -34,17 +34,17 @@ class HashCheck {
 
     /// Checks `leaves`, which start at index `size`, and the interior `nodes` that they complete.
     void add(std::uint64_t size, std::span<const Hash> leaves,
-             std::span<const proof::NewNode> nodes) {
+             std::span<const merkle::NewNode> nodes) {
         check(0, size, leaves);
-        for (const proof::NewNode& node : nodes) {
-            const auto level = static_cast<std::uint8_t>(node.id.level / proof::kTileHeight);
+        for (const merkle::NewNode& node : nodes) {
+            const auto level = static_cast<std::uint8_t>(node.id.level / merkle::kTileHeight);
             check(level, node.id.index, {&node.hash, 1});
         }
     }
 
     /// Compares the root of the tree stored in edge.tree with the computed `head`, if both trees
     /// have the same size.
-    void check_edge(const proof::TreeHead& head) {
+    void check_edge(const merkle::TreeHead& head) {
         if (edge_ && edge_->size() == head.size && edge_->root() != head.root) {
             corrupt_.insert("edge.tree");
         }
@@ -56,8 +56,8 @@ class HashCheck {
     /// Returns the index of the first mismatching leaf in leaves.tree.
     [[nodiscard]] std::optional<std::uint64_t> first_different() const { return first_different_; }
     /// Whether the stored hashes in leaves.tree produce this tree head, regardless of the records.
-    [[nodiscard]] bool has_tree(const proof::TreeHead& head) const {
-        proof::Frontier tree(hashing_);
+    [[nodiscard]] bool has_tree(const merkle::TreeHead& head) const {
+        merkle::Frontier tree(hashing_);
         while (tree.size() < head.size) {
             const auto piece = levels_[0].read(
                 tree.size(), std::min<std::uint64_t>(head.size - tree.size(), 32'768));
@@ -80,7 +80,7 @@ class HashCheck {
     /// have been fsynced.
     void check(std::uint8_t level, std::uint64_t first, std::span<const Hash> hashes) {
         const std::uint64_t size = edge_ ? edge_->size() : 0;
-        const std::uint64_t end = size >> (level * proof::kTileHeight);
+        const std::uint64_t end = size >> (level * merkle::kTileHeight);
         if (first >= end) return;
         const std::uint64_t count = std::min<std::uint64_t>(hashes.size(), end - first);
         const std::vector<Hash> stored = levels_[level].read(first, count);
@@ -92,9 +92,9 @@ class HashCheck {
         first_different_ = first + static_cast<std::uint64_t>(at);
     }
 
-    proof::Hashing hashing_;
+    merkle::Hashing hashing_;
     std::vector<HashFile> levels_;
-    std::optional<proof::Frontier> edge_;
+    std::optional<merkle::Frontier> edge_;
     std::set<std::string> corrupt_;
     std::optional<std::uint64_t> first_different_;
 };
@@ -129,7 +129,7 @@ class Comparison {
             }
             const std::span<const Hash> part = leaves.first(end - tree_.size());
             DLOG_TRY(check_records(part));
-            std::vector<proof::NewNode> nodes;
+            std::vector<merkle::NewNode> nodes;
             const std::uint64_t size = tree_.size();
             tree_.append(part, &nodes);
             hashes_.add(size, part, nodes);
@@ -182,7 +182,7 @@ class Comparison {
     Evidence evidence_;
     std::size_t next_tree_ = 0;
     std::size_t next_record_ = 0;
-    proof::Frontier tree_;
+    merkle::Frontier tree_;
 };
 
 }  // namespace

@@ -6,22 +6,22 @@
 #include <string>
 #include <vector>
 
-#include "ledger/cli/auditor.h"
-#include "ledger/cli/stored_leaves.h"
-#include "proof/tree.h"
+#include "merkle/tree.h"
+#include "proofs/cli/auditor.h"
+#include "proofs/cli/stored_leaves.h"
 
 namespace dlog::cli {
 
 /// A signed tree head that the records must hash to.
 struct KnownTree {
-    proof::TreeHead head;
+    merkle::TreeHead head;
     std::string source;  ///< for messages, such as "the receipt x"
     std::string note;    ///< the signed checkpoint
 };
 /// A record that a receipt proves.
 struct KnownRecord {
     std::uint64_t index = 0;
-    proof::Hash leaf{};
+    merkle::Hash leaf{};
     std::string source;
 };
 struct Evidence {
@@ -29,7 +29,7 @@ struct Evidence {
     std::vector<KnownRecord> records;
     /// The hash function that the checkpoints name. It differs only for the cluster's log of
     /// checkpoints.
-    proof::Hashing hashing = proof::Hashing::kBlake3;
+    merkle::Hashing hashing = merkle::Hashing::kBlake3;
 };
 
 struct FileReport {
@@ -38,7 +38,7 @@ struct FileReport {
     std::uint64_t hashed = 0;
     std::uint64_t deleted = 0;  ///< deleted records, of which only the hashes remain
     std::uint64_t remote = 0;   ///< records that are only in tiered storage, and were not read
-    proof::Hash root{};         ///< Merkle root of all records
+    merkle::Hash root{};        ///< Merkle root of all records
     /// Tree files that do not match the records. The node rebuilds them.
     std::vector<std::string> corrupt_hashes;
 };

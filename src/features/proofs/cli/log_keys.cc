@@ -1,4 +1,4 @@
-#include "ledger/cli/log_keys.h"
+#include "proofs/cli/log_keys.h"
 
 #include <utility>
 
@@ -7,7 +7,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "client/cluster.h"
-#include "proof/key_chain.h"
+#include "merkle/key_chain.h"
 #include "protocol/messages/rotate_log_key.h"
 
 namespace dlog::cli {
@@ -49,28 +49,28 @@ int rotate_key(const Invocation& invocation) {
     return run_session(invocation, [](Session& session) { return rotate(session); });
 }
 
-Task<void> follow_keys(const std::vector<Fetch>* nodes, proof::Trust* trust) {
+Task<void> follow_keys(const std::vector<Fetch>* nodes, merkle::Trust* trust) {
     for (const Fetch& node : *nodes) {
         const auto text = co_await node("keys");
         if (!text) continue;
-        if (const auto chain = proof::KeyChain::parse(*text)) {
-            proof::trust_successors(*trust, *chain);
+        if (const auto chain = merkle::KeyChain::parse(*text)) {
+            merkle::trust_successors(*trust, *chain);
         }
     }
 }
 
-proof::VerifierKey signing_key_of(const std::string& checkpoint, const proof::Trust& trust) {
-    const auto opened = proof::open_checkpoint(checkpoint, trust);
+merkle::VerifierKey signing_key_of(const std::string& checkpoint, const merkle::Trust& trust) {
+    const auto opened = merkle::open_checkpoint(checkpoint, trust);
     if (!opened) return trust.logs.front();
     // Return the cluster-wide key, not its form for this one log. That form could not verify the
     // checkpoints of a log that replaces this one, so the replacement could not be proven.
-    const auto has_signed = [&](const proof::VerifierKey& key) {
+    const auto has_signed = [&](const merkle::VerifierKey& key) {
         const auto named = key.for_origin(opened->checkpoint.origin);
         return named && *named == opened->log_key;
     };
-    for (const proof::VerifierKey& key : trust.logs)
+    for (const merkle::VerifierKey& key : trust.logs)
         if (has_signed(key)) return key;
-    for (const proof::RetiredKey& old : trust.retired)
+    for (const merkle::RetiredKey& old : trust.retired)
         if (has_signed(old.key)) return old.key;
     return opened->log_key;
 }

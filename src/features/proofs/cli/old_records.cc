@@ -1,4 +1,4 @@
-#include "ledger/cli/old_records.h"
+#include "proofs/cli/old_records.h"
 
 #include <algorithm>
 #include <bit>
@@ -23,19 +23,19 @@ unsigned take_part(std::uint8_t& parts_left, std::uint64_t chance) {
 
 }  // namespace
 
-std::vector<proof::LeafRange> all_old_blocks(std::uint64_t old_size) {
-    std::vector<proof::LeafRange> blocks;
+std::vector<merkle::LeafRange> all_old_blocks(std::uint64_t old_size) {
+    std::vector<merkle::LeafRange> blocks;
     for (std::uint64_t begin = 0; begin < old_size; begin += kBlockRecords) {
         blocks.push_back({.begin = begin, .end = std::min(begin + kBlockRecords, old_size)});
     }
     return blocks;
 }
 
-std::vector<proof::LeafRange> choose_old_blocks(std::uint64_t old_size, std::uint8_t& parts_left,
-                                                std::uint64_t chance) {
+std::vector<merkle::LeafRange> choose_old_blocks(std::uint64_t old_size, std::uint8_t& parts_left,
+                                                 std::uint64_t chance) {
     const unsigned part = take_part(parts_left, chance);
-    std::vector<proof::LeafRange> blocks = all_old_blocks(old_size);
-    std::erase_if(blocks, [&](const proof::LeafRange& block) {
+    std::vector<merkle::LeafRange> blocks = all_old_blocks(old_size);
+    std::erase_if(blocks, [&](const merkle::LeafRange& block) {
         return block.begin / kBlockRecords % kOldParts != part && block.end != old_size;
     });
     return blocks;

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
 namespace dlog::cli {
 
@@ -19,10 +19,10 @@ inline constexpr unsigned kOldParts = 8;
 
 /// Returns the blocks of the first `old_size` records that this audit reads. `parts_left` has a bit
 /// for each part not yet read in this round; 0 starts a new round. `chance` is a random number.
-[[nodiscard]] std::vector<proof::LeafRange> choose_old_blocks(std::uint64_t old_size,
-                                                              std::uint8_t& parts_left,
-                                                              std::uint64_t chance);
+[[nodiscard]] std::vector<merkle::LeafRange> choose_old_blocks(std::uint64_t old_size,
+                                                               std::uint8_t& parts_left,
+                                                               std::uint64_t chance);
 /// All blocks of the first `old_size` records.
-[[nodiscard]] std::vector<proof::LeafRange> all_old_blocks(std::uint64_t old_size);
+[[nodiscard]] std::vector<merkle::LeafRange> all_old_blocks(std::uint64_t old_size);
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-#include "ledger/cli/old_records.h"
+#include "proofs/cli/old_records.h"
 
 #include <doctest/doctest.h>
 
@@ -16,15 +16,15 @@ TEST_CASE("any 15 visits in a row read every old record again, and each the newe
     constexpr std::size_t kRow = 2 * kOldParts - 1;
     Random random(1);
     std::uint8_t parts_left = 0;
-    std::vector<std::vector<proof::LeafRange>> visits;
+    std::vector<std::vector<merkle::LeafRange>> visits;
     for (int visit = 0; visit < 100; ++visit) {
         visits.push_back(choose_old_blocks(kSize, parts_left, random.next()));
-        const proof::LeafRange newest{.begin = 30 * kBlockRecords, .end = kSize};
+        const merkle::LeafRange newest{.begin = 30 * kBlockRecords, .end = kSize};
         CHECK(visits.back().back() == newest);
         // One eighth of the blocks, plus the newest block.
         CHECK(visits.back().size() <= 5);
         if (visits.size() < kRow) continue;
-        std::set<proof::LeafRange> read;
+        std::set<merkle::LeafRange> read;
         for (std::size_t i = visits.size() - kRow; i < visits.size(); ++i) {
             read.insert(visits[i].begin(), visits[i].end());
         }
@@ -45,7 +45,7 @@ TEST_CASE("nobody knows which old records the next visit reads") {
 TEST_CASE("a short log is read as a whole, and an empty one not at all") {
     std::uint8_t parts_left = 0;
     CHECK(choose_old_blocks(0, parts_left, 3).empty());
-    const std::vector<proof::LeafRange> all{{.begin = 0, .end = 1000}};
+    const std::vector<merkle::LeafRange> all{{.begin = 0, .end = 1000}};
     CHECK(choose_old_blocks(1000, parts_left, 3) == all);
     CHECK(all_old_blocks(1000) == all);
 }

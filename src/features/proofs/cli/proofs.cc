@@ -21,10 +21,10 @@
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
 #include "client/proofs.h"
-#include "ledger/cli/handlers.h"
-#include "ledger/cli/trust.h"
-#include "proof/receipt.h"
-#include "sealing/sealed_value.h"
+#include "integrity/sealing/sealed_value.h"
+#include "merkle/receipt.h"
+#include "proofs/cli/handlers.h"
+#include "proofs/cli/trust.h"
 
 namespace dlog::cli {
 
@@ -57,9 +57,9 @@ std::optional<RecordPosition> parse_position(std::string_view text) {
     return place;
 }
 
-std::expected<proof::Hash, std::string> hash_file(const std::string& path) {
+std::expected<merkle::Hash, std::string> hash_file(const std::string& path) {
     DLOG_TRY_ASSIGN(std::ifstream file, open_file(path));
-    proof::Blake3 hash;
+    merkle::Blake3 hash;
     std::vector<char> piece(1 << 20);
     do {
         file.read(piece.data(), static_cast<std::streamsize>(piece.size()));
@@ -109,7 +109,7 @@ port::Task<client::Result<void>> prepare_notary(Session& session, std::string to
 struct FileHash {
     std::string topic;
     std::string name;  ///< never sent to the cluster
-    proof::Hash hash{};
+    merkle::Hash hash{};
     std::string output;
 };
 
@@ -135,14 +135,14 @@ port::Task<int> write_file_hash(Session& session, FileHash file_hash) {
 }
 
 /// Whether the record's value is the file's hash or the file's contents.
-bool is_about(const proof::RecordFields& record, const proof::Hash& hash) {
+bool is_about(const merkle::RecordFields& record, const merkle::Hash& hash) {
     return record.value &&
-           (proof::blake3(*record.value) == hash || std::ranges::equal(*record.value, hash));
+           (merkle::blake3(*record.value) == hash || std::ranges::equal(*record.value, hash));
 }
 
 /// Returns a line that shows a short printable value, or notes that the value is encrypted.
 /// Otherwise returns an empty string.
-std::string shown_value(const proof::RecordFields& record) {
+std::string shown_value(const merkle::RecordFields& record) {
     constexpr std::size_t kShownMax = 1000;
     if (const auto sealed = sealing::read_sealed_value(record.value.value_or(ByteView()))) {
         return "Its value is encrypted: the receipt proves the " +
@@ -195,20 +195,20 @@ int notarize(const Invocation& invocation) {
 int verify(const Invocation& invocation) {
     const auto text = read_text(invocation.arguments.front());
     if (!text) return tell(kFailed, text.error());
-    const auto receipt = proof::parse_receipt(*text);
+    const auto receipt = merkle::parse_receipt(*text);
     if (!receipt) return tell(kFailed, receipt.error().reason);
     const auto trust = trust_of(invocation);
     if (!trust) return tell(kUsage, trust.error());
     const bool has_file = invocation.arguments.size() > 1;
     const std::string path = has_file ? invocation.arguments[1] : std::string();
-    auto proven = proof::verify_receipt(*receipt, *trust);
+    auto proven = merkle::verify_receipt(*receipt, *trust);
     std::string value;
-    if (!proven && has_file && proven.error().fault == proof::Fault::kMalformed) {
+    if (!proven && has_file && proven.error().fault == merkle::Fault::kMalformed) {
         // A receipt may omit a large value. The file then supplies it.
         auto bytes = read_text(path);
         if (!bytes) return tell(kFailed, bytes.error());
         value = *std::move(bytes);
-        proven = proof::verify_receipt(*receipt, *trust, as_bytes(value));
+        proven = merkle::verify_receipt(*receipt, *trust, as_bytes(value));
     }
     if (!proven) return tell(kFailed, "NOT proven: " + proven.error().reason);
     if (has_file) {
@@ -218,7 +218,7 @@ int verify(const Invocation& invocation) {
             return tell(kFailed, "NOT proven: the receipt does not match " + printable(path));
         }
     }
-    const std::string said = "Proven: " + proof::describe(*proven) + ".\n" +
+    const std::string said = "Proven: " + merkle::describe(*proven) + ".\n" +
                              (trust->ml_dsa.empty() ? "" : "Its ML-DSA-87 signature is valid.\n") +
                              (has_file ? "" : shown_value(proven->content.record));
     return write_out(said) ? kOk : kFailed;

@@ -1,4 +1,4 @@
-#include "ledger/cli/state_files.h"
+#include "proofs/cli/state_files.h"
 
 #include <cstdint>
 #include <filesystem>
@@ -9,8 +9,8 @@
 #include "base/result.h"
 #include "cli/read_text.h"
 #include "files/new_file.h"
-#include "ledger/cli/log_keys.h"
-#include "proof/lines.h"
+#include "merkle/lines.h"
+#include "proofs/cli/log_keys.h"
 
 namespace dlog::cli {
 
@@ -22,26 +22,26 @@ StateFiles::Read<AuditState> StateFiles::load() const {
     AuditState state;
     DLOG_TRY_ASSIGN(state.checkpoint, read(".checkpoint"));
     DLOG_TRY_ASSIGN(const std::string parts, read(".again"));
-    const auto parts_left = proof::number_in(parts);
+    const auto parts_left = merkle::number_in(parts);
     // If the file is invalid, starting a new round is harmless.
     if (parts_left && *parts_left <= UINT8_MAX) {
         state.parts_left = static_cast<std::uint8_t>(*parts_left);
     }
     DLOG_TRY_ASSIGN(const std::string edge, read(".edge"));
     if (edge.empty()) return state;
-    auto hashed = proof::Frontier::of_bytes(as_bytes(edge));
+    auto hashed = merkle::Frontier::of_bytes(as_bytes(edge));
     if (!hashed) return unexpected(path(".edge") + " is corrupt: " + hashed.error().reason);
     state.hashed = *std::move(hashed);
     return state;
 }
 
-StateFiles::Read<void> StateFiles::add_pinned_keys(proof::Trust& trust) const {
+StateFiles::Read<void> StateFiles::add_pinned_keys(merkle::Trust& trust) const {
     for (const auto& [kind, keys] :
          {std::pair(".key", &trust.logs), std::pair(".ml-dsa-key", &trust.ml_dsa)}) {
         if (!keys->empty()) continue;
         DLOG_TRY_ASSIGN(const std::string text, read(kind));
         if (text.empty()) continue;
-        const auto key = proof::VerifierKey::parse(text);
+        const auto key = merkle::VerifierKey::parse(text);
         if (!key) return unexpected(path(kind) + " is corrupt: " + key.error().reason);
         keys->push_back(*key);
     }
@@ -63,12 +63,12 @@ StateFiles::Read<std::string> StateFiles::save_alarm(const AuditFailure& failure
     return path(".alarm");
 }
 
-StateFiles::Read<void> StateFiles::save(const AuditState& state, const proof::Trust& trust) const {
+StateFiles::Read<void> StateFiles::save(const AuditState& state, const merkle::Trust& trust) const {
     make_dir();
     const std::vector<std::uint8_t> edge = state.hashed.to_bytes();
     DLOG_TRY(replace(".key", signing_key_of(state.checkpoint, trust).text()));
-    for (const proof::VerifierKey& key : trust.ml_dsa) {
-        if (proof::open_checkpoint(state.checkpoint, {.logs = {key}}))
+    for (const merkle::VerifierKey& key : trust.ml_dsa) {
+        if (merkle::open_checkpoint(state.checkpoint, {.logs = {key}}))
             DLOG_TRY(replace(".ml-dsa-key", key.text()));
     }
     DLOG_TRY(replace(".edge", as_text(edge)));

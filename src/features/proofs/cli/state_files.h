@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "ledger/cli/auditor.h"
-#include "proof/checkpoint.h"
+#include "merkle/checkpoint.h"
+#include "proofs/cli/auditor.h"
 
 namespace dlog::cli {
 
@@ -20,14 +20,14 @@ class StateFiles {
 
     [[nodiscard]] Read<AuditState> load() const;
     /// Adds the pinned log key and ML-DSA key to `trust`, each unless it has keys of that kind.
-    [[nodiscard]] Read<void> add_pinned_keys(proof::Trust& trust) const;
+    [[nodiscard]] Read<void> add_pinned_keys(merkle::Trust& trust) const;
     /// Returns the alarm raised by an earlier audit, or an empty string. An alarm persists until
     /// its file is removed.
     [[nodiscard]] Read<std::string> alarm() const;
     /// Saves the alarm to a file, and returns its path.
     [[nodiscard]] Read<std::string> save_alarm(const AuditFailure& failure) const;
     /// Also pins the keys of `trust` that have signed the state's checkpoint.
-    [[nodiscard]] Read<void> save(const AuditState& state, const proof::Trust& trust) const;
+    [[nodiscard]] Read<void> save(const AuditState& state, const merkle::Trust& trust) const;
 
   private:
     void make_dir() const;

@@ -1,4 +1,4 @@
-#include "ledger/cli/stored_leaves.h"
+#include "proofs/cli/stored_leaves.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -7,8 +7,8 @@
 
 #include "base/result.h"
 #include "base/text.h"
-#include "datafile/file.h"
-#include "leaves/batch_leaves.h"
+#include "files/datafile/file.h"
+#include "integrity/leaves/batch_leaves.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
 #include "storage/swap_recovery.h"
@@ -54,23 +54,23 @@ HashFile::HashFile(const std::string& path) {
     if (auto file = InputFile::open(path)) file_.emplace(*std::move(file));
 }
 
-std::vector<proof::Hash> HashFile::read(std::uint64_t first, std::uint64_t count) const {
-    const std::uint64_t there = file_ ? file_->size() / sizeof(proof::Hash) : 0;
+std::vector<merkle::Hash> HashFile::read(std::uint64_t first, std::uint64_t count) const {
+    const std::uint64_t there = file_ ? file_->size() / sizeof(merkle::Hash) : 0;
     if (first >= there) return {};
-    std::vector<proof::Hash> hashes(std::min(count, there - first));
-    const MutableBytes into(hashes.front().data(), hashes.size() * sizeof(proof::Hash));
-    const auto found = file_->read(first * sizeof(proof::Hash), into);
-    hashes.resize(found.value_or(0) / sizeof(proof::Hash));
+    std::vector<merkle::Hash> hashes(std::min(count, there - first));
+    const MutableBytes into(hashes.front().data(), hashes.size() * sizeof(merkle::Hash));
+    const auto found = file_->read(first * sizeof(merkle::Hash), into);
+    hashes.resize(found.value_or(0) / sizeof(merkle::Hash));
     return hashes;
 }
 
-StoredLeaves::StoredLeaves(const std::string& dir, proof::Hashing hashing)
+StoredLeaves::StoredLeaves(const std::string& dir, merkle::Hashing hashing)
     : hashing_(hashing),
       hashes_(dir + "/leaves.tree"),
-      hasher_(std::make_unique<proof::LeafHasher>()) {}
+      hasher_(std::make_unique<merkle::LeafHasher>()) {}
 
 std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& dir,
-                                                            proof::Hashing hashing) {
+                                                            merkle::Hashing hashing) {
     StoredLeaves leaves(dir, hashing);
     DLOG_TRY_ASSIGN(const std::vector<std::string> names, names_in(dir));
     const auto image = checkpoint_in(dir);

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "cli/files/segment_scan.h"
-#include "ledger/cli/auditor.h"
-#include "proof/leaf.h"
+#include "cli/records/files/segment_scan.h"
+#include "merkle/leaf.h"
+#include "proofs/cli/auditor.h"
 #include "record/reader.h"
 
 namespace dlog::cli {
@@ -22,7 +22,7 @@ class HashFile {
     explicit HashFile(const std::string& path);
 
     /// Reads up to `count` hashes starting at index `first`.
-    [[nodiscard]] std::vector<proof::Hash> read(std::uint64_t first, std::uint64_t count) const;
+    [[nodiscard]] std::vector<merkle::Hash> read(std::uint64_t first, std::uint64_t count) const;
 
   private:
     std::optional<InputFile> file_;
@@ -33,10 +33,10 @@ class StoredLeaves {
     /// Opens a partition directory. Selects segments as the next startup would after completing an
     /// interrupted compaction. The error message has no trailing period.
     [[nodiscard]] static std::expected<StoredLeaves, std::string> open(const std::string& dir,
-                                                                       proof::Hashing hashing);
+                                                                       merkle::Hashing hashing);
 
     struct Piece {
-        std::vector<proof::Hash> leaves;
+        std::vector<merkle::Hash> leaves;
         /// The hashes of records that are not local come from leaves.tree.
         enum class Records : std::uint8_t { kLocal, kRemote, kDeleted } records = Records::kLocal;
     };
@@ -60,12 +60,12 @@ class StoredLeaves {
         SegmentScanner scanner;
     };
 
-    StoredLeaves(const std::string& dir, proof::Hashing hashing);
+    StoredLeaves(const std::string& dir, merkle::Hashing hashing);
     [[nodiscard]] Audited<bool> read_batch();
     [[nodiscard]] Audited<Piece> take_stored(Offset end);
     [[nodiscard]] Audited<Piece> hash_batch();
 
-    proof::Hashing hashing_;
+    merkle::Hashing hashing_;
     std::vector<Segment> segments_;
     std::size_t opened_ = 0;  ///< the number of segments opened so far
     std::unique_ptr<Reading> reading_;
@@ -77,7 +77,7 @@ class StoredLeaves {
     Offset remote_start_{0};
     Offset remote_end_{0};
     HashFile hashes_;
-    std::unique_ptr<proof::LeafHasher> hasher_;
+    std::unique_ptr<merkle::LeafHasher> hasher_;
     record::ReaderScratch scratch_;
     std::uint64_t total_bytes_ = 0;
     std::uint64_t read_bytes_ = 0;

@@ -4,7 +4,7 @@
 #include <expected>
 #include <string>
 
-#include "proof/checkpoint.h"
+#include "merkle/checkpoint.h"
 
 namespace dlog::cli {
 
@@ -12,6 +12,6 @@ struct Invocation;
 
 /// The result requires signatures from a majority of the listed witnesses. The error message has no
 /// trailing period.
-[[nodiscard]] std::expected<proof::Trust, std::string> trust_of(const Invocation& invocation);
+[[nodiscard]] std::expected<merkle::Trust, std::string> trust_of(const Invocation& invocation);
 
 }  // namespace dlog::cli

@@ -9,15 +9,15 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "http/server.h"
-#include "ledger/cli/handlers.h"
-#include "ledger/cli/trust.h"
-#include "ledger/cli/witness_service.h"
-#include "ledger/key_file.h"
+#include "merkle/note.h"
 #include "port/disk.h"
 #include "port/disk_failure.h"
 #include "port/net.h"
 #include "port/spawn.h"
-#include "proof/note.h"
+#include "proofs/cli/handlers.h"
+#include "proofs/cli/trust.h"
+#include "proofs/cli/witness_service.h"
+#include "proofs/node/ledger/key_file.h"
 #include "reactor/reactor.h"
 
 namespace dlog::cli {
@@ -27,7 +27,7 @@ using port::Task;
 namespace {
 
 /// Fits a checkpoint and a consistency proof of up to 63 hashes.
-constexpr std::size_t kRequestBytesMax = proof::kNoteBytesMax + 4096;
+constexpr std::size_t kRequestBytesMax = merkle::kNoteBytesMax + 4096;
 
 class WitnessHandler final : public http::Handler {
   public:
@@ -47,7 +47,7 @@ struct RunningWitness {
     port::Endpoint listen;
     std::string dir;
     std::string name;
-    proof::Trust logs;
+    merkle::Trust logs;
     std::optional<WitnessService> service = {};
     std::optional<http::Server> server = {};
     std::string fault = {};  ///< The startup error, if any.
@@ -77,7 +77,7 @@ Task<std::expected<void, std::string>> start_witness(const port::Ports* ports,
         co_return unexpected(port::disk_failure("cannot use the directory", running->dir, error));
     }
     DLOG_CO_TRY_ASSIGN(
-        proof::SignerKey key,
+        merkle::SignerKey key,
         co_await ledger::load_or_create_key(ports, running->dir + "/witness.key", running->name));
     running->service.emplace(*ports, running->dir, std::move(key), running->logs);
     DLOG_CO_TRY(co_await running->service->open());

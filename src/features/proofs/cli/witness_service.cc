@@ -1,4 +1,4 @@
-#include "ledger/cli/witness_service.h"
+#include "proofs/cli/witness_service.h"
 
 #include <cstdint>
 #include <utility>
@@ -9,14 +9,14 @@
 #include "base/result.h"
 #include "cli/exit_code.h"
 #include "cli/session.h"
+#include "merkle/blake3.h"
 #include "port/clock.h"
 #include "port/disk.h"
-#include "proof/blake3.h"
 
 namespace dlog::cli {
 
+using merkle::WitnessResponse;
 using port::Task;
-using proof::WitnessResponse;
 
 namespace {
 
@@ -29,7 +29,7 @@ constexpr std::size_t kLogsMax = 100'000;
 /// Hashes the log's name, which may not be a valid file name.
 std::string file_of(std::string_view log, std::string_view ending) {
     constexpr std::size_t kBytes = 16;
-    const proof::Hash hash = proof::blake3(as_bytes(log));
+    const merkle::Hash hash = merkle::blake3(as_bytes(log));
     return hex(ByteView(hash).first(kBytes)) + std::string(ending);
 }
 
@@ -51,11 +51,11 @@ Task<std::expected<void, std::string>> WitnessService::open() {
         if (name.ends_with(kCheckpointEnding)) ++log_count_;
         if (!name.ends_with(kKeysEnding)) continue;
         const auto text = co_await read(name);
-        const auto chain = proof::KeyChain::parse(text.value_or(""));
+        const auto chain = merkle::KeyChain::parse(text.value_or(""));
         if (!chain) {
             co_return unexpected(dir_ + "/" + name + " is corrupt: " + chain.error().reason);
         }
-        proof::trust_successors(logs_, *chain);
+        merkle::trust_successors(logs_, *chain);
     }
     co_return {};
 }
@@ -81,13 +81,13 @@ Task<http::Response> WitnessService::answer(http::Request request) {
 }
 
 Task<WitnessResponse> WitnessService::add_checkpoint(std::string request) {
-    const auto origin = proof::find_origin(request);
+    const auto origin = merkle::find_origin(request);
     if (!origin) co_return origin.error();
     const std::string name = file_of(*origin, kCheckpointEnding);
     const auto latest = co_await read(name);
     if (!latest) co_return latest.error();
     WitnessResponse answer =
-        proof::answer_add_checkpoint(request, *latest, logs_, key_, ports_.clock.wall_now());
+        merkle::answer_add_checkpoint(request, *latest, logs_, key_, ports_.clock.wall_now());
     if (!answer.other_checkpoint.empty()) {
         co_await save_evidence(*origin, *latest + "\n" + answer.other_checkpoint);
     }
@@ -113,10 +113,10 @@ Task<void> WitnessService::save_evidence(std::string origin, std::string text) {
 
 /// Handles key rotation: trusts a log's new key if the previous key has signed it.
 Task<WitnessResponse> WitnessService::add_keys(std::string text) {
-    const auto chain = proof::KeyChain::parse(text);
+    const auto chain = merkle::KeyChain::parse(text);
     if (!chain) co_return WitnessResponse{.status = 400, .body = chain.error().reason + "\n"};
-    proof::Trust logs = logs_;
-    proof::trust_successors(logs, *chain);
+    merkle::Trust logs = logs_;
+    merkle::trust_successors(logs, *chain);
     if (logs.logs == logs_.logs) {
         co_return WitnessResponse{
             .status = 403,
@@ -130,7 +130,7 @@ Task<WitnessResponse> WitnessService::add_keys(std::string text) {
 
 Task<std::expected<std::string, WitnessResponse>> WitnessService::read(std::string name) {
     const auto file =
-        co_await port::read_file(ports_.disk, dir_ + "/" + name, proof::kNoteBytesMax);
+        co_await port::read_file(ports_.disk, dir_ + "/" + name, merkle::kNoteBytesMax);
     if (file) co_return std::string(as_text(file->view()));
     if (file.error() == port::DiskError::kNotFound) co_return std::string();
     co_return unexpected(broken("read", file.error()));

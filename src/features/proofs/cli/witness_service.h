@@ -8,13 +8,13 @@
 
 #include "http/response.h"
 #include "http/server.h"
+#include "merkle/checkpoint.h"
+#include "merkle/key_chain.h"
+#include "merkle/keys.h"
+#include "merkle/witness.h"
 #include "port/ports.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "proof/checkpoint.h"
-#include "proof/key_chain.h"
-#include "proof/keys.h"
-#include "proof/witness.h"
 
 namespace dlog::cli {
 
@@ -23,8 +23,8 @@ class WitnessService {
   public:
     /// `logs` holds the keys of the logs to follow, as configured by the operator. `dir` must
     /// exist.
-    WitnessService(const port::Ports& ports, std::string dir, proof::SignerKey key,
-                   proof::Trust logs)
+    WitnessService(const port::Ports& ports, std::string dir, merkle::SignerKey key,
+                   merkle::Trust logs)
         : ports_(ports), dir_(std::move(dir)), key_(std::move(key)), logs_(std::move(logs)) {}
     WitnessService(const WitnessService&) = delete;
     WitnessService& operator=(const WitnessService&) = delete;
@@ -33,25 +33,25 @@ class WitnessService {
     [[nodiscard]] port::Task<std::expected<void, std::string>> open();
     [[nodiscard]] port::Task<http::Response> answer(http::Request request);
 
-    [[nodiscard]] const proof::VerifierKey& key() const { return key_.verifier(); }
+    [[nodiscard]] const merkle::VerifierKey& key() const { return key_.verifier(); }
 
   private:
-    [[nodiscard]] port::Task<proof::WitnessResponse> add_checkpoint(std::string request);
-    [[nodiscard]] port::Task<proof::WitnessResponse> add_keys(std::string text);
+    [[nodiscard]] port::Task<merkle::WitnessResponse> add_checkpoint(std::string request);
+    [[nodiscard]] port::Task<merkle::WitnessResponse> add_keys(std::string text);
     /// Returns an empty string if the file does not exist.
-    [[nodiscard]] port::Task<std::expected<std::string, proof::WitnessResponse>> read(
+    [[nodiscard]] port::Task<std::expected<std::string, merkle::WitnessResponse>> read(
         std::string name);
     /// Warns the operator that a log may have forked, and saves both signed checkpoints as
     /// evidence.
     [[nodiscard]] port::Task<void> save_evidence(std::string origin, std::string text);
     /// Replaces the file, which is durable when this returns.
-    [[nodiscard]] port::Task<std::expected<void, proof::WitnessResponse>> keep(std::string name,
-                                                                               std::string text);
+    [[nodiscard]] port::Task<std::expected<void, merkle::WitnessResponse>> keep(std::string name,
+                                                                                std::string text);
 
     const port::Ports& ports_;
     const std::string dir_;
-    const proof::SignerKey key_;
-    proof::Trust logs_;
+    const merkle::SignerKey key_;
+    merkle::Trust logs_;
     std::size_t log_count_ = 0;  ///< number of logs cosigned so far
     /// Serializes requests, because the state must not change while one is being handled.
     bool is_answering_ = false;

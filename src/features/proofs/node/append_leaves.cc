@@ -10,12 +10,12 @@
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "ledger/ledgers.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
 #include "proofs/node/handlers.h"
+#include "proofs/node/ledger/ledgers.h"
 
 namespace dlog::kafka {
 
@@ -50,7 +50,7 @@ ErrorCode check_leaves_request(const Request& request, const NamedTopic& named,
 /// Runs on the partition's core. The response points into `head`.
 port::Task<AppendLeavesResponse> append_to_ledger(node::Core& owner, TopicId topic,
                                                   const AppendLeavesRequest* asked,
-                                                  proof::TreeHead* head) {
+                                                  merkle::TreeHead* head) {
     const PartitionId partition(asked->partition);
     const Instant deadline =
         owner.ports.clock.now() +
@@ -98,7 +98,7 @@ port::Task<Response> handle_append_leaves(Request request) {
         co_return respond(request, response);
     }
     const TopicId topic = named.topic->topic->id;
-    proof::TreeHead head;
+    merkle::TreeHead head;
     response = co_await node::on(
         &core, &core.other(named.topic->owner(body->partition)),
         [&](node::Core& there) { return append_to_ledger(there, topic, &*body, &head); });

@@ -9,16 +9,16 @@
 #include <utility>
 #include <vector>
 
+#include "atrest/kms/hsm_key.h"
 #include "base/result.h"
 #include "http/client.h"
 #include "http/url.h"
 #include "kafka/gateway.h"
-#include "keyrings/keyrings.h"
-#include "kms/hsm_key.h"
-#include "ledger/ledgers.h"
+#include "merkle/keys.h"
 #include "node/core.h"
-#include "proof/keys.h"
 #include "proofs/node/handlers.h"
+#include "proofs/node/keyrings/keyrings.h"
+#include "proofs/node/ledger/ledgers.h"
 #include "proofs/node/proof_route.h"
 #include "proofs/node/signing_hsm.h"
 #include "reactor/reactor.h"
@@ -141,9 +141,9 @@ server::ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::
                                "example.com/w1+1a2b3c4d+BAbc...=@https://example.com/w1, not \"" +
                                    std::string(part) + '"');
     }
-    const auto key = proof::VerifierKey::parse(part.substr(0, at));
+    const auto key = merkle::VerifierKey::parse(part.substr(0, at));
     if (!key) return invalid_setting(setting, key.error().reason);
-    if (key->kind() != proof::KeyKind::kWitness) {
+    if (key->kind() != merkle::KeyKind::kWitness) {
         return invalid_setting(setting, key->text() + " is a log key, not a witness key");
     }
     std::string url(part.substr(at + 1));

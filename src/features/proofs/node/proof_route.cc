@@ -13,18 +13,18 @@
 #include "client/admin/admin.h"
 #include "client/proofs.h"
 #include "kafka/compute_pool.h"
-#include "ledger/checkpoints.h"
-#include "ledger/ledgers.h"
-#include "ledger/receipts.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/lines.h"
+#include "merkle/tiles.h"
 #include "metadata/topic_name.h"
 #include "node/cross_core.h"
 #include "node/log_start.h"
 #include "node/metadata_snapshot.h"
 #include "node/topic_access.h"
 #include "port/clock.h"
-#include "proof/consistency_proof.h"
-#include "proof/lines.h"
-#include "proof/tiles.h"
+#include "proofs/node/ledger/checkpoints.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/receipts.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -66,7 +66,7 @@ Response tell_for_ever(std::string bytes) {
             .body = std::move(bytes)};
 }
 
-Task<Response> tell_tile(LedgerPtr ledger, proof::TileId tile) {
+Task<Response> tell_tile(LedgerPtr ledger, merkle::TileId tile) {
     const auto bytes = co_await ledger->tile(tile);
     if (!bytes) co_return say(404, "There is no such tile: " + bytes.error() + ".");
     co_return tell_for_ever(std::string(as_text(bytes->view())));
@@ -74,8 +74,8 @@ Task<Response> tell_tile(LedgerPtr ledger, proof::TileId tile) {
 
 /// Serves entry bundles. Only the checkpoint log, which stores the signed Merkle roots of other
 /// logs, has entries that third-party tools can hash.
-Task<Response> tell_entries(node::Core* core, LedgerPtr ledger, proof::TileId tile) {
-    if (ledger->hashing() != proof::Hashing::kSha256) {
+Task<Response> tell_entries(node::Core* core, LedgerPtr ledger, merkle::TileId tile) {
+    if (ledger->hashing() != merkle::Hashing::kSha256) {
         co_return say(404, "The records of this log are at records/OFFSET.");
     }
     const auto bundle = co_await ledger::read_entries(*core, ledger, tile);
@@ -105,7 +105,7 @@ Task<Response> tell_records(const node::Core* core, LedgerPtr ledger, Offset fro
 /// third-party tools that read that log expect a key named after it.
 Response tell_key(const node::Core& core, const ledger::Ledger& ledger, bool is_ml_dsa) {
     const std::string origin = ledger::origin_of(core, ledger.log()->key());
-    const bool is_for_others = ledger.hashing() == proof::Hashing::kSha256;
+    const bool is_for_others = ledger.hashing() == merkle::Hashing::kSha256;
     const auto signer =
         ledger::signer_for(core, is_for_others ? origin : origin.substr(0, origin.find('/')));
     if (!signer) return answer_of(std::unexpected(signer.error()));
@@ -173,7 +173,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         const auto newest = co_await ledger::make_checkpoint(*core, ledger, least, deadline);
         if (!newest) co_return answer_of(std::unexpected(newest.error()));
         if (!older) co_return Response{.body = (*newest)->checkpoint};
-        const auto number = proof::number_in(*older);
+        const auto number = merkle::number_in(*older);
         if (!number) co_return say(400, "Invalid number of leaves.");
         const auto growth = co_await ledger::prove_growth(ledger, *newest, *number);
         if (!growth) co_return answer_of(std::unexpected(growth.error()));
@@ -186,19 +186,19 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
                       "super user can get a receipt with `dlog prove`.");
     }
     if (const auto offset = rest_of(what, "receipt/")) {
-        const auto number = proof::number_in(*offset);
-        if (!number || *number >= proof::kLeavesMax) co_return say(400, "Invalid offset.");
+        const auto number = merkle::number_in(*offset);
+        if (!number || *number >= merkle::kLeavesMax) co_return say(400, "Invalid offset.");
         co_return answer_of(co_await ledger::make_receipt(
             *core, ledger, Offset{static_cast<std::int64_t>(*number)},
             core->ports.clock.now() + kProofTimeout, kafka::offload_for(*core, *caller)));
     }
     if (const auto offset = rest_of(what, "records/")) {
-        const auto number = proof::number_in(*offset);
+        const auto number = merkle::number_in(*offset);
         if (!number || *number >= ledger->head().size)
             co_return say(404, "No such offset in the tree.");
         co_return co_await tell_records(core, ledger, Offset{static_cast<std::int64_t>(*number)});
     }
-    if (const auto tile = proof::parse_tile_path(what)) {
+    if (const auto tile = merkle::parse_tile_path(what)) {
         if (!tile->is_entries) co_return co_await tell_tile(ledger, tile->tile);
         co_return co_await tell_entries(core, ledger, tile->tile);
     }
@@ -252,7 +252,7 @@ Task<Response> ask_leader(client::Cluster& cluster, ProofRequest asked) {
 Task<Response> handle_proof(node::Core* home, http::Request request, access::Caller caller) {
     std::string_view path = std::string_view(request.head.path).substr(kProofsPath.size());
     const std::string_view name = take_part(path);
-    const auto partition = proof::number_in(take_part(path));
+    const auto partition = merkle::number_in(take_part(path));
     const node::TopicView* const topic = home->view->find(name);
     const bool is_metadata = name == metadata::kMetadataTopicName;
     const std::int32_t count = is_metadata ? 1 : topic != nullptr ? topic->partition_count() : 0;
@@ -265,8 +265,8 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     auto at = web::time_asked(request.head, home->shard.wall_now());
     if (!at) co_return std::move(at).error();
     const PartitionId number(static_cast<std::int32_t>(*partition));
-    const auto offset = rest_of(path, "receipt/").and_then(proof::number_in);
-    const bool is_receipt = offset && *offset < proof::kLeavesMax && !is_metadata;
+    const auto offset = rest_of(path, "receipt/").and_then(merkle::number_in);
+    const bool is_receipt = offset && *offset < merkle::kLeavesMax && !is_metadata;
     // A browser talks to only one node, so that node fetches from the leader any receipt (inclusion
     // proof) that it cannot create itself.
     if (is_receipt && (*at || !topic->is_held(number.value))) {

@@ -6,11 +6,11 @@
 
 #include "broker/testing_nodes.h"
 #include "codec/crc32c.h"
-#include "ledger/countersign.h"
-#include "ledger/ledgers.h"
-#include "ledger/messages/tree_calls.h"
+#include "merkle/receipt.h"
 #include "node/core.h"
-#include "proof/receipt.h"
+#include "proofs/node/ledger/countersign.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/messages/tree_calls.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/prove_record.h"
@@ -40,10 +40,10 @@ Task<bool> append(Wire& wire, std::vector<std::string> values) {
 }
 
 /// Verifies a checkpoint of a three-node cluster. Two nodes must have cosigned it.
-proof::Checkpoint checked(const std::string& text, std::int64_t offset) {
-    const auto receipt = proof::parse_receipt(text);
+merkle::Checkpoint checked(const std::string& text, std::int64_t offset) {
+    const auto receipt = merkle::parse_receipt(text);
     REQUIRE_MESSAGE(receipt.has_value(), receipt.error().reason);
-    const auto proven = proof::verify_receipt(*receipt, {});
+    const auto proven = merkle::verify_receipt(*receipt, {});
     REQUIRE_MESSAGE(proven.has_value(), proven.error().reason);
     CHECK(proven->content.record.offset == Offset{offset});
     CHECK(proven->log.witnesses.size() >= 2);
@@ -52,7 +52,7 @@ proof::Checkpoint checked(const std::string& text, std::int64_t offset) {
 
 /// The roots that a node's tree had at these sizes.
 Task<void> read_roots(NodeProgram& program, std::vector<std::uint64_t> sizes,
-                      std::map<std::uint64_t, proof::Hash>& roots, bool& is_done) {
+                      std::map<std::uint64_t, merkle::Hash>& roots, bool& is_done) {
     node::Core& home = *program.node->cores()[0];
     const node::TopicView* const topic = home.view->find("t");
     node::Core& owner = home.other(topic->owner(0));
@@ -73,9 +73,9 @@ Task<void> read_roots(NodeProgram& program, std::vector<std::uint64_t> sizes,
     is_done = true;
 }
 
-std::map<std::uint64_t, proof::Hash> roots_on(Nodes& nodes, std::int32_t node,
-                                              const std::vector<std::uint64_t>& sizes) {
-    std::map<std::uint64_t, proof::Hash> roots;
+std::map<std::uint64_t, merkle::Hash> roots_on(Nodes& nodes, std::int32_t node,
+                                               const std::vector<std::uint64_t>& sizes) {
+    std::map<std::uint64_t, merkle::Hash> roots;
     bool is_done = false;
     nodes.host(node).ports().spawn.spawn(read_roots(nodes.program(node), sizes, roots, is_done));
     REQUIRE(nodes.world.run_until([&] { return is_done; }, seconds(60)));
@@ -87,13 +87,13 @@ TEST_CASE("every receipt holds against every later tree, whoever leads") {
         Nodes nodes(3, seed);
         nodes.wait_for_all();
         nodes.run(1, create_verified);
-        std::map<std::uint64_t, proof::Hash> signed_roots;
+        std::map<std::uint64_t, merkle::Hash> signed_roots;
         for (std::int64_t round = 0; round < 5; ++round) {
             std::string receipt;
             at_leader(nodes, 1, [](Wire& wire) { return append(wire, {"a", "b", "c"}); });
             at_leader(nodes, 1,
                       [&](Wire& wire) { return try_to_prove(wire, 3 * round + 1, receipt); });
-            const proof::Checkpoint checkpoint = checked(receipt, 3 * round + 1);
+            const merkle::Checkpoint checkpoint = checked(receipt, 3 * round + 1);
             signed_roots[checkpoint.tree.size] = checkpoint.tree.root;
             const std::int32_t leader = leader_of(nodes, 1, "t");
             REQUIRE(leader > 0);
@@ -142,8 +142,8 @@ TEST_CASE("a node signs no smaller tree than before, and none that the log's key
     at_leader(nodes, 1, [&](Wire& wire) { return try_to_prove(wire, 5, newer); });
     (void)checked(older, 2);
     (void)checked(newer, 5);
-    older = proof::parse_receipt(older)->checkpoint;
-    newer = proof::parse_receipt(newer)->checkpoint;
+    older = merkle::parse_receipt(older)->checkpoint;
+    newer = merkle::parse_receipt(newer)->checkpoint;
     for (int life = 0; life < 2; ++life) {
         CHECK_FALSE(answer_of(nodes, leader, newer).key.empty());
         const auto refused = answer_of(nodes, leader, older);
@@ -167,13 +167,13 @@ Task<void> rotate_key(Wire& wire, std::string& key) {
 }
 
 /// Verifies the record starting from the log's first key, and returns the current key.
-std::string key_of_log(const std::string& text, const proof::VerifierKey& first) {
-    const auto receipt = proof::parse_receipt(text);
+std::string key_of_log(const std::string& text, const merkle::VerifierKey& first) {
+    const auto receipt = merkle::parse_receipt(text);
     REQUIRE(receipt.has_value());
-    const auto proven = proof::verify_receipt(*receipt, {.logs = {first}});
+    const auto proven = merkle::verify_receipt(*receipt, {.logs = {first}});
     REQUIRE_MESSAGE(proven.has_value(), proven.error().reason);
     const std::string cluster(first.name().substr(0, first.name().find('/')));
-    return proof::VerifierKey::make(proof::KeyKind::kLog, cluster, proven->log.log_key.key())
+    return merkle::VerifierKey::make(merkle::KeyKind::kLog, cluster, proven->log.log_key.key())
         ->text();
 }
 
@@ -184,7 +184,7 @@ TEST_CASE("a new key signs on all nodes, and a verifier that trusts the first on
     at_leader(nodes, 1, [](Wire& wire) { return append(wire, {"a", "b"}); });
     std::string receipt;
     at_leader(nodes, 1, [&](Wire& wire) { return try_to_prove(wire, 1, receipt); });
-    const proof::VerifierKey first = proof::parse_receipt(receipt)->keys.front();
+    const merkle::VerifierKey first = merkle::parse_receipt(receipt)->keys.front();
     std::set<std::string> keys = {key_of_log(receipt, first)};
     for (std::int32_t node = 1; node <= 3; ++node) {
         std::string key;
@@ -275,7 +275,7 @@ void check_renewal(bool changes_leader, bool spoils_tree) {
     std::string receipt;
     at_leader(nodes, another, [&](Wire& wire) { return try_to_prove(wire, 3, receipt); });
     (void)checked(receipt, 3);
-    const std::string checkpoint = proof::parse_receipt(receipt)->checkpoint;
+    const std::string checkpoint = merkle::parse_receipt(receipt)->checkpoint;
     CHECK_FALSE(answer_of(nodes, changed, checkpoint).key.empty());
     nodes.world.crash(nodes.host(another));
     nodes.world.run_for(seconds(5));

@@ -11,15 +11,15 @@
 #include "kafka/forwarding.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "ledger/leaf_blocks.h"
-#include "ledger/ledgers.h"
-#include "ledger/receipts.h"
+#include "merkle/hashing.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
-#include "proof/hashing.h"
 #include "proofs/node/handlers.h"
+#include "proofs/node/ledger/leaf_blocks.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/receipts.h"
 #include "protocol/messages/prove_leaves.h"
 #include "replicas/partition_owner.h"
 
@@ -128,7 +128,7 @@ port::Task<ProveLeavesResponse> find_leaves(node::Core& owner, TopicId topic,
     answer.growth = as_bytes(found->growth);
     answer.first_offset = static_cast<std::int64_t>(block.first);
     answer.hashes = block.proven.leaves.view();
-    answer.proof = proof::bytes_of(block.proven.proof);
+    answer.proof = merkle::bytes_of(block.proven.proof);
     co_return answer;
 }
 

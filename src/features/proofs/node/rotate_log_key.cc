@@ -4,11 +4,11 @@
 #include "control/controller.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
-#include "ledger/key_transfer.h"
-#include "ledger/signing_keys.h"
 #include "metadata/signing_keys.h"
 #include "node/core.h"
 #include "proofs/node/handlers.h"
+#include "proofs/node/ledger/key_transfer.h"
+#include "proofs/node/ledger/signing_keys.h"
 
 namespace dlog::kafka {
 

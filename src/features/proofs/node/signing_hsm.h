@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "kms/hsm_key.h"
+#include "atrest/kms/hsm_key.h"
 #include "node/proof_config.h"
 #include "server/config.h"
 

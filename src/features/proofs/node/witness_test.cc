@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "broker/testing_nodes.h"
-#include "ledger/signing_keys.h"
+#include "merkle/key_chain.h"
+#include "merkle/receipt.h"
+#include "merkle/testing_log.h"
+#include "merkle/witness.h"
 #include "node/core.h"
 #include "port/spawn.h"
-#include "proof/key_chain.h"
-#include "proof/receipt.h"
-#include "proof/testing_log.h"
-#include "proof/witness.h"
+#include "proofs/node/ledger/signing_keys.h"
 #include "protocol/messages/prove_record.h"
 #include "protocol/messages/rotate_log_key.h"
 
@@ -29,24 +29,24 @@ class Witness final : public node::HttpPoster {
         co_await port::yield(ports->spawn);
         if (is_away) co_return std::unexpected("does not answer");
         if (url.ends_with("/add-keys")) {
-            const auto chain = proof::KeyChain::parse(body);
+            const auto chain = merkle::KeyChain::parse(body);
             REQUIRE(chain);
-            proof::trust_successors(logs, *chain);
+            merkle::trust_successors(logs, *chain);
             co_return PostResponse{.status = 200};
         }
-        const auto origin = proof::find_origin(body);
+        const auto origin = merkle::find_origin(body);
         REQUIRE(origin);
         std::string& latest = signed_[*origin];
-        proof::WitnessResponse answer =
-            proof::answer_add_checkpoint(body, latest, logs, key, {1'000});
+        merkle::WitnessResponse answer =
+            merkle::answer_add_checkpoint(body, latest, logs, key, {1'000});
         // Status 422 would mean that the cluster signed a conflicting history.
         CHECK_MESSAGE(answer.status != 422, answer.body);
         if (answer.status == 200) latest = answer.signed_checkpoint;
         co_return PostResponse{.status = answer.status, .body = std::move(answer.body)};
     }
 
-    proof::SignerKey key = proof::testing::signer(proof::KeyKind::kWitness, "witness", 9);
-    proof::Trust logs;
+    merkle::SignerKey key = merkle::testing::signer(merkle::KeyKind::kWitness, "witness", 9);
+    merkle::Trust logs;
     bool is_away = false;
 
   private:
@@ -94,18 +94,18 @@ TEST_CASE(
     nodes.wait_for_all();
     nodes.run(1, create_verified);
     const node::Core& core = *nodes.program(1).node->cores()[0];
-    const proof::VerifierKey log_key =
+    const merkle::VerifierKey log_key =
         ledger::signer_for(core, core.shared.dir.meta.cluster_id)->verifier();
     witness->logs = {.logs = {log_key}};
-    const proof::Trust trust{
+    const merkle::Trust trust{
         .logs = {log_key}, .witnesses = {witness->key.verifier()}, .witnesses_min = 1};
 
     for (std::int32_t round = 0; round < 4; ++round) {
         const Proven proven = write_and_prove(nodes, 1);
         REQUIRE_MESSAGE(proven.error == ErrorCode::kNone, proven.reason);
-        const auto receipt = proof::parse_receipt(proven.receipt);
+        const auto receipt = merkle::parse_receipt(proven.receipt);
         REQUIRE(receipt);
-        const auto verified = proof::verify_receipt(*receipt, trust);
+        const auto verified = merkle::verify_receipt(*receipt, trust);
         REQUIRE_MESSAGE(verified.has_value(), verified.error().reason);
         if (round == 2) nodes.run(1, rotate_witnessed_key);
         const std::int32_t leader = leader_of(nodes, 1, "t");

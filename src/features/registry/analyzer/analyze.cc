@@ -1,10 +1,10 @@
-#include "analyzer/analyze.h"
+#include "registry/analyzer/analyze.h"
 
 #include <utility>
 #include <vector>
 
-#include "confluent/analysis.h"
 #include "idl/compile.h"
+#include "registry/confluent/analysis.h"
 
 namespace dlog::analyzer {
 

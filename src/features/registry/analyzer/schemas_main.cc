@@ -1,5 +1,5 @@
 // The program dlog-schemas. Only a node starts it.
-#include "analyzer/analyze.h"
+#include "registry/analyzer/analyze.h"
 #include "subprocess/child.h"
 
 int main(int argc, char** argv) {

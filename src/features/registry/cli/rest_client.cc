@@ -7,7 +7,7 @@
 #include "base/trim.h"
 #include "cli/exit_code.h"
 #include "client/admin/admin.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "node/hosts.h"
 #include "protocol/messages/metadata.h"
 

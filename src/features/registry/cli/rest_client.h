@@ -5,9 +5,9 @@
 #include <string>
 
 #include "cli/session.h"
-#include "confluent/schema_json.h"
 #include "http/client.h"
 #include "port/task.h"
+#include "registry/confluent/schema_json.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "confluent/analysis.h"
+#include "registry/confluent/analysis.h"
 
 #include <set>
 #include <span>

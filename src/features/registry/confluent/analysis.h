@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "confluent/schema.h"
-#include "confluent/state.h"
+#include "registry/confluent/schema.h"
+#include "registry/confluent/state.h"
 
 namespace dlog::confluent {
 

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/result.h"
-#include "confluent/handler.h"
+#include "registry/confluent/handler.h"
 
 namespace dlog::confluent {
 

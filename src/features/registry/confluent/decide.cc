@@ -1,9 +1,9 @@
-#include "confluent/decide.h"
+#include "registry/confluent/decide.h"
 
 #include <algorithm>
 
 #include "base/result.h"
-#include "confluent/handler.h"
+#include "registry/confluent/handler.h"
 
 namespace dlog::confluent {
 

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "access/rule.h"
-#include "confluent/analysis.h"
-#include "confluent/records.h"
-#include "confluent/request.h"
-#include "confluent/state.h"
+#include "registry/confluent/analysis.h"
+#include "registry/confluent/records.h"
+#include "registry/confluent/request.h"
+#include "registry/confluent/state.h"
 
 namespace dlog::confluent {
 

@@ -8,7 +8,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/split.h"
-#include "confluent/decide.h"
+#include "registry/confluent/decide.h"
 
 namespace {
 

@@ -1,4 +1,4 @@
-#include "confluent/decide.h"
+#include "registry/confluent/decide.h"
 
 #include <doctest/doctest.h>
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "confluent/decide.h"
-#include "confluent/schema_json.h"
+#include "registry/confluent/decide.h"
+#include "registry/confluent/schema_json.h"
 
 namespace dlog::confluent {
 

@@ -5,7 +5,7 @@
 
 #include "base/joined.h"
 #include "base/result.h"
-#include "confluent/handler.h"
+#include "registry/confluent/handler.h"
 
 namespace dlog::confluent {
 

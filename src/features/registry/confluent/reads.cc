@@ -8,7 +8,7 @@
 #include "base/joined.h"
 #include "base/parse_number.h"
 #include "base/result.h"
-#include "confluent/handler.h"
+#include "registry/confluent/handler.h"
 
 namespace dlog::confluent {
 

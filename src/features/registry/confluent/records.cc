@@ -1,11 +1,11 @@
-#include "confluent/records.h"
+#include "registry/confluent/records.h"
 
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/json_text.h"
 #include "base/result.h"
-#include "confluent/schema_json.h"
+#include "registry/confluent/schema_json.h"
 
 namespace dlog::confluent {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <variant>
 
-#include "confluent/schema.h"
+#include "registry/confluent/schema.h"
 
 namespace dlog::confluent {
 

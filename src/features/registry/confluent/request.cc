@@ -1,4 +1,4 @@
-#include "confluent/request.h"
+#include "registry/confluent/request.h"
 
 #include <algorithm>
 #include <array>
@@ -8,7 +8,7 @@
 #include "base/result.h"
 #include "base/split.h"
 #include "base/utf8.h"
-#include "confluent/schema_json.h"
+#include "registry/confluent/schema_json.h"
 
 namespace dlog::confluent {
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "confluent/records.h"
-#include "confluent/schema.h"
+#include "registry/confluent/records.h"
+#include "registry/confluent/schema.h"
 
 namespace dlog::confluent {
 

@@ -1,4 +1,4 @@
-#include "confluent/schema.h"
+#include "registry/confluent/schema.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +6,8 @@
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "base/result.h"
-#include "confluent/schema_json.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
+#include "registry/confluent/schema_json.h"
 
 namespace dlog::confluent {
 

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "confluent/records.h"
-#include "confluent/schema.h"
+#include "registry/confluent/records.h"
+#include "registry/confluent/schema.h"
 
 namespace dlog::confluent {
 

@@ -1,4 +1,4 @@
-#include "confluent/state.h"
+#include "registry/confluent/state.h"
 
 #include <algorithm>
 #include <variant>

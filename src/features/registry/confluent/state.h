@@ -11,8 +11,8 @@
 #include <string_view>
 #include <utility>
 
-#include "confluent/records.h"
-#include "confluent/schema.h"
+#include "registry/confluent/records.h"
+#include "registry/confluent/schema.h"
 
 namespace dlog::confluent {
 

@@ -1,7 +1,7 @@
 // Definitions of the commands that build and read table files.
-#include "mapped/cli/commands.h"
+#include "tablefiles/cli/commands.h"
 #include "cli/options.h"
-#include "mapped/cli/handlers.h"
+#include "tablefiles/cli/handlers.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "mapped/cli/commands.h"
+#include "tablefiles/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -1,4 +1,4 @@
-#include "mapped/cli/handlers.h"
+#include "tablefiles/cli/handlers.h"
 
 #include <unistd.h>
 
@@ -22,9 +22,9 @@
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "mapped/mapped_table.h"
-#include "mapped/refresher.h"
 #include "port/clock.h"
+#include "tablefiles/mapped/mapped_table.h"
+#include "tablefiles/mapped/refresher.h"
 
 namespace dlog::cli {
 

@@ -1,7 +1,7 @@
 // BBHash (Limasset, Rizk, Chikhi and Peterlongo, 2017) with γ = 1: each level has one bit per
 // remaining key. A key without a collision sets its bit; colliding keys move to the next level.
-#include "hashing/part.h"
-#include "hashing/ranked_words.h"
+#include "tablefiles/hashing/part.h"
+#include "tablefiles/hashing/ranked_words.h"
 
 namespace dlog::hashing {
 

@@ -2,8 +2,8 @@
 // can be peeled, each edge is assigned a unique vertex, selected by the sum of its vertex values.
 #include <array>
 
-#include "hashing/part.h"
-#include "hashing/ranked_words.h"
+#include "tablefiles/hashing/part.h"
+#include "tablefiles/hashing/ranked_words.h"
 
 namespace dlog::hashing {
 

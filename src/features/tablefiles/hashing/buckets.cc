@@ -1,4 +1,4 @@
-#include "hashing/buckets.h"
+#include "tablefiles/hashing/buckets.h"
 
 #include <algorithm>
 #include <numeric>

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "hashing/part.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

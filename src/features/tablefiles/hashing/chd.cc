@@ -4,8 +4,8 @@
 #include <array>
 #include <bit>
 
-#include "hashing/buckets.h"
-#include "hashing/part.h"
+#include "tablefiles/hashing/buckets.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

@@ -1,10 +1,10 @@
-#include "hashing/perfect_hash.h"
+#include "tablefiles/hashing/perfect_hash.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "hashing/part.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

@@ -1,4 +1,4 @@
-#include "hashing/perfect_hash.h"
+#include "tablefiles/hashing/perfect_hash.h"
 
 #include <doctest/doctest.h>
 

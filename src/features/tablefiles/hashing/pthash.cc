@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "hashing/buckets.h"
-#include "hashing/part.h"
+#include "tablefiles/hashing/buckets.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <span>
 
-#include "hashing/part.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

@@ -5,8 +5,8 @@
 #include <bit>
 
 #include "base/assert.h"
-#include "hashing/buckets.h"
-#include "hashing/part.h"
+#include "tablefiles/hashing/buckets.h"
+#include "tablefiles/hashing/part.h"
 
 namespace dlog::hashing {
 

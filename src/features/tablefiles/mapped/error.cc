@@ -1,4 +1,4 @@
-#include "mapped/error.h"
+#include "tablefiles/mapped/error.h"
 
 #include "base/assert.h"
 

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/error.h"
-#include "tablefile/error.h"
+#include "tablefiles/tablefile/error.h"
 
 namespace dlog::mapped {
 

@@ -1,4 +1,4 @@
-#include "mapped/locked_file.h"
+#include "tablefiles/mapped/locked_file.h"
 
 #include <algorithm>
 #include <filesystem>

@@ -8,10 +8,10 @@
 #include <string>
 
 #include "files/open_file.h"
-#include "mapped/error.h"
-#include "mapped/mapped_table.h"
-#include "tablefile/tail.h"
-#include "tablefile/writer.h"
+#include "tablefiles/mapped/error.h"
+#include "tablefiles/mapped/mapped_table.h"
+#include "tablefiles/tablefile/tail.h"
+#include "tablefiles/tablefile/writer.h"
 
 namespace dlog::mapped {
 

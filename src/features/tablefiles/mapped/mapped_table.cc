@@ -1,4 +1,4 @@
-#include "mapped/mapped_table.h"
+#include "tablefiles/mapped/mapped_table.h"
 
 #include <filesystem>
 #include <utility>

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "files/open_file.h"
-#include "mapped/error.h"
-#include "tablefile/table.h"
+#include "tablefiles/mapped/error.h"
+#include "tablefiles/tablefile/table.h"
 
 namespace dlog::mapped {
 

@@ -1,4 +1,4 @@
-#include "mapped/refresher.h"
+#include "tablefiles/mapped/refresher.h"
 
 #include <algorithm>
 #include <atomic>
@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "port/clock.h"
 #include "port/entropy.h"
-#include "tablefile/latest_rows.h"
-#include "tablefile/writer.h"
+#include "tablefiles/tablefile/latest_rows.h"
+#include "tablefiles/tablefile/writer.h"
 
 namespace dlog::mapped {
 

@@ -10,12 +10,12 @@
 
 #include "base/time.h"
 #include "client/cluster.h"
-#include "hashing/perfect_hash.h"
-#include "mapped/error.h"
-#include "mapped/locked_file.h"
-#include "mapped/spool.h"
-#include "mapped/topic_reader.h"
 #include "port/task.h"
+#include "tablefiles/hashing/perfect_hash.h"
+#include "tablefiles/mapped/error.h"
+#include "tablefiles/mapped/locked_file.h"
+#include "tablefiles/mapped/spool.h"
+#include "tablefiles/mapped/topic_reader.h"
 
 namespace dlog::mapped {
 

@@ -1,4 +1,4 @@
-#include "mapped/refresher.h"
+#include "tablefiles/mapped/refresher.h"
 
 #include <doctest/doctest.h>
 

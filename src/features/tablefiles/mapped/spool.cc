@@ -1,4 +1,4 @@
-#include "mapped/spool.h"
+#include "tablefiles/mapped/spool.h"
 
 #include "base/result.h"
 

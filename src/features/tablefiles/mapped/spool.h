@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "files/open_file.h"
-#include "mapped/error.h"
-#include "tablefile/row.h"
+#include "tablefiles/mapped/error.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::mapped {
 

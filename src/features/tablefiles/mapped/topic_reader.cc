@@ -1,4 +1,4 @@
-#include "mapped/topic_reader.h"
+#include "tablefiles/mapped/topic_reader.h"
 
 #include <algorithm>
 #include <charconv>
@@ -20,7 +20,7 @@
 #include "record/error.h"
 #include "record/rank.h"
 #include "schema/columns.h"
-#include "tablefile/atomic_words.h"
+#include "tablefiles/tablefile/atomic_words.h"
 
 namespace dlog::mapped {
 

@@ -11,11 +11,11 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
-#include "mapped/error.h"
 #include "port/task.h"
 #include "record/reader.h"
-#include "tablefile/layout.h"
-#include "tablefile/row.h"
+#include "tablefiles/mapped/error.h"
+#include "tablefiles/tablefile/layout.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::mapped {
 

@@ -1,4 +1,4 @@
-#include "tablefile/atomic_words.h"
+#include "tablefiles/tablefile/atomic_words.h"
 
 #include <algorithm>
 #include <array>

@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "tablefile/layout.h"
+#include "tablefiles/tablefile/layout.h"
 
 namespace dlog::tablefile {
 

@@ -1,4 +1,4 @@
-#include "tablefile/entries.h"
+#include "tablefiles/tablefile/entries.h"
 
 #include <algorithm>
 
@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "codec/crc32c.h"
 #include "codec/varint.h"
-#include "tablefile/atomic_words.h"
+#include "tablefiles/tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 

@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "hashing/perfect_hash.h"
-#include "tablefile/error.h"
-#include "tablefile/layout.h"
-#include "tablefile/row.h"
+#include "tablefiles/hashing/perfect_hash.h"
+#include "tablefiles/tablefile/error.h"
+#include "tablefiles/tablefile/layout.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::tablefile {
 

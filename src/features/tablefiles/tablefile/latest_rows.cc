@@ -1,4 +1,4 @@
-#include "tablefile/latest_rows.h"
+#include "tablefiles/tablefile/latest_rows.h"
 
 #include <algorithm>
 #include <numeric>
@@ -6,7 +6,7 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "tablefile/entries.h"
+#include "tablefiles/tablefile/entries.h"
 
 namespace dlog::tablefile {
 

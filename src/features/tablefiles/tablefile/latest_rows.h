@@ -6,8 +6,8 @@
 #include <optional>
 #include <vector>
 
-#include "hashing/perfect_hash.h"
-#include "tablefile/row.h"
+#include "tablefiles/hashing/perfect_hash.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::tablefile {
 

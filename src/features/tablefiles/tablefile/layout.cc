@@ -1,4 +1,4 @@
-#include "tablefile/layout.h"
+#include "tablefiles/tablefile/layout.h"
 
 #include <algorithm>
 #include <bit>
@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "codec/crc32c.h"
-#include "tablefile/atomic_words.h"
-#include "tablefile/row.h"
+#include "tablefiles/tablefile/atomic_words.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::tablefile {
 

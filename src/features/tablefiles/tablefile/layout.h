@@ -9,8 +9,8 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "hashing/perfect_hash.h"
-#include "tablefile/error.h"
+#include "tablefiles/hashing/perfect_hash.h"
+#include "tablefiles/tablefile/error.h"
 
 namespace dlog::tablefile {
 

@@ -1,4 +1,4 @@
-#include "tablefile/row.h"
+#include "tablefiles/tablefile/row.h"
 
 #include <algorithm>
 #include <utility>

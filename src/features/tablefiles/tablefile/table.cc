@@ -1,4 +1,4 @@
-#include "tablefile/table.h"
+#include "tablefiles/tablefile/table.h"
 
 #include "base/result.h"
 #include "codec/crc32c.h"

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "tablefile/entries.h"
-#include "tablefile/error.h"
-#include "tablefile/layout.h"
-#include "tablefile/row.h"
-#include "tablefile/tail.h"
+#include "tablefiles/tablefile/entries.h"
+#include "tablefiles/tablefile/error.h"
+#include "tablefiles/tablefile/layout.h"
+#include "tablefiles/tablefile/row.h"
+#include "tablefiles/tablefile/tail.h"
 
 namespace dlog::tablefile {
 

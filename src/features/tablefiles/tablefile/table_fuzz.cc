@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "codec/crc32c.h"
-#include "tablefile/atomic_words.h"
-#include "tablefile/table.h"
+#include "tablefiles/tablefile/atomic_words.h"
+#include "tablefiles/tablefile/table.h"
 
 using namespace dlog;
 using namespace dlog::tablefile;

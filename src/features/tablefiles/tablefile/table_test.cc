@@ -1,4 +1,4 @@
-#include "tablefile/table.h"
+#include "tablefiles/tablefile/table.h"
 
 #include <doctest/doctest.h>
 
@@ -12,8 +12,8 @@
 
 #include "base/random.h"
 #include "codec/crc32c.h"
-#include "tablefile/atomic_words.h"
-#include "tablefile/writer.h"
+#include "tablefiles/tablefile/atomic_words.h"
+#include "tablefiles/tablefile/writer.h"
 
 namespace dlog::tablefile {
 namespace {

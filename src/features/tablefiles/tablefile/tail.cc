@@ -1,11 +1,11 @@
-#include "tablefile/tail.h"
+#include "tablefiles/tablefile/tail.h"
 
 #include <memory>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "tablefile/atomic_words.h"
+#include "tablefiles/tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 

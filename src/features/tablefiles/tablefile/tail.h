@@ -9,9 +9,9 @@
 
 #include "base/bytes.h"
 #include "base/time.h"
-#include "tablefile/error.h"
-#include "tablefile/layout.h"
-#include "tablefile/row.h"
+#include "tablefiles/tablefile/error.h"
+#include "tablefiles/tablefile/layout.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::tablefile {
 

@@ -1,4 +1,4 @@
-#include "tablefile/writer.h"
+#include "tablefiles/tablefile/writer.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "codec/crc32c.h"
 #include "codec/varint.h"
-#include "tablefile/atomic_words.h"
+#include "tablefiles/tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 

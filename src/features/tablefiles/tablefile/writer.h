@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "hashing/perfect_hash.h"
-#include "tablefile/latest_rows.h"
-#include "tablefile/layout.h"
-#include "tablefile/row.h"
+#include "tablefiles/hashing/perfect_hash.h"
+#include "tablefiles/tablefile/latest_rows.h"
+#include "tablefiles/tablefile/layout.h"
+#include "tablefiles/tablefile/row.h"
 
 namespace dlog::tablefile {
 

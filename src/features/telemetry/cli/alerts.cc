@@ -1,8 +1,6 @@
 #include <cstddef>
 #include <string>
 
-#include "alerting/cli/handlers.h"
-#include "alerting/rule_file.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "base/text.h"
@@ -10,6 +8,8 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
+#include "telemetry/cli/handlers.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 namespace dlog::cli {
 

@@ -1,7 +1,7 @@
 // Definitions of `demo` and `alerts check`.
-#include "alerting/cli/commands.h"
-#include "alerting/cli/handlers.h"
+#include "telemetry/cli/commands.h"
 #include "cli/options.h"
+#include "telemetry/cli/handlers.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "alerting/cli/commands.h"
+#include "telemetry/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -4,9 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "alerting/cli/handlers.h"
-#include "alerting/cli/shop.h"
-#include "alerting/cli/shop_topics.h"
 #include "base/joined.h"
 #include "base/parse_number.h"
 #include "base/result.h"
@@ -19,6 +16,9 @@
 #include "client/consumer/group_member.h"
 #include "port/clock.h"
 #include "port/sync.h"
+#include "telemetry/cli/handlers.h"
+#include "telemetry/cli/shop.h"
+#include "telemetry/cli/shop_topics.h"
 
 namespace dlog::cli {
 

@@ -1,4 +1,4 @@
-#include "alerting/cli/shop.h"
+#include "telemetry/cli/shop.h"
 
 #include <doctest/doctest.h>
 

@@ -1,11 +1,10 @@
-#include "alerting/cli/shop_topics.h"
+#include "telemetry/cli/shop_topics.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
-#include "alerting/cli/shop.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
@@ -14,6 +13,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/groups.h"
 #include "schema/comments.h"
+#include "telemetry/cli/shop.h"
 #include "telemetry/tables.h"
 
 namespace dlog::cli {

@@ -1,16 +1,16 @@
-#include "telemetrysql/engine_feature.h"
+#include "telemetry/engine/engine_feature.h"
 
 #include <memory>
 
-#include "api/failure.h"
 #include "backend/http_handlers.h"
 #include "base/assert.h"
 #include "contract/column_maintainer.h"
-#include "jaeger/http_api.h"
-#include "logql/http_api.h"
-#include "promql/http_api.h"
-#include "telemetrysql/metric_samples.h"
-#include "telemetrysql/metrics_view.h"
+#include "telemetry/engine/jaeger/http_api.h"
+#include "telemetry/engine/logql/http_api.h"
+#include "telemetry/engine/metric_samples.h"
+#include "telemetry/engine/metrics_view.h"
+#include "telemetry/promql/http_api.h"
+#include "wire/api/failure.h"
 
 namespace dlog::telemetry {
 namespace {

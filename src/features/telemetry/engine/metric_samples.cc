@@ -1,4 +1,4 @@
-#include "telemetrysql/metric_samples.h"
+#include "telemetry/engine/metric_samples.h"
 
 #include <algorithm>
 #include <memory>
@@ -19,12 +19,12 @@
 #include "base/split.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "packs/pack_index.h"
 #include "schema/metric_packs.h"
 #include "tables/plan_copies.h"
 #include "tables/record_columns.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
+#include "telemetry/promql/packs/pack_index.h"
 
 namespace dlog::duck {
 namespace {

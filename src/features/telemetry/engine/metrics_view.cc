@@ -1,4 +1,4 @@
-#include "telemetrysql/metrics_view.h"
+#include "telemetry/engine/metrics_view.h"
 
 #include <algorithm>
 #include <chrono>

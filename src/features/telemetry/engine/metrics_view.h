@@ -7,10 +7,10 @@
 #include <optional>
 #include <vector>
 
-#include "api/api.h"
 #include "contract/block_store.h"
-#include "promql/page_filters.h"
-#include "promql/sample_cache.h"
+#include "telemetry/promql/page_filters.h"
+#include "telemetry/promql/sample_cache.h"
+#include "wire/api/api.h"
 
 namespace dlog::telemetry {
 

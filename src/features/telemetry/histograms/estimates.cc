@@ -1,4 +1,4 @@
-#include "histograms/estimates.h"
+#include "telemetry/histograms/estimates.h"
 
 #include <algorithm>
 #include <cmath>

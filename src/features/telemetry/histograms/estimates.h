@@ -3,7 +3,7 @@
 /// https://prometheus.io/docs/specs/native_histograms/#interpolation-within-a-bucket
 #pragma once
 
-#include "histograms/histogram.h"
+#include "telemetry/histograms/histogram.h"
 
 namespace dlog::histograms {
 

@@ -1,4 +1,4 @@
-#include "histograms/histogram.h"
+#include "telemetry/histograms/histogram.h"
 
 #include <algorithm>
 #include <array>

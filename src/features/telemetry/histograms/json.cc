@@ -1,4 +1,4 @@
-#include "histograms/json.h"
+#include "telemetry/histograms/json.h"
 
 #include <algorithm>
 #include <charconv>

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "histograms/histogram.h"
+#include "telemetry/histograms/histogram.h"
 
 namespace dlog::histograms {
 

@@ -1,8 +1,8 @@
 /// Reads the settings that begin with `alerts.`.
 #pragma once
 
-#include "alerts/settings.h"
 #include "server/config.h"
+#include "telemetry/node/alerts/settings.h"
 
 namespace dlog::telemetry {
 

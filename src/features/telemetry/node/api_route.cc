@@ -7,14 +7,14 @@
 #include <optional>
 #include <utility>
 
-#include "api/failure.h"
-#include "api/times.h"
 #include "base/bytes.h"
 #include "http/request_head.h"
 #include "port/clock.h"
 #include "sqlnode/response_stream.h"
 #include "supervisor/erasure_restart.h"
 #include "web/json_response.h"
+#include "wire/api/failure.h"
+#include "wire/api/times.h"
 #include "wire/frames.h"
 
 namespace dlog::telemetry {

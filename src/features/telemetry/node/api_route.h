@@ -6,7 +6,6 @@
 #include <string>
 
 #include "access/principal.h"
-#include "api/request.h"
 #include "node/core.h"
 #include "port/ports.h"
 #include "port/spawn.h"
@@ -14,6 +13,7 @@
 #include "port/task.h"
 #include "supervisor/service.h"
 #include "web/route.h"
+#include "wire/api/request.h"
 
 namespace dlog::telemetry {
 

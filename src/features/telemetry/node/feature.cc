@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "alerts/service.h"
 #include "base/result.h"
-#include "otlp/service.h"
-#include "packer/packer.h"
 #include "sqlnode/service.h"
 #include "telemetry/node/alert_settings.h"
+#include "telemetry/node/alerts/service.h"
 #include "telemetry/node/api_route.h"
+#include "telemetry/node/otlp/service.h"
+#include "telemetry/node/packer/packer.h"
 #include "telemetry/node/self_telemetry.h"
 #include "telemetry/node/settings.h"
 #include "telemetry/node/telemetry_settings.h"
@@ -24,6 +24,14 @@
 namespace dlog::telemetry {
 
 namespace {
+
+/// Raises the CPU budget for building column files if OTLP is enabled, because the normal one
+/// handles only a few thousand spans per second.
+server::ConfigResult<void> set_defaults(server::Config& config) {
+    constexpr std::string_view kKey = "sql.columns.cpu.percent";
+    if (config.source(kKey) != server::ConfigSource::kDefault || !opens_otlp(config)) return {};
+    return config.set(kKey, "50", server::ConfigSource::kDefault, "otlp");
+}
 
 class NodeService final : public server::Service {
   public:
@@ -108,7 +116,7 @@ server::ServiceResult configure(server::Setup& setup) {
 }  // namespace
 
 server::Feature node_feature() {
-    return {.settings = feature_settings, .configure = configure};
+    return {.settings = feature_settings, .set_defaults = set_defaults, .configure = configure};
 }
 
 }  // namespace dlog::telemetry

@@ -1,5 +1,5 @@
 // Tests self-monitoring of complete nodes on the simulator.
-#include "observe/observer.h"
+#include "telemetry/node/observe/observer.h"
 
 #include <doctest/doctest.h>
 
@@ -13,9 +13,9 @@
 #include "broker/testing_nodes.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
-#include "observe/testing_rows.h"
 #include "protocol/trace_context.h"
 #include "sim/run_task.h"
+#include "telemetry/node/observe/testing_rows.h"
 
 namespace dlog::server {
 namespace {

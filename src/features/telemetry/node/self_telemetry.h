@@ -5,11 +5,11 @@
 #include <memory>
 #include <string>
 
-#include "observe/log_tap.h"
-#include "observe/observer.h"
-#include "otlp/store.h"
 #include "port/task.h"
 #include "server/config.h"
+#include "telemetry/node/observe/log_tap.h"
+#include "telemetry/node/observe/observer.h"
+#include "telemetry/node/otlp/store.h"
 
 namespace dlog::telemetry {
 

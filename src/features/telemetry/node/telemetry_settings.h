@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "node/listener.h"
-#include "otlp/receiver.h"
-#include "otlp/service.h"
 #include "server/config.h"
+#include "telemetry/node/otlp/receiver.h"
+#include "telemetry/node/otlp/service.h"
 
 namespace dlog::telemetry {
 

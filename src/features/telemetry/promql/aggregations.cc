@@ -5,10 +5,10 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "promql/native.h"
-#include "promql/operations.h"
-#include "promql/statistics.h"
-#include "promql/text.h"
+#include "telemetry/promql/native.h"
+#include "telemetry/promql/operations.h"
+#include "telemetry/promql/statistics.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

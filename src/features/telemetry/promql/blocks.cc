@@ -1,4 +1,4 @@
-#include "promql/blocks.h"
+#include "telemetry/promql/blocks.h"
 
 #include <algorithm>
 #include <array>
@@ -11,7 +11,7 @@
 #include "base/calendar.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "tsblock/block_writer.h"
+#include "telemetry/tsblock/block_writer.h"
 
 namespace dlog::promql {
 namespace {

@@ -8,12 +8,12 @@
 #include <string_view>
 #include <vector>
 
-#include "api/api.h"
 #include "contract/block_store.h"
-#include "promql/page_filters.h"
-#include "promql/sample_table.h"
-#include "promql/storage.h"
-#include "tsblock/block.h"
+#include "telemetry/promql/page_filters.h"
+#include "telemetry/promql/sample_table.h"
+#include "telemetry/promql/storage.h"
+#include "telemetry/tsblock/block.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

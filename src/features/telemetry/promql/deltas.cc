@@ -1,4 +1,4 @@
-#include "promql/deltas.h"
+#include "telemetry/promql/deltas.h"
 
 #include <memory>
 #include <optional>
@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "promql/statistics.h"
+#include "telemetry/promql/statistics.h"
 
 namespace dlog::promql {
 namespace {

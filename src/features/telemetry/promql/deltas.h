@@ -5,9 +5,9 @@
 #include <span>
 #include <vector>
 
-#include "promql/rows.h"
-#include "promql/sample_table.h"
-#include "promql/storage.h"
+#include "telemetry/promql/rows.h"
+#include "telemetry/promql/sample_table.h"
+#include "telemetry/promql/storage.h"
 
 namespace dlog::promql {
 

@@ -1,20 +1,20 @@
 // Each tree node is evaluated once, for all steps together. Labels are therefore compared once per
 // series, and a selector needs only one storage request.
-#include "promql/evaluator.h"
+#include "telemetry/promql/evaluator.h"
 
 #include <algorithm>
 #include <cmath>
 #include <functional>
 
-#include "api/failure.h"
 #include "base/assert.h"
 #include "base/calendar.h"
 #include "base/result.h"
-#include "promql/deltas.h"
-#include "promql/native_ranges.h"
-#include "promql/operations.h"
-#include "promql/range_functions.h"
-#include "promql/text.h"
+#include "telemetry/promql/deltas.h"
+#include "telemetry/promql/native_ranges.h"
+#include "telemetry/promql/operations.h"
+#include "telemetry/promql/range_functions.h"
+#include "telemetry/promql/text.h"
+#include "wire/api/failure.h"
 
 namespace dlog::promql {
 namespace {

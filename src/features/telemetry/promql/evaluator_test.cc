@@ -1,13 +1,13 @@
-#include "promql/evaluator.h"
+#include "telemetry/promql/evaluator.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <string>
 
-#include "promql/parser.h"
-#include "promql/testing_storage.h"
-#include "promql/types.h"
+#include "telemetry/promql/parser.h"
+#include "telemetry/promql/testing_storage.h"
+#include "telemetry/promql/types.h"
 
 namespace dlog::promql {
 namespace {

@@ -9,8 +9,8 @@
 #include "base/assert.h"
 #include "base/calendar.h"
 #include "base/result.h"
-#include "histograms/estimates.h"
-#include "promql/operations.h"
+#include "telemetry/histograms/estimates.h"
+#include "telemetry/promql/operations.h"
 
 namespace dlog::promql {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "histograms/estimates.h"
-#include "promql/operations.h"
-#include "promql/text.h"
+#include "telemetry/histograms/estimates.h"
+#include "telemetry/promql/operations.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

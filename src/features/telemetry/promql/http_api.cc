@@ -1,4 +1,4 @@
-#include "promql/http_api.h"
+#include "telemetry/promql/http_api.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,9 +7,6 @@
 #include <set>
 #include <utility>
 
-#include "api/failure.h"
-#include "api/sql_text.h"
-#include "api/times.h"
 #include "base/assert.h"
 #include "base/json.h"
 #include "base/parse_number.h"
@@ -17,13 +14,16 @@
 #include "base/sqlstate.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
-#include "histograms/json.h"
-#include "promql/evaluator.h"
-#include "promql/native.h"
-#include "promql/parser.h"
-#include "promql/samples.h"
-#include "promql/text.h"
-#include "promql/types.h"
+#include "telemetry/histograms/json.h"
+#include "telemetry/promql/evaluator.h"
+#include "telemetry/promql/native.h"
+#include "telemetry/promql/parser.h"
+#include "telemetry/promql/samples.h"
+#include "telemetry/promql/text.h"
+#include "telemetry/promql/types.h"
+#include "wire/api/failure.h"
+#include "wire/api/sql_text.h"
+#include "wire/api/times.h"
 
 namespace dlog::promql {
 namespace {

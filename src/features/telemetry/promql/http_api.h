@@ -3,9 +3,9 @@
 
 #include <cstddef>
 
-#include "api/api.h"
 #include "contract/log.h"
-#include "promql/sample_cache.h"
+#include "telemetry/promql/sample_cache.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

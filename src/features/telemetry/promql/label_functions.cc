@@ -4,7 +4,7 @@
 #include <span>
 
 #include "base/result.h"
-#include "promql/operations.h"
+#include "telemetry/promql/operations.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,4 +1,4 @@
-#include "promql/labels.h"
+#include "telemetry/promql/labels.h"
 
 #include <algorithm>
 #include <charconv>
@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,11 +1,11 @@
-#include "promql/lexer.h"
+#include "telemetry/promql/lexer.h"
 
 #include <algorithm>
 
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/text.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,4 +1,4 @@
-#include "promql/matcher.h"
+#include "telemetry/promql/matcher.h"
 
 #include <algorithm>
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "pattern/search.h"
-#include "promql/labels.h"
+#include "strings/pattern/search.h"
+#include "telemetry/promql/labels.h"
 
 namespace dlog::promql {
 

@@ -1,4 +1,4 @@
-#include "promql/native.h"
+#include "telemetry/promql/native.h"
 
 #include <algorithm>
 #include <cmath>
@@ -6,9 +6,9 @@
 
 #include <map>
 
-#include "histograms/estimates.h"
-#include "promql/statistics.h"
-#include "promql/text.h"
+#include "telemetry/histograms/estimates.h"
+#include "telemetry/promql/statistics.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

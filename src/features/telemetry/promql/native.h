@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "promql/rows.h"
-#include "promql/tree.h"
+#include "telemetry/promql/rows.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

@@ -1,4 +1,4 @@
-#include "promql/native_ranges.h"
+#include "telemetry/promql/native_ranges.h"
 
 #include <algorithm>
 #include <array>

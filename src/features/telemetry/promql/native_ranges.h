@@ -5,9 +5,9 @@
 #include <optional>
 #include <span>
 
-#include "promql/native.h"
-#include "promql/range_functions.h"
-#include "promql/rows.h"
+#include "telemetry/promql/native.h"
+#include "telemetry/promql/range_functions.h"
+#include "telemetry/promql/rows.h"
 
 namespace dlog::promql {
 

@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <vector>
 
-#include "promql/rows.h"
-#include "promql/tree.h"
+#include "telemetry/promql/rows.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "promql/native.h"
-#include "promql/operations.h"
+#include "telemetry/promql/native.h"
+#include "telemetry/promql/operations.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,4 +1,4 @@
-#include "promql/packed_samples.h"
+#include "telemetry/promql/packed_samples.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "contract/cut_pins.h"
-#include "promql/sample_cache.h"
 #include "schema/metric_packs.h"
+#include "telemetry/promql/sample_cache.h"
 
 namespace dlog::promql {
 

@@ -10,12 +10,12 @@
 #include <string_view>
 #include <vector>
 
-#include "api/api.h"
 #include "base/lru.h"
 #include "contract/log.h"
-#include "packs/pack_index.h"
-#include "promql/sample_snapshot.h"
-#include "promql/sample_table.h"
+#include "telemetry/promql/packs/pack_index.h"
+#include "telemetry/promql/sample_snapshot.h"
+#include "telemetry/promql/sample_table.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

@@ -1,4 +1,4 @@
-#include "promql/page_filters.h"
+#include "telemetry/promql/page_filters.h"
 
 #include <algorithm>
 #include <functional>
@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/siphash.h"
-#include "tsblock/fields.h"
+#include "telemetry/tsblock/fields.h"
 
 namespace dlog::promql {
 namespace {

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "promql/matcher.h"
-#include "tsblock/block.h"
+#include "telemetry/promql/matcher.h"
+#include "telemetry/tsblock/block.h"
 
 namespace dlog::promql {
 

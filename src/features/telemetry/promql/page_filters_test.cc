@@ -1,4 +1,4 @@
-#include "promql/page_filters.h"
+#include "telemetry/promql/page_filters.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/random.h"
-#include "promql/blocks.h"
-#include "tsblock/block_writer.h"
+#include "telemetry/promql/blocks.h"
+#include "telemetry/tsblock/block_writer.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,4 +1,4 @@
-#include "promql/parser.h"
+#include "telemetry/promql/parser.h"
 
 #include <algorithm>
 #include <array>
@@ -9,9 +9,9 @@
 #include "base/decimal.h"
 #include "base/result.h"
 #include "base/utf8.h"
-#include "promql/lexer.h"
-#include "promql/text.h"
-#include "promql/types.h"
+#include "telemetry/promql/lexer.h"
+#include "telemetry/promql/text.h"
+#include "telemetry/promql/types.h"
 
 namespace dlog::promql {
 namespace {

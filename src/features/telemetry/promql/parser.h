@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "promql/tree.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

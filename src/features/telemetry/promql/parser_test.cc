@@ -1,4 +1,4 @@
-#include "promql/parser.h"
+#include "telemetry/promql/parser.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

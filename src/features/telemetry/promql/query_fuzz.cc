@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "promql/evaluator.h"
-#include "promql/parser.h"
-#include "promql/testing_storage.h"
+#include "telemetry/promql/evaluator.h"
+#include "telemetry/promql/parser.h"
+#include "telemetry/promql/testing_storage.h"
 
 namespace dlog::promql {
 namespace {

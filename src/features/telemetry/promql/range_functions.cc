@@ -1,11 +1,11 @@
-#include "promql/range_functions.h"
+#include "telemetry/promql/range_functions.h"
 
 #include <algorithm>
 #include <cmath>
 #include <utility>
 
 #include "base/assert.h"
-#include "promql/rows.h"
+#include "telemetry/promql/rows.h"
 
 namespace dlog::promql {
 namespace {

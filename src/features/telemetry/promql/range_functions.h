@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "promql/statistics.h"
-#include "promql/storage.h"
-#include "promql/tree.h"
+#include "telemetry/promql/statistics.h"
+#include "telemetry/promql/storage.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

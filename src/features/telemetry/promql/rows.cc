@@ -1,11 +1,11 @@
-#include "promql/rows.h"
+#include "telemetry/promql/rows.h"
 
 #include <algorithm>
 
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "promql/storage.h"
-#include "promql/tree.h"
+#include "telemetry/promql/storage.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

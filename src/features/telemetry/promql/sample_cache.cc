@@ -6,7 +6,7 @@
 // 4. Adjacent small blocks are merged.
 // 5. Blocks that reach beyond the stable end of the request's snapshot are left out.
 // 6. The request reads the blocks whose time range overlaps its own, and the remaining gaps by SQL.
-#include "promql/sample_cache.h"
+#include "telemetry/promql/sample_cache.h"
 
 #include <algorithm>
 #include <memory>
@@ -16,7 +16,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "promql/blocks.h"
+#include "telemetry/promql/blocks.h"
 
 namespace dlog::promql {
 namespace {

@@ -8,13 +8,13 @@
 #include <optional>
 #include <vector>
 
-#include "api/api.h"
 #include "base/time.h"
 #include "contract/block_store.h"
 #include "contract/log.h"
-#include "promql/packed_samples.h"
-#include "promql/sample_snapshot.h"
-#include "promql/sample_table.h"
+#include "telemetry/promql/packed_samples.h"
+#include "telemetry/promql/sample_snapshot.h"
+#include "telemetry/promql/sample_table.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

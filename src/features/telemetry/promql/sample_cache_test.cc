@@ -1,4 +1,4 @@
-#include "promql/sample_cache.h"
+#include "telemetry/promql/sample_cache.h"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "contract/testing_log.h"
-#include "promql/samples.h"
+#include "telemetry/promql/samples.h"
 
 namespace dlog::promql {
 namespace {

@@ -1,4 +1,4 @@
-#include "promql/sample_snapshot.h"
+#include "telemetry/promql/sample_snapshot.h"
 
 #include <utility>
 

@@ -1,16 +1,16 @@
-#include "promql/sample_table.h"
+#include "telemetry/promql/sample_table.h"
 
 #include <algorithm>
 #include <cmath>
 #include <memory>
 #include <unordered_map>
 
-#include "api/sql_text.h"
-#include "api/times.h"
 #include "base/joined.h"
 #include "base/result.h"
-#include "histograms/json.h"
-#include "names/names.h"
+#include "statements/names/names.h"
+#include "telemetry/histograms/json.h"
+#include "wire/api/sql_text.h"
+#include "wire/api/times.h"
 
 namespace dlog::promql {
 namespace {

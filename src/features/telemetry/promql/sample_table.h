@@ -10,10 +10,10 @@
 #include <string_view>
 #include <utility>
 
-#include "api/api.h"
 #include "contract/log.h"
 #include "contract/topic.h"
-#include "promql/storage.h"
+#include "telemetry/promql/storage.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

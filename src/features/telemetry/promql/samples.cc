@@ -1,4 +1,4 @@
-#include "promql/samples.h"
+#include "telemetry/promql/samples.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "promql/deltas.h"
+#include "telemetry/promql/deltas.h"
 
 namespace dlog::promql {
 

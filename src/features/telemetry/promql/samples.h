@@ -7,14 +7,14 @@
 #include <optional>
 #include <string_view>
 
-#include "api/api.h"
 #include "base/time.h"
 #include "contract/log.h"
-#include "promql/blocks.h"
-#include "promql/packed_samples.h"
-#include "promql/sample_cache.h"
-#include "promql/sample_table.h"
-#include "promql/storage.h"
+#include "telemetry/promql/blocks.h"
+#include "telemetry/promql/packed_samples.h"
+#include "telemetry/promql/sample_cache.h"
+#include "telemetry/promql/sample_table.h"
+#include "telemetry/promql/storage.h"
+#include "wire/api/api.h"
 
 namespace dlog::promql {
 

@@ -18,11 +18,11 @@
 
 #include "base/testing_files.h"
 #include "base/trim.h"
-#include "histograms/json.h"
-#include "promql/evaluator.h"
-#include "promql/parser.h"
-#include "promql/testing_storage.h"
-#include "promql/text.h"
+#include "telemetry/histograms/json.h"
+#include "telemetry/promql/evaluator.h"
+#include "telemetry/promql/parser.h"
+#include "telemetry/promql/testing_storage.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {
@@ -428,7 +428,7 @@ Counts run_scripts(const std::filesystem::path& dir) {
 }
 
 TEST_CASE("our scripts pass") {
-    const Counts counts = run_scripts(source_path("src/observability/promql/testdata"));
+    const Counts counts = run_scripts(source_path("src/features/telemetry/promql/testdata"));
     CHECK(counts.size() == 1);
     CHECK(counts.at("passed") > 50);
 }

@@ -1,4 +1,4 @@
-#include "promql/statistics.h"
+#include "telemetry/promql/statistics.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,14 +1,14 @@
-#include "promql/storage.h"
+#include "telemetry/promql/storage.h"
 
 #include <algorithm>
 #include <cmath>
 #include <tuple>
 #include <utility>
 
-#include "api/failure.h"
 #include "base/assert.h"
 #include "base/result.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
+#include "wire/api/failure.h"
 
 namespace dlog::promql {
 namespace {

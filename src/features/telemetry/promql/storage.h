@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "histograms/histogram.h"
-#include "promql/labels.h"
-#include "promql/matcher.h"
+#include "telemetry/histograms/histogram.h"
+#include "telemetry/promql/labels.h"
+#include "telemetry/promql/matcher.h"
 
 namespace dlog::promql {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "promql/storage.h"
+#include "telemetry/promql/storage.h"
 
 namespace dlog::promql {
 

@@ -1,4 +1,4 @@
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 #include <algorithm>
 #include <charconv>

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "promql/matcher.h"
+#include "telemetry/promql/matcher.h"
 
 namespace dlog::promql {
 

@@ -1,10 +1,10 @@
-#include "promql/types.h"
+#include "telemetry/promql/types.h"
 
 #include <algorithm>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::promql {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "promql/tree.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::promql {
 

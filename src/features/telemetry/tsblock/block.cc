@@ -1,4 +1,4 @@
-#include "tsblock/block.h"
+#include "telemetry/tsblock/block.h"
 
 namespace dlog::tsblock {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "codec/compression.h"
-#include "tsblock/chunk.h"
+#include "telemetry/tsblock/chunk.h"
 
 namespace dlog::tsblock {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "tsblock/block.h"
-#include "tsblock/chunk.h"
+#include "telemetry/tsblock/block.h"
+#include "telemetry/tsblock/chunk.h"
 
 using namespace dlog;
 using namespace dlog::tsblock;

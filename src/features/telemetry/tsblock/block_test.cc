@@ -1,4 +1,4 @@
-#include "tsblock/block.h"
+#include "telemetry/tsblock/block.h"
 
 #include <doctest/doctest.h>
 
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "tsblock/block_writer.h"
+#include "telemetry/tsblock/block_writer.h"
 
 namespace dlog::tsblock {
 namespace {

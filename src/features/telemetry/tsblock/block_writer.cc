@@ -1,4 +1,4 @@
-#include "tsblock/block_writer.h"
+#include "telemetry/tsblock/block_writer.h"
 
 #include <algorithm>
 #include <numeric>

@@ -8,8 +8,8 @@
 #include <unordered_map>
 
 #include "codec/error.h"
-#include "tsblock/block.h"
-#include "tsblock/chunk.h"
+#include "telemetry/tsblock/block.h"
+#include "telemetry/tsblock/chunk.h"
 
 namespace dlog::tsblock {
 

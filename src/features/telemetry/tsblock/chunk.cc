@@ -1,4 +1,4 @@
-#include "tsblock/chunk.h"
+#include "telemetry/tsblock/chunk.h"
 
 #include <algorithm>
 #include <array>

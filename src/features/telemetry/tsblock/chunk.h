@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "histograms/histogram.h"
-#include "tsblock/fields.h"
+#include "telemetry/histograms/histogram.h"
+#include "telemetry/tsblock/fields.h"
 
 namespace dlog::tsblock {
 

@@ -1,7 +1,7 @@
 // Definitions of the `tier` commands.
-#include "tier/cli/commands.h"
+#include "tiers/cli/commands.h"
 #include "cli/options.h"
-#include "tier/cli/handlers.h"
+#include "tiers/cli/handlers.h"
 
 namespace dlog::cli {
 

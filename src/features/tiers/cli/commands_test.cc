@@ -1,4 +1,4 @@
-#include "tier/cli/commands.h"
+#include "tiers/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

@@ -1,4 +1,4 @@
-#include "tier/cli/inventory.h"
+#include "tiers/cli/inventory.h"
 
 #include <algorithm>
 #include <span>
@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "client/admin/descriptions.h"
 #include "metadata/settings/tiering.h"
-#include "tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
 #include "transfer/stored/background.h"
 
 namespace dlog::cli {
@@ -47,7 +47,7 @@ std::string StoredTopic::name() const {
 }
 
 bool StoredTopic::is_tiered() const {
-    return manifest && manifest->visibility != tier::TopicManifest::kDeleted &&
+    return manifest && manifest->visibility != tiers::TopicManifest::kDeleted &&
            metadata::tiering_of(manifest->settings, {}).is_enabled;
 }
 
@@ -76,9 +76,9 @@ Task<stored::Result<void>> read_stored_topic(stored::Destination at, StoredTopic
     if (!pins.empty() && topic->corrupt.empty()) co_return {};
     // The topic manifest of a deleted topic can go before the objects of its partitions.
     DLOG_CO_TRY_ASSIGN(const auto objects, co_await at.store.list(topic->source.text() + '/'));
-    std::optional<tier::Owner> owner;
+    std::optional<tiers::Owner> owner;
     for (const objects::Entry& object : objects) {
-        const auto id = tier::parse_object_name(object.name);
+        const auto id = tiers::parse_object_name(object.name);
         if (!id || id->owner == std::exchange(owner, id->owner)) continue;
         DLOG_CO_TRY_ASSIGN(const auto partition,
                            co_await tiercoordinator::read_partition_manifest(&at.store, *owner));
@@ -91,7 +91,7 @@ Task<stored::Result<void>> read_stored_topic(stored::Destination at, StoredTopic
 Task<stored::Result<Inventory>> take_inventory(stored::Destination at,
                                                const Invocation* invocation) {
     const std::string cluster = invocation->option("cluster");
-    if (!cluster.empty() && !tier::is_valid_cluster_id(cluster)) {
+    if (!cluster.empty() && !tiers::is_valid_cluster_id(cluster)) {
         co_return stored::failed("--cluster " + cluster + " is not a cluster id");
     }
     Inventory found;

@@ -9,15 +9,15 @@
 #include "cli/stores/destination.h"
 #include "objects/store.h"
 #include "port/task.h"
-#include "tier/manifest.h"
-#include "tierrecovery/source.h"
+#include "tiers/manifest.h"
+#include "tiers/node/tierrecovery/source.h"
 
 namespace dlog::cli {
 
 struct StoredTopic {
     tierrecovery::Source source;
     /// Unset if the store has objects of the topic, but no valid topic manifest.
-    std::optional<tier::TopicManifest> manifest = {};
+    std::optional<tiers::TopicManifest> manifest = {};
     /// The names of newer topic manifests that are corrupt.
     std::vector<std::string> corrupt = {};
     /// Set only without a manifest: the topic has remote segments that are not being deleted.
@@ -30,7 +30,7 @@ struct StoredTopic {
     [[nodiscard]] bool is_tiered() const;
     /// True if `word` is the topic's name, or its id in hexadecimal or in Kafka's form.
     [[nodiscard]] bool is_called(const std::string& word) const;
-    [[nodiscard]] tier::Owner owner(std::int32_t partition) const {
+    [[nodiscard]] tiers::Owner owner(std::int32_t partition) const {
         return {source.cluster_id, source.topic_id, PartitionId(partition)};
     }
 };

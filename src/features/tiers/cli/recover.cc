@@ -31,9 +31,9 @@
 #include "metadata/topic_name.h"
 #include "schema/authors.h"
 #include "schema/sequence.h"
-#include "tier/cli/handlers.h"
-#include "tier/cli/inventory.h"
-#include "tiercoordinator/list_objects.h"
+#include "tiers/cli/handlers.h"
+#include "tiers/cli/inventory.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
 #include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"
@@ -73,7 +73,7 @@ struct TierPlan {
 };
 
 TopicDefinition recovered_definition(const StoredTopic& stored, const transfer::Settings& changes) {
-    const tier::TopicManifest& manifest = *stored.manifest;
+    const tiers::TopicManifest& manifest = *stored.manifest;
     TopicDefinition topic{
         .name = manifest.name,
         .id = stored.source.topic_id,
@@ -142,7 +142,7 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
     }
     for (std::int32_t i = 0; i < topic.partition_count && !invocation.is_on("partial"); ++i) {
         if (plan.ranges.contains(i)) continue;
-        return tier::partition_manifest_prefix(plan.stored->owner(i)) +
+        return tiers::partition_manifest_prefix(plan.stored->owner(i)) +
                " has no valid manifest; --partial leaves that partition empty";
     }
     return {};
@@ -156,7 +156,7 @@ Task<stored::Result<void>> read_tier_range(stored::Destination at, TierPlan* pla
         at.observer.noted("skipped the corrupt manifest " + name);
     }
     if (!newest.manifest) co_return {};
-    const tier::SegmentList& list = newest.manifest->list;
+    const tiers::SegmentList& list = newest.manifest->list;
     if (list.end > tierrecovery::kSourceEndMax) {
         plan->obstacle = newest.name + " has too high an end offset";
         co_return {};

@@ -13,7 +13,7 @@
 #include "cli/table.h"
 #include "client/admin/admin.h"
 #include "client/admin/tier_status.h"
-#include "tier/cli/handlers.h"
+#include "tiers/cli/handlers.h"
 
 namespace dlog::cli {
 

@@ -9,10 +9,10 @@
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/stores/destination.h"
-#include "tier/cli/handlers.h"
-#include "tier/cli/inventory.h"
-#include "tiercoordinator/list_objects.h"
-#include "tierreader/verified_download.h"
+#include "tiers/cli/handlers.h"
+#include "tiers/cli/inventory.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/tierreader/verified_download.h"
 #include "transfer/stored/background.h"
 
 namespace dlog::cli {
@@ -37,7 +37,7 @@ struct TierProblem {
 /// The state of one partition's check.
 struct RemoteCheck {
     StoredTopic* topic = nullptr;
-    tier::Owner owner;
+    tiers::Owner owner;
     /// The segments that an earlier pass has checked, by their random ids, with their problems.
     std::map<std::pair<Offset, std::uint64_t>, std::vector<TierProblem>> checked = {};
     std::vector<TierProblem> problems = {};  ///< Of the current pass.
@@ -103,7 +103,7 @@ class TierVerifier {
         }
         if (!topic->has_records || !topic->corrupt.empty()) co_return {};
         const std::string prefix =
-            tier::topic_manifest_prefix(topic->source.cluster_id, topic->source.topic_id);
+            tiers::topic_manifest_prefix(topic->source.cluster_id, topic->source.topic_id);
         problems_.push_back({prefix, topic->name(), "the manifest in " + prefix + " is missing"});
         co_return {};
     }
@@ -133,7 +133,7 @@ class TierVerifier {
             if (!newest.manifest) {
                 DLOG_CO_TRY_ASSIGN(const bool is_going, co_await is_being_deleted(topic));
                 if (!newest.skipped.empty() || is_going) break;
-                const std::string prefix = tier::partition_manifest_prefix(check.owner);
+                const std::string prefix = tiers::partition_manifest_prefix(check.owner);
                 add(&check, prefix, "the manifest in " + prefix + " is missing");
                 break;
             }
@@ -154,9 +154,9 @@ class TierVerifier {
     }
 
     /// Decoding a manifest or a page has checked that its entries are contiguous.
-    Task<stored::Result<void>> check_list(RemoteCheck* check, const tier::SegmentList* list) {
-        for (const tier::ListPage& page : list->pages) {
-            const std::string name = tier::page_object_name(check->owner, page);
+    Task<stored::Result<void>> check_list(RemoteCheck* check, const tiers::SegmentList* list) {
+        for (const tiers::ListPage& page : list->pages) {
+            const std::string name = tiers::page_object_name(check->owner, page);
             (void)mark_listed(name);
             const auto segments =
                 co_await tiercoordinator::read_page(&at_.store, check->owner, page);
@@ -177,20 +177,20 @@ class TierVerifier {
     }
 
     Task<stored::Result<void>> check_segments(RemoteCheck* check,
-                                              const std::vector<tier::RemoteSegment>* segments) {
+                                              const std::vector<tiers::RemoteSegment>* segments) {
         co_return co_await stored::run_each(at_.ports.spawn, segments->size(), [&](std::size_t i) {
             return check_segment(check, &(*segments)[i]);
         });
     }
 
     Task<stored::Result<void>> check_segment(RemoteCheck* check,
-                                             const tier::RemoteSegment* segment) {
+                                             const tiers::RemoteSegment* segment) {
         const auto [entry, is_new] =
             check->checked.try_emplace({segment->start(), segment->id.random});
         std::vector<TierProblem>& problems = entry->second;
         if (is_new) {
-            const std::string log = tier::log_object_name(segment->id);
-            const std::string meta = tier::index_object_name(segment->id);
+            const std::string log = tiers::log_object_name(segment->id);
+            const std::string meta = tiers::index_object_name(segment->id);
             DLOG_CO_TRY(co_await check_size(log, segment->log_bytes, &problems));
             DLOG_CO_TRY(co_await check_size(meta, segment->meta_bytes, &problems));
             if (reads_all_ && problems.empty()) {

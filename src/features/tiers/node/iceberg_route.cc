@@ -14,9 +14,9 @@
 #include "node/topic_access.h"
 #include "port/clock.h"
 #include "port/disk.h"
-#include "publisher/table_location.h"
 #include "supervisor/column_policy.h"
 #include "supervisor/requests/topic_identity.h"
+#include "tiers/node/publisher/table_location.h"
 
 namespace dlog::tiers {
 namespace {

@@ -7,8 +7,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "publication/history.h"
-#include "tier/segment_fields.h"
+#include "tiers/publication/history.h"
+#include "tiers/segment_fields.h"
 
 namespace dlog::publication {
 namespace {
@@ -46,12 +46,12 @@ auto members_of(T& v) {
 }
 
 template <class T>
-void put_value(tier::FieldWriter& out, const T& value) {
+void put_value(tiers::FieldWriter& out, const T& value) {
     if constexpr (std::integral<T>) {
         out.word(static_cast<std::uint64_t>(value));
     } else if constexpr (Is<T, std::string>) {
         out.text(value);
-    } else if constexpr (Is<T, proof::Hash>) {
+    } else if constexpr (Is<T, merkle::Hash>) {
         out.hash(value);
     } else if constexpr (Is<T, FilePtr>) {
         put_value(out, *value);
@@ -69,12 +69,12 @@ void put_value(tier::FieldWriter& out, const T& value) {
 
 /// The nesting depth is bounded, because the bytes have the hash of a committed object.
 template <class T>
-void take_value(tier::FieldReader& in, T& value) {
+void take_value(tiers::FieldReader& in, T& value) {
     if constexpr (std::integral<T>) {
         value = static_cast<T>(in.word());
     } else if constexpr (Is<T, std::string>) {
         value = in.text(INT32_MAX);
-    } else if constexpr (Is<T, proof::Hash>) {
+    } else if constexpr (Is<T, merkle::Hash>) {
         value = in.hash();
     } else if constexpr (Is<T, FilePtr>) {
         File file;
@@ -93,14 +93,14 @@ void take_value(tier::FieldReader& in, T& value) {
 
 std::string encoded(const auto& value) {
     std::string bytes;
-    tier::FieldWriter out(bytes);
+    tiers::FieldWriter out(bytes);
     out.number(kEncodingVersion);
     put_value(out, value);
     return bytes;
 }
 
 bool decode_into(ByteView bytes, auto& value) {
-    tier::FieldReader in(bytes);
+    tiers::FieldReader in(bytes);
     in.require(in.number() == kEncodingVersion);
     take_value(in, value);
     return in.result() && bytes.empty();

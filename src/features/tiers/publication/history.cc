@@ -1,4 +1,4 @@
-#include "publication/history.h"
+#include "tiers/publication/history.h"
 
 #include <algorithm>
 #include <iterator>
@@ -92,7 +92,7 @@ class CommitWriter {
     Reference write(std::string_view suffix, std::string contents) {
         Reference reference{"metadata/" + name_stem(context_.version, context_.random) + '-' +
                                 std::to_string(commit_.objects.size()) + std::string(suffix),
-                            proof::blake3(as_bytes(contents))};
+                            merkle::blake3(as_bytes(contents))};
         commit_.objects.push_back({reference.name, std::move(contents)});
         return reference;
     }

@@ -12,18 +12,18 @@
 
 #include "base/bytes.h"
 #include "iceberg/table.h"
-#include "proof/blake3.h"
-#include "publication/planner.h"
+#include "merkle/blake3.h"
+#include "tiers/publication/planner.h"
 
 namespace dlog::publication {
 
 /// The store is untrusted, so an object is used only if it has the hash in its reference.
 struct Reference {
     std::string name = {};
-    proof::Hash hash = {};
+    merkle::Hash hash = {};
 };
 
-/// The contents of `tier::TablePointer`.
+/// The contents of `tiers::TablePointer`.
 struct Pointer {
     Reference state = {};
     Reference metadata = {};  ///< Iceberg's table metadata.

@@ -1,4 +1,4 @@
-#include "publication/planner.h"
+#include "tiers/publication/planner.h"
 
 #include <algorithm>
 #include <functional>

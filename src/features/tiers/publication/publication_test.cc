@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "codec/varint.h"
-#include "publication/history.h"
+#include "tiers/publication/history.h"
 
 namespace dlog::publication {
 namespace {

@@ -1,5 +1,5 @@
 // `dlog tunnel`, which runs the program dlog-tunnel.
-#include "wireguard/cli/commands.h"
+#include "tunnel/cli/commands.h"
 #include <unistd.h>
 #include <cerrno>
 #include <cstdlib>

@@ -1,4 +1,4 @@
-#include "wireguard/cli/commands.h"
+#include "tunnel/cli/commands.h"
 
 #include "cli/testing_commands.h"
 

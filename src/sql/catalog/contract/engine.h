@@ -1,4 +1,4 @@
-/// The interface of the SQL engine. It exposes no DuckDB types: only src/engine depends on DuckDB,
+/// The interface of the SQL engine. It exposes no DuckDB types: only src/sql depends on DuckDB,
 /// which never runs in a node's process.
 #pragma once
 
@@ -184,7 +184,7 @@ struct Options {
     /// Rows per row group in a column file. File sizes are derived from it.
     std::int64_t column_group_rows = 122'880;
     /// If true, a separate process, the column builder, writes this engine's column files
-    /// (columnar/build_request.h).
+    /// (iceberg/columnar/build_request.h).
     bool uses_builder = false;
     /// This engine is the column builder. It only reads `columns_dir`.
     bool is_builder = false;
@@ -247,7 +247,7 @@ class Engine {
     }
 };
 
-/// Implemented in src/engine. Takes about 100 ms.
+/// Implemented in src/sql. Takes about 100 ms.
 [[nodiscard]] Result<std::unique_ptr<Engine>> open_engine(const Options& options,
                                                           std::vector<EngineFeature> features = {});
 

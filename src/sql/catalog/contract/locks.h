@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "locking/mode.h"
+#include "contract/locking/mode.h"
 
 namespace dlog::contract {
 

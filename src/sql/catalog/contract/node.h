@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "contract/error.h"
+#include "contract/locking/mode.h"
 #include "contract/pause.h"
-#include "locking/mode.h"
 
 namespace dlog::contract {
 
@@ -114,7 +114,7 @@ struct UserPrivileges {
     std::vector<TablePrivileges> tables = {};
 };
 
-/// A statement about roles or privileges (grants/statement.h).
+/// A statement about roles or privileges (statements/grants/statement.h).
 struct AccessChange {
     std::string text;
     /// The number of the transaction's earlier access changes. `StagedLog` sets it.

@@ -7,8 +7,8 @@
 #include "base/bytes.h"
 #include "base/key_partition.h"
 #include "base/result.h"
+#include "contract/locking/deadlocks.h"
 #include "contract/log.h"
-#include "locking/deadlocks.h"
 
 namespace dlog::contract {
 

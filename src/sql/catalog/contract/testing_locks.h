@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "contract/locking/lock_table.h"
 #include "contract/locks.h"
-#include "locking/lock_table.h"
 
 namespace dlog::contract {
 

@@ -11,9 +11,9 @@
 #include "ddl/relations.h"
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
-#include "names/databases.h"
-#include "names/names.h"
 #include "schema/object.h"
+#include "statements/names/databases.h"
+#include "statements/names/names.h"
 
 namespace dlog::ddl {
 namespace {

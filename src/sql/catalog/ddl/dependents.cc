@@ -15,12 +15,12 @@
 #include "ddl/syntax.h"
 #include "ddl/table.h"
 #include "ddl/views.h"
-#include "names/binding.h"
-#include "routines/routine.h"
 #include "schema/authors.h"
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/sql_parts.h"
+#include "statements/names/binding.h"
+#include "statements/routines/routine.h"
 
 namespace dlog::ddl {
 namespace {

@@ -7,9 +7,9 @@
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "crypto/digest/hash.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
-#include "digest/hash.h"
 
 namespace dlog::ddl {
 

@@ -15,9 +15,9 @@
 #include "ddl/statement.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
-#include "names/names.h"
 #include "schema/namespaces.h"
 #include "schema/object.h"
+#include "statements/names/names.h"
 
 namespace dlog::ddl {
 

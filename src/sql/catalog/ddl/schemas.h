@@ -9,7 +9,7 @@
 #include "base/sql_reader.h"
 #include "ddl/database.h"
 #include "ddl/table.h"
-#include "names/names.h"
+#include "statements/names/names.h"
 
 namespace dlog::ddl {
 

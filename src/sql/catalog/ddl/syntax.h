@@ -22,7 +22,8 @@ using Failure = std::unexpected<contract::Error>;
 [[nodiscard]] Done expect_end(SqlReader& reader);
 
 [[nodiscard]] Result<std::string> read_name(SqlReader& reader);
-/// Reads a full name (names/binding.h). Fails with 3F000 if it has a qualifier other than `public`.
+/// Reads a full name (statements/names/binding.h). Fails with 3F000 if it has a qualifier other
+/// than `public`.
 [[nodiscard]] Result<std::string> read_relation(SqlReader& reader);
 /// Reads `a, ONLY b`.
 [[nodiscard]] Result<std::vector<std::string>> read_relations(SqlReader& reader);

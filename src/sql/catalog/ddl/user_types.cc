@@ -17,11 +17,11 @@
 #include "ddl/syntax.h"
 #include "ddl/table.h"
 #include "ddl/views.h"
-#include "names/binding.h"
-#include "routines/routine.h"
 #include "schema/object.h"
 #include "schema/sql_parts.h"
 #include "schema/user_types.h"
+#include "statements/names/binding.h"
+#include "statements/routines/routine.h"
 
 namespace dlog::ddl {
 

@@ -8,7 +8,6 @@
 #include "base/ascii.h"
 #include "base/parse_number.h"
 #include "base/sql_lexer.h"
-#include "names/binding.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/user_types.h"
@@ -18,6 +17,7 @@
 #include "schema/indexes.h"
 #include "schema/live.h"
 #include "schema/names.h"
+#include "statements/names/binding.h"
 
 namespace dlog::pgcatalog {
 namespace {

@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "contract/log.h"
-#include "names/names.h"
 #include "pgcatalog/rows.h"
 #include "pgcatalog/types.h"
 #include "schema/constraints.h"
 #include "schema/sequence.h"
 #include "schema/user_types.h"
+#include "statements/names/names.h"
 
 namespace dlog::pgcatalog {
 

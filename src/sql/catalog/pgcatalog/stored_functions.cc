@@ -4,10 +4,10 @@
 
 #include "base/joined.h"
 #include "contract/role_oid.h"
-#include "names/binding.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/object_names.h"
 #include "schema/names.h"
+#include "statements/names/binding.h"
 
 namespace dlog::pgcatalog {
 namespace {

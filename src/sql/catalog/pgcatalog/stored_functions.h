@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "pgcatalog/catalog.h"
-#include "routines/routine.h"
+#include "statements/routines/routine.h"
 
 namespace dlog::pgcatalog {
 

@@ -10,10 +10,10 @@
 #include "base/joined.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

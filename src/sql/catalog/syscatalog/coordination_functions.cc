@@ -8,9 +8,9 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "namespaces/session_scope.h"
 #include "primitives/generator.h"
 #include "primitives/lease.h"
+#include "syscatalog/namespaces/session_scope.h"
 #include "syscatalog/node_calls.h"
 
 namespace dlog::duck {

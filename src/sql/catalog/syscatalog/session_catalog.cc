@@ -7,10 +7,10 @@
 #include "base/sql_lexer.h"
 #include "contract/client.h"
 #include "duck/errors.h"
-#include "names/databases.h"
-#include "namespaces/session_scope.h"
 #include "pgcatalog/tables.h"
+#include "statements/names/databases.h"
 #include "syscatalog/catalog_sources.h"
+#include "syscatalog/namespaces/session_scope.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
 

@@ -14,7 +14,7 @@
 #include "base/trim.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "duck/errors.h"
 #include "pgcatalog/catalog.h"
 #include "syscatalog/coordination_functions.h"

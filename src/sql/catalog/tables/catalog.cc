@@ -8,16 +8,16 @@
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
-#include "names/databases.h"
-#include "names/names.h"
 #include "pgcatalog/catalog.h"
+#include "statements/names/databases.h"
+#include "statements/names/names.h"
 #include "tables/create_table_as.h"
 #include "tables/keyed_table.h"
 #include "tables/stored_view.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
-#include "userfunctions/user_functions.h"
-#include "usertypes/type_lookup.h"
+#include "translate/userfunctions/user_functions.h"
+#include "translate/usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {

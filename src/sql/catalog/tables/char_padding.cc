@@ -24,10 +24,10 @@
 
 #include "ddl/column_types.h"
 #include "duck/sql_trees.h"
+#include "duck/types/postgres_text.h"
 #include "functions/builtin.h"
 #include "tables/column_origins.h"
 #include "translate/type_modifiers.h"
-#include "types/postgres_text.h"
 
 namespace dlog::duck {
 namespace {

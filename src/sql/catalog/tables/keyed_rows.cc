@@ -10,17 +10,17 @@
 #include "base/key_partition.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
-#include "cdc/event_reader.h"
 #include "ddl/column_types.h"
-#include "decoding/table_keys.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/sort_key.h"
 #include "duck/vectors.h"
+#include "serde/cdc/event_reader.h"
+#include "serde/decoding/table_keys.h"
 #include "tables/row_records.h"
 #include "tables/table_expressions.h"
-#include "types/jsonb_type.h"
-#include "types/sort_key.h"
-#include "usertypes/domains.h"
+#include "translate/usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {

@@ -10,10 +10,10 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
-#include "generation/generation.h"
+#include "duck/types/json_document.h"
+#include "duck/types/json_fields.h"
 #include "tables/keyed_table.h"
-#include "types/json_document.h"
-#include "types/json_fields.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 

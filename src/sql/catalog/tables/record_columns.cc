@@ -11,7 +11,7 @@
 #include "duck/errors.h"
 #include "serde/frame.h"
 #include "tables/table_expressions.h"
-#include "usertypes/domains.h"
+#include "translate/usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {

@@ -10,11 +10,11 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
-#include "generation/generation.h"
+#include "duck/types/frame_fields.h"
+#include "duck/types/json_fields.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
-#include "types/frame_fields.h"
-#include "types/json_fields.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 

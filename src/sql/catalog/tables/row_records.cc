@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
-#include "types/json_values.h"
+#include "duck/types/json_values.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
+#include "duck/types/json_column.h"
 #include "tables/table.h"
-#include "types/json_column.h"
 
 namespace dlog::duck {
 

@@ -23,10 +23,13 @@
 #include "duck/errors.h"
 #include "duck/plain_select.h"
 #include "duck/sql_trees.h"
+#include "duck/types/json_comparisons.h"
+#include "duck/types/literals.h"
+#include "duck/types/postgres_casts.h"
 #include "functions/builtin.h"
-#include "names/names.h"
 #include "pgcatalog/object_names.h"
 #include "schema/pipeline.h"
+#include "statements/names/names.h"
 #include "tables/authors.h"
 #include "tables/char_padding.h"
 #include "tables/table.h"
@@ -37,11 +40,8 @@
 #include "translate/postgres_sql.h"
 #include "translate/row_comparisons.h"
 #include "translate/type_modifiers.h"
-#include "types/json_comparisons.h"
-#include "types/literals.h"
-#include "types/postgres_casts.h"
-#include "userfunctions/user_functions.h"
-#include "usertypes/type_lookup.h"
+#include "translate/userfunctions/user_functions.h"
+#include "translate/usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {

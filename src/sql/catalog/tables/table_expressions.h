@@ -10,7 +10,7 @@
 
 #include "contract/log.h"
 #include "duck/duckdb.h"
-#include "generation/generation.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 

@@ -5,7 +5,7 @@
 #include "base/sqlstate.h"
 #include "ddl/table.h"
 #include "duck/errors.h"
-#include "types/jsonb_type.h"
+#include "duck/types/jsonb_type.h"
 
 namespace dlog::duck {
 

@@ -10,9 +10,9 @@
 #include "base/time_text.h"
 #include "contract/transaction_snapshot.h"
 #include "duck/errors.h"
-#include "types/literals.h"
-#include "types/notice_receiver.h"
-#include "types/session_client.h"
+#include "duck/types/literals.h"
+#include "duck/types/notice_receiver.h"
+#include "duck/types/session_client.h"
 
 namespace dlog::duck {
 namespace {

@@ -44,10 +44,10 @@
 #include "ddl/database.h"
 #include "duck/duckdb.h"
 #include "duck/transaction_hooks.h"
+#include "duck/types/session_client.h"
 #include "tables/catalog_cache.h"
 #include "tables/transaction_locks.h"
 #include "tables/write_set.h"
-#include "types/session_client.h"
 
 namespace dlog::contract {
 class StagedLog;

@@ -14,7 +14,7 @@
 #include "tables/plan_copies.h"
 #include "tables/table_expressions.h"
 #include "translate/type_modifiers.h"
-#include "usertypes/domains.h"
+#include "translate/usertypes/domains.h"
 
 namespace dlog::duck {
 namespace {

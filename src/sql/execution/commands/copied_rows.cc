@@ -13,6 +13,10 @@
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/spilled_inserts.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/postgres_casts.h"
+#include "duck/types/values.h"
+#include "duck/types/vector_type.h"
 #include "duck/vectors.h"
 #include "import/import_functions.h"
 #include "session/conflict_retries.h"
@@ -23,10 +27,6 @@
 #include "tables/table_indexes.h"
 #include "tables/transaction.h"
 #include "translate/type_modifiers.h"
-#include "types/enum_type.h"
-#include "types/postgres_casts.h"
-#include "types/values.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -14,11 +14,12 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/transaction_hooks.h"
+#include "duck/types/notice_receiver.h"
 #include "operators/keyed_scan.h"
 #include "operators/keyed_write.h"
 #include "schema/dropped_limits.h"
 #include "schema/sql_parts.h"
-#include "searchstore/segments.h"
+#include "search/searchstore/segments.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
@@ -32,7 +33,6 @@
 #include "tables/written_rows.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
-#include "types/notice_receiver.h"
 
 namespace dlog::duck {
 namespace {

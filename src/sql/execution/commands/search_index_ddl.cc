@@ -3,14 +3,14 @@
 #include "base/sqlstate.h"
 #include "contract/client.h"
 #include "duck/errors.h"
-#include "fulltext/query.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/vector_type.h"
+#include "search/fulltext/query.h"
+#include "search/searchstore/segments.h"
 #include "search/text_functions.h"
-#include "searchstore/segments.h"
 #include "session/session.h"
 #include "syscatalog/index_progress.h"
 #include "tables/transaction.h"
-#include "types/jsonb_type.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 

@@ -14,10 +14,10 @@
 
 #include "direct/index_joins.h"
 #include "duck/sql_trees.h"
+#include "duck/types/session_client.h"
 #include "operators/keyed_scan.h"
 #include "tables/time_travel.h"
 #include "translate/type_modifiers.h"
-#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {

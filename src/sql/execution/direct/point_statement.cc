@@ -16,10 +16,13 @@
 
 #include "ddl/column_types.h"
 #include "direct/direct_statement.h"
+#include "direct/documents/member_index.h"
 #include "direct/entity_statement.h"
-#include "documents/member_index.h"
 #include "duck/plain_select.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/decimals.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/literals.h"
 #include "duck/vectors.h"
 #include "operators/fixed_values.h"
 #include "operators/insert.h"
@@ -31,9 +34,6 @@
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
 #include "translate/type_modifiers.h"
-#include "types/decimals.h"
-#include "types/jsonb_type.h"
-#include "types/literals.h"
 
 namespace dlog::duck {
 namespace {

@@ -13,15 +13,15 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "ddl/column_types.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/json_values.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/postgres_casts.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "import/value_text.h"
 #include "schema/text_cast.h"
-#include "types/json_fields.h"
-#include "types/json_values.h"
-#include "types/jsonb_type.h"
-#include "types/postgres_casts.h"
-#include "types/sort_key.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

@@ -5,8 +5,8 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "duck/errors.h"
+#include "duck/types/json_fields.h"
 #include "import/conversion.h"
-#include "types/json_fields.h"
 
 namespace dlog::duck {
 

@@ -19,12 +19,12 @@
 #include "contract/client.h"
 #include "contract/import_command.h"
 #include "duck/errors.h"
+#include "duck/types/notice_receiver.h"
 #include "import/converted_rows.h"
 #include "import/import_columns.h"
 #include "session/postgres_names.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "types/notice_receiver.h"
 
 namespace dlog::duck {
 namespace {

@@ -10,10 +10,10 @@
 #include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/json_values.h"
+#include "duck/types/vector_type.h"
 #include "import/value_text.h"
 #include "schema/text_cast.h"
-#include "types/json_values.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -6,15 +6,15 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "duck/types/json_document.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/json_values.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "import/conversion.h"
 #include "import/file_reader.h"
 #include "import/json_records.h"
-#include "types/json_document.h"
-#include "types/json_fields.h"
-#include "types/json_values.h"
-#include "types/jsonb_type.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

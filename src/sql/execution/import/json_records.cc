@@ -5,8 +5,8 @@
 #include "base/quotes.h"
 #include "base/split.h"
 #include "base/text.h"
-#include "types/json_document.h"
-#include "types/json_values.h"
+#include "duck/types/json_document.h"
+#include "duck/types/json_values.h"
 
 namespace dlog::duck {
 namespace {

@@ -6,10 +6,10 @@
 #include <duckdb/storage/buffer_manager.hpp>
 
 #include "base/sqlstate.h"
-#include "columnar/build_request.h"
-#include "columnar/export_request.h"
 #include "columnstore/column_copies.h"
 #include "duck/errors.h"
+#include "iceberg/columnar/build_request.h"
+#include "iceberg/columnar/export_request.h"
 
 namespace dlog::duck {
 namespace {

@@ -8,11 +8,11 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "columnar/jobs.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/column_layout.h"
-#include "datafile/file.h"
 #include "duck/errors.h"
+#include "files/datafile/file.h"
+#include "iceberg/columnar/jobs.h"
 #include "instance/column_builder.h"
 #include "instance/iceberg_tables.h"
 #include "tables/table_indexes.h"

@@ -7,12 +7,12 @@
 #include <memory>
 #include <vector>
 
-#include "columnar/export_request.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/column_store.h"
 #include "columnstore/column_writer.h"
 #include "contract/engine.h"
 #include "contract/log.h"
+#include "iceberg/columnar/export_request.h"
 #include "session/session.h"
 
 namespace dlog::duck {

@@ -156,7 +156,8 @@ void run_file(const std::filesystem::path& path, std::size_t stride, std::size_t
 
 TEST_CASE("queries answer as their files say") {
     std::size_t count = 0;
-    for (const auto& entry : std::filesystem::directory_iterator("src/engine/instance/testdata")) {
+    for (const auto& entry :
+         std::filesystem::directory_iterator("src/sql/execution/instance/testdata")) {
         run_file(entry.path(), 1);
         ++count;
     }

@@ -13,10 +13,10 @@
 
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "duck/types/jsonb_type.h"
 #include "functions/builtin.h"
 #include "tables/char_padding.h"
 #include "tables/column_origins.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

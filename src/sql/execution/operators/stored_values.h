@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "decoding/record_decoder.h"
 #include "duck/duckdb.h"
+#include "serde/decoding/record_decoder.h"
 #include "tables/keyed_rows.h"
 #include "tables/keyed_table.h"
 #include "tables/write_set.h"

@@ -18,7 +18,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "types/sort_key.h"
+#include "duck/types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

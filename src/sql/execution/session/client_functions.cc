@@ -11,13 +11,13 @@
 #include "base/sqlstate.h"
 #include "contract/notice_collector.h"
 #include "duck/errors.h"
+#include "duck/types/notice_receiver.h"
+#include "duck/types/session_client.h"
+#include "duck/types/time_zones.h"
 #include "duck/vectors.h"
 #include "pgtypes/setting_facts.h"
 #include "pgtypes/types.h"
 #include "session/session.h"
-#include "types/notice_receiver.h"
-#include "types/session_client.h"
-#include "types/time_zones.h"
 
 namespace dlog::duck {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "base/hex.h"
 #include "base/sqlstate.h"
+#include "crypto/digest/hash.h"
 #include "ddl/table.h"
-#include "digest/hash.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "operators/keyed_scan.h"

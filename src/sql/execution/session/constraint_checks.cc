@@ -18,6 +18,7 @@
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
 #include "duck/transaction_hooks.h"
+#include "duck/types/sort_key.h"
 #include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
 #include "operators/upserts.h"
@@ -29,7 +30,6 @@
 #include "session/transaction_block.h"
 #include "tables/table_expressions.h"
 #include "tables/written_rows.h"
-#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

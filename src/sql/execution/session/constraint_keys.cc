@@ -9,10 +9,10 @@
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/sort_key.h"
 #include "tables/transaction.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
-#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

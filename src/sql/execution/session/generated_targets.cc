@@ -8,10 +8,10 @@
 #include <duckdb/parser/statement/explain_statement.hpp>
 
 #include "duck/errors.h"
-#include "generation/assignments.h"
 #include "operators/keyed_scan.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
+#include "translate/generation/assignments.h"
 
 namespace dlog::duck {
 

@@ -29,9 +29,10 @@
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "namespaces/session_scope.h"
+#include "duck/types/literals.h"
 #include "operators/ctid.h"
 #include "operators/row_locks.h"
+#include "syscatalog/namespaces/session_scope.h"
 #include "syscatalog/pg_catalog.h"
 #include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
@@ -40,8 +41,7 @@
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 #include "translate/replaced_functions.h"
-#include "types/literals.h"
-#include "usertypes/type_lookup.h"
+#include "translate/usertypes/type_lookup.h"
 
 namespace dlog::duck {
 namespace {

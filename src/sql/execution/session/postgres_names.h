@@ -24,9 +24,9 @@ void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& stateme
 void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                       std::string_view text);
 
-/// Names are bound by a token scanner (names/binding.h). Throws 0A000 if DuckDB's parser finds a
-/// table in the bound `text` that the scanner has missed, and that would be read from `public`
-/// although the search path says otherwise.
+/// Names are bound by a token scanner (statements/names/binding.h). Throws 0A000 if DuckDB's parser
+/// finds a table in the bound `text` that the scanner has missed, and that would be read from
+/// `public` although the search path says otherwise.
 void check_tables_bound(duckdb::ClientContext& context, std::string_view text);
 
 }  // namespace dlog::duck

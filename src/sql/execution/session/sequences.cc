@@ -21,15 +21,15 @@
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
+#include "duck/types/json_document.h"
 #include "duck/vectors.h"
-#include "namespaces/session_scope.h"
 #include "schema/sequence_record.h"
 #include "session/conflict_retries.h"
 #include "session/session.h"
+#include "syscatalog/namespaces/session_scope.h"
 #include "tables/catalog.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
-#include "types/json_document.h"
 
 namespace dlog::duck {
 namespace {
@@ -394,7 +394,7 @@ void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
     result.Reference(duckdb::Value::BIGINT(*session.last));
 }
 
-/// Binds a name that a statement computes (names/binding.h).
+/// Binds a name that a statement computes (statements/names/binding.h).
 void full_names(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
     const Texts texts(input.data[0], input.size());
     SessionScope scope(state.GetContext());

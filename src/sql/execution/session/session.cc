@@ -13,17 +13,17 @@
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "duck/errors.h"
-#include "namespaces/bound_statement.h"
+#include "duck/types/literals.h"
 #include "operators/row_locks.h"
 #include "rowstore/row_store.h"
 #include "session/postgres_names.h"
 #include "session/statement.h"
 #include "session/transaction_block.h"
+#include "syscatalog/namespaces/bound_statement.h"
 #include "translate/expansion_limit.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 #include "translate/statement_rules.h"
-#include "types/literals.h"
 
 namespace dlog::duck {
 

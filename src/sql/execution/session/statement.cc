@@ -10,6 +10,9 @@
 #include "direct/deferred_lock.h"
 #include "direct/direct_select.h"
 #include "duck/errors.h"
+#include "duck/types/numeric.h"
+#include "duck/types/session_client.h"
+#include "duck/types/values.h"
 #include "operators/held_writes.h"
 #include "operators/keyed_scan.h"
 #include "operators/row_locks.h"
@@ -37,9 +40,6 @@
 #include "translate/postgres_sql.h"
 #include "translate/statement_rules.h"
 #include "translate/type_modifiers.h"
-#include "types/numeric.h"
-#include "types/session_client.h"
-#include "types/values.h"
 
 namespace dlog::duck {
 namespace {

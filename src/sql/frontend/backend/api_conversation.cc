@@ -7,12 +7,12 @@
 #include <string>
 #include <utility>
 
-#include "api/failure.h"
 #include "backend/node_statements.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "wire/api/failure.h"
 
 namespace dlog::backend {
 

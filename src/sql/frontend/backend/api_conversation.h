@@ -4,8 +4,8 @@
 #include <functional>
 #include <memory>
 
-#include "api/api.h"
 #include "backend/conversation.h"
+#include "wire/api/api.h"
 
 namespace dlog::backend {
 

@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "api/failure.h"
 #include "backend/testing_engine.h"
 #include "base/bytes.h"
+#include "wire/api/failure.h"
 
 namespace dlog::backend::testing {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
-#include "names/names.h"
+#include "statements/names/names.h"
 #include "wire/report.h"
 
 namespace dlog::backend {

@@ -7,7 +7,6 @@
 #include <utility>
 #include <variant>
 
-#include "api/failure.h"
 #include "backend/api_conversation.h"
 #include "backend/backend.h"
 #include "backend/body_writer.h"
@@ -19,6 +18,7 @@
 #include "base/sqlstate.h"
 #include "base/time_text.h"
 #include "contract/notice_collector.h"
+#include "wire/api/failure.h"
 #include "wire/output.h"
 
 namespace dlog::backend {

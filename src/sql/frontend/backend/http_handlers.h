@@ -4,9 +4,9 @@
 #include <functional>
 #include <memory>
 
-#include "api/api.h"
 #include "backend/body_writer.h"
 #include "contract/log.h"
+#include "wire/api/api.h"
 
 namespace dlog::backend {
 

@@ -14,8 +14,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
-#include "grants/statement.h"
-#include "names/names.h"
+#include "statements/grants/statement.h"
+#include "statements/names/names.h"
 
 namespace dlog::backend {
 

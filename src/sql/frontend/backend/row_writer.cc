@@ -13,7 +13,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/json.h"
-#include "rows/printer.h"
+#include "wire/rows/printer.h"
 
 namespace dlog::backend {
 

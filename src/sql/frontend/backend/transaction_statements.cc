@@ -8,7 +8,7 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "parser/transactions.h"
+#include "statements/parser/transactions.h"
 
 namespace dlog::backend {
 

@@ -17,8 +17,8 @@
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "live/definition.h"
 #include "schema/live.h"
+#include "statements/live/definition.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
 

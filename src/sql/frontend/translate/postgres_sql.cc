@@ -21,6 +21,8 @@
 #include "builtins/operator_syntax.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "duck/types/decimals.h"
+#include "duck/types/literals.h"
 #include "functions/builtin.h"
 #include "translate/chain_limit.h"
 #include "translate/column_names.h"
@@ -29,8 +31,6 @@
 #include "translate/postgres_calls.h"
 #include "translate/row_constructors.h"
 #include "translate/set_functions.h"
-#include "types/decimals.h"
-#include "types/literals.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,10 +9,10 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/numeric.h"
+#include "duck/types/postgres_types.h"
 #include "translate/allow_list.h"
 #include "translate/postgres_sql.h"
-#include "types/numeric.h"
-#include "types/postgres_types.h"
 
 namespace dlog::duck {
 namespace {

@@ -14,13 +14,13 @@
 #include "base/utf8.h"
 #include "ddl/column_types.h"
 #include "duck/memory_limit.h"
+#include "duck/types/json_values.h"
+#include "duck/types/postgres_text.h"
 #include "duck/vectors.h"
 #include "functions/builtin.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/fields.h"
 #include "translate/postgres_calls.h"
-#include "types/json_values.h"
-#include "types/postgres_text.h"
 
 namespace dlog::duck {
 namespace {

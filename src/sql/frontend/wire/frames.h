@@ -10,10 +10,10 @@
 #include <variant>
 #include <vector>
 
-#include "api/request.h"
 #include "base/buffer.h"
 #include "base/time.h"
 #include "contract/pause.h"
+#include "wire/api/request.h"
 #include "wire/error.h"
 #include "wire/messages.h"
 

@@ -1,5 +1,5 @@
 /// Gathers the cluster's wait-for graph, and ends the waits of this node that are on its cycles.
-/// `locking/deadlocks.h` has the algorithm.
+/// `contract/locking/deadlocks.h` has the algorithm.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 #include "base/time.h"
 #include "contract/error.h"
-#include "locking/deadlocks.h"
+#include "contract/locking/deadlocks.h"
 #include "lockmanager/items.h"
 #include "node/core.h"
 #include "node/metric_sums.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 #include "lockmanager/items.h"
 
 namespace dlog::lockmanager {

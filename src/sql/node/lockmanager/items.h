@@ -7,7 +7,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 #include "lockmanager/messages/lock_calls.h"
 
 namespace dlog::lockmanager {

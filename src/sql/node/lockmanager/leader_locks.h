@@ -12,7 +12,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 #include "lockmanager/items.h"
 #include "node/core.h"
 #include "node/metric_sums.h"

@@ -8,7 +8,7 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 #include "lockmanager/deadlock_detector.h"
 #include "lockmanager/items.h"
 #include "lockmanager/leader_cache.h"

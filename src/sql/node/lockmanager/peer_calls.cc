@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "peers/links.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
+#include "replicas/peers/links.h"
 
 namespace dlog::lockmanager {
 

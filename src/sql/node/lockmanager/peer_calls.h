@@ -6,8 +6,8 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "node/core.h"
-#include "peers/call_error.h"
 #include "port/task.h"
+#include "replicas/peers/call_error.h"
 
 namespace dlog::lockmanager {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "decoding/record_decoder.h"
+#include "serde/decoding/record_decoder.h"
 #include "serde/frame.h"
 
 namespace dlog::remote {

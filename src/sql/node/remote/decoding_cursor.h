@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "contract/log.h"
-#include "decoding/topic_schemas.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::remote {
 

@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "contract/error.h"
-#include "ipc/frame.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::remote {
 

@@ -8,8 +8,8 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
-#include "ipc/shm/layout.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/shm/layout.h"
 
 namespace dlog::remote {
 

@@ -12,9 +12,9 @@
 
 #include "base/bytes.h"
 #include "contract/error.h"
-#include "ipc/frame.h"
 #include "remote/frame_stream.h"
 #include "remote/record_batches.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::remote {
 
@@ -44,7 +44,7 @@ class SlowResponses {
 class NodeLink {
   public:
     /// Takes ownership of a connected socket. `records` is the core's part of the shared memory
-    /// (ipc/shm/layout.h). It may be empty, and must outlive this object.
+    /// (wire/ipc/shm/layout.h). It may be empty, and must outlive this object.
     explicit NodeLink(int socket, ByteView records = {}) : stream_(socket), records_(records) {}
     NodeLink(const NodeLink&) = delete;
     NodeLink& operator=(const NodeLink&) = delete;

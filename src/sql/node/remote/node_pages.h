@@ -1,4 +1,4 @@
-/// Reads, in the engine process, the offsets that the node's cores publish (ipc/shm/page.h).
+/// Reads, in the engine process, the offsets that the node's cores publish (wire/ipc/shm/page.h).
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "contract/log.h"
-#include "ipc/shm/layout.h"
+#include "wire/ipc/shm/layout.h"
 
 namespace dlog::remote {
 

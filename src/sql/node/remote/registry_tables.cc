@@ -9,8 +9,8 @@
 #include "base/json_text.h"
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
-#include "decoding/record_encoder.h"
 #include "schema/authors.h"
+#include "serde/decoding/record_encoder.h"
 #include "serde/frame.h"
 
 namespace dlog::remote {

@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "contract/log.h"
-#include "decoding/topic_schemas.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::remote {
 

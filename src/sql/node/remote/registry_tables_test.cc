@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/result.h"
-#include "decoding/record_decoder.h"
-#include "decoding/testing_schemas.h"
 #include "remote/decoding_cursor.h"
+#include "serde/decoding/record_decoder.h"
+#include "serde/decoding/testing_schemas.h"
 
 namespace dlog::remote {
 namespace {

@@ -11,12 +11,12 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "cdc/table_format.h"
 #include "contract/log.h"
-#include "decoding/table_keys.h"
-#include "ipc/node_messages.h"
-#include "ipc/start_options.h"
 #include "remote/request.h"
+#include "serde/cdc/table_format.h"
+#include "serde/decoding/table_keys.h"
+#include "wire/ipc/node_messages.h"
+#include "wire/ipc/start_options.h"
 
 namespace dlog::remote {
 

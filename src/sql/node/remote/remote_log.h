@@ -17,11 +17,11 @@
 #include "contract/commit_lock.h"
 #include "contract/cut_pins.h"
 #include "contract/log.h"
-#include "ipc/messages/log.h"
 #include "remote/node_link.h"
 #include "remote/node_pages.h"
 #include "remote/remote_locks.h"
 #include "remote/remote_objects.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::remote {
 

@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "contract/cluster_time.h"
-#include "grants/statement.h"
-#include "ipc/node_messages.h"
+#include "statements/grants/statement.h"
+#include "wire/ipc/node_messages.h"
 
 namespace dlog::remote {
 

@@ -6,11 +6,11 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
 #include "remote/registry_tables.h"
 #include "remote/remote_cursor.h"
 #include "remote/remote_log.h"
 #include "remote/request.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::remote {
 

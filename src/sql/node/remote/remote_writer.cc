@@ -10,11 +10,11 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "cdc/table_format.h"
-#include "decoding/table_keys.h"
-#include "ipc/log_messages.h"
 #include "remote/registry_tables.h"
 #include "remote/request.h"
+#include "serde/cdc/table_format.h"
+#include "serde/decoding/table_keys.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::remote {
 

@@ -24,13 +24,10 @@
 #include "contract/cluster_time.h"
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
-#include "datafile/file.h"
+#include "crypto/envelope/data_keys.h"
 #include "duck/freed_memory.h"
 #include "duck/resident_memory.h"
-#include "envelope/data_keys.h"
-#include "fulltext/query.h"
-#include "ipc/shm/layout.h"
-#include "ipc/start_options.h"
+#include "files/datafile/file.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/remote_log.h"
@@ -42,8 +39,11 @@
 #include "runner/table_files.h"
 #include "runner/table_refresher.h"
 #include "runner/ticker.h"
-#include "sandbox/sandbox.h"
+#include "search/fulltext/query.h"
+#include "subprocess/sandbox/sandbox.h"
 #include "wasm/library.h"
+#include "wire/ipc/shm/layout.h"
+#include "wire/ipc/start_options.h"
 
 using namespace dlog;
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "ipc/start_options.h"
+#include "wire/ipc/start_options.h"
 
 namespace dlog::runner {
 

@@ -4,9 +4,9 @@
 #include <variant>
 
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
-#include "ipc/session_messages.h"
 #include "schema/live.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/session_messages.h"
 #include "wire/messages.h"
 
 namespace dlog::runner {

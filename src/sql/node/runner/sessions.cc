@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "ipc/node_messages.h"
-#include "ipc/session_messages.h"
+#include "wire/ipc/node_messages.h"
+#include "wire/ipc/session_messages.h"
 
 namespace dlog::runner {
 

@@ -6,11 +6,11 @@
 #include <memory>
 #include <span>
 
-#include "ipc/shm/note.h"
 #include "remote/frame_stream.h"
 #include "runner/served_session.h"
 #include "runner/table_files.h"
 #include "runner/table_refresher.h"
+#include "wire/ipc/shm/note.h"
 
 namespace dlog::runner {
 

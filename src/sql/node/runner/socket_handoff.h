@@ -6,8 +6,8 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "ipc/shm/note.h"
 #include "runner/ready_sockets.h"
+#include "wire/ipc/shm/note.h"
 
 namespace dlog::runner {
 

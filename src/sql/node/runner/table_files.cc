@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "base/bytes.h"
-#include "columnar/export_request.h"
+#include "iceberg/columnar/export_request.h"
 #include "protocol/record_variant.h"
 
 namespace dlog::runner {

@@ -16,8 +16,8 @@
 
 #include "base/buffer.h"
 #include "contract/engine.h"
-#include "ipc/messages/copies.h"
 #include "runner/query_threads.h"
+#include "wire/ipc/messages/copies.h"
 
 namespace dlog::runner {
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 #include "node/engine_directories.h"
 
 namespace dlog::sqlnode {

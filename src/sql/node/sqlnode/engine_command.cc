@@ -13,13 +13,12 @@
 #include <system_error>
 
 #include "access/tenant.h"
-#include "columnar/build_request.h"
-#include "ipc/shm/layout.h"
-#include "ipc/start_options.h"
+#include "iceberg/columnar/build_request.h"
 #include "node/engine_directories.h"
 #include "server/executable.h"
-#include "telemetry/node/telemetry_settings.h"
 #include "wasm/limits.h"
+#include "wire/ipc/shm/layout.h"
+#include "wire/ipc/start_options.h"
 
 namespace dlog::sqlnode {
 
@@ -35,16 +34,6 @@ constexpr std::size_t kMemoryMin = std::size_t{64} << 20;
 constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
 constexpr std::chrono::hours kUnusedMax(7 * 24);
-
-/// Returns the CPU budget for building column files. The default is higher with OTLP enabled,
-/// because the normal budget handles only a few thousand spans per second.
-std::uint32_t columns_cpu_percent(const server::Config& config) {
-    constexpr std::string_view kKey = "sql.columns.cpu.percent";
-    constexpr std::uint32_t kForTelemetry = 50;
-    if (config.source(kKey) == server::ConfigSource::kDefault && opens_otlp(config))
-        return kForTelemetry;
-    return static_cast<std::uint32_t>(config.integer(kKey));
-}
 
 }  // namespace
 
@@ -93,7 +82,7 @@ reactor::Command engine_command(const server::Config& config, std::size_t core_c
         // DuckDB may use the same amount again for lists and strings.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes +
                          (is_builder ? 0 : wasm::kScalarCompilerBytes),
-        .columns_cpu_percent = columns_cpu_percent(config),
+        .columns_cpu_percent = config.integer("sql.columns.cpu.percent"),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count),
         .key_bytes = data_keys.size()};

@@ -8,7 +8,10 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "postgres/server.h"
+#include "broker/testing_sign_in.h"
+#include "port/clock.h"
+#include "protocol/messages/start_sql.h"
+#include "sqlnode/postgres/server.h"
 #include "supervisor/testing_service.h"
 #include "wire/testing_client.h"
 
@@ -167,6 +170,54 @@ TEST_CASE("a node stops while a client reads") {
     talk.say(Says().query("SELECT series 100000000").take());
     talk.cluster.stop();
     CHECK(talk.service.state.open_rows == 0);
+}
+
+/// Sends `bytes` on a connection that has switched to SQL. Returns all responses until the node is
+/// ready for the next query or closes the connection.
+Task<std::vector<std::string>> talk_sql(testing::Wire& wire, Buffer bytes) {
+    CHECK(co_await testing::send_bytes(wire, std::move(bytes)));
+    std::vector<std::uint8_t> heard;
+    std::uint8_t room[4096];
+    while (true) {
+        ByteView view(heard);
+        const auto lines = wire::testing::lines_of(view);
+        if (!lines.empty() && lines.back().starts_with('Z')) co_return lines;
+        const auto count = co_await wire.connection->read(room);
+        if (!count || *count == 0) co_return lines;
+        heard.insert(heard.end(), room, room + *count);
+    }
+}
+
+Task<void> serve_sql(Broker* node, supervisor::Service* service, bool* is_served) {
+    postgres::Server server(*service, std::nullopt);
+    co_await server.serve(node->cores()[0]);
+    *is_served = true;
+}
+
+TEST_CASE("a session of SQL on Kafka's port ends with the sign-in before it") {
+    Cluster cluster(1, testing::asking_config(seconds(60)));
+    supervisor::testing::TestService service;
+    bool has_sql = false;
+    cluster.host.ports().spawn.spawn(serve_sql(cluster.program().node.get(), &service, &has_sql));
+    REQUIRE(cluster.world.run_until([&] { return has_sql; }, seconds(5)));
+    cluster.run([](testing::Wire& wire) -> Task<void> {
+        CHECK((co_await testing::sign_in(wire, "ann")).error == protocol::ErrorCode::kNone);
+        const auto begun = co_await testing::call(wire, 0, protocol::StartSqlRequest());
+        CHECK(begun.message.error_code == protocol::ErrorCode::kNone);
+        wire::Output startup;
+        startup.begin_length();
+        startup.number(std::int32_t{3 << 16});
+        for (const char* const text : {"user", "ann", ""}) startup.c_string(text);
+        startup.end_length();
+        CHECK((co_await talk_sql(wire, startup.take())).back() == "Z I");
+        co_await port::sleep_for(wire.ports.clock, seconds(50));
+        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())).back() == "Z I");
+        co_await port::sleep_for(wire.ports.clock, seconds(11));
+        CHECK((co_await talk_sql(wire, Says().query("SELECT series 1").take())) ==
+              std::vector<std::string>{"E 28000"});
+    });
+    CHECK(service.last_caller.principal.name == "ann");
+    cluster.stop();
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include "base/split.h"
 #include "base/trim.h"
 #include "control/cluster_side.h"
+#include "iceberg/columnar/build_request.h"
 #include "kafka/client_throttle.h"
 #include "kafka/internal_audit.h"
 #include "kafka/internal_fetch.h"
@@ -53,8 +54,10 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const server::
                 "increase that setting, or reduce sql.engines.max",
                 {{"shares", std::to_string(share.sharer_count)}});
         }
+        // The column builder reads the files of the fully privileged engine.
+        const std::string key_name = privileges == columnar::kBuilderName ? "" : privileges;
         return reactor.start_process(engine_command(config, reactor.core_count(), privileges, share,
-                                                    encryption.engine_keys(privileges)));
+                                                    encryption.engine_keys(key_name)));
     };
     return {
         .start = start,

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "postgres/server.h"
 #include "server/feature.h"
+#include "sqlnode/postgres/server.h"
 #include "supervisor/engine_service.h"
 
 namespace dlog::sqlnode {

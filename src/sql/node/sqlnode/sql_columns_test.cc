@@ -7,12 +7,10 @@
 #include <vector>
 
 #include "client/ranges.h"
-#include "columnar/copy_request.h"
-#include "columnar/file_name.h"
-#include "ipc/messages/copies.h"
+#include "iceberg/columnar/copy_request.h"
+#include "iceberg/columnar/file_name.h"
 #include "metadata/topic_name.h"
 #include "node/engine_directories.h"
-#include "postgres/server.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_records.h"
@@ -20,7 +18,9 @@
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "record/builder.h"
+#include "sqlnode/postgres/server.h"
 #include "sqlnode/testing_engine.h"
+#include "wire/ipc/messages/copies.h"
 
 namespace dlog::supervisor::testing {
 namespace {

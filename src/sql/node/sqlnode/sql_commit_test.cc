@@ -17,7 +17,6 @@
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
 #include "coordinators/transactions.h"
-#include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "node/engine_directories.h"
 #include "partition/commit_times.h"
@@ -27,6 +26,7 @@
 #include "snapshots/cuts.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/requests/writer.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::supervisor {
 namespace {

@@ -16,7 +16,6 @@
 #include "control/catalog_calls.h"
 #include "control/controller.h"
 #include "coordinators/transactions.h"
-#include "ipc/log_messages.h"
 #include "kafka/internal_net.h"
 #include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"
@@ -34,6 +33,7 @@
 #include "supervisor/requests/ddl_calls.h"
 #include "supervisor/requests/range_reader.h"
 #include "supervisor/requests/writer.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::supervisor {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <variant>
 
+#include "contract/locking/mode.h"
 #include "contract/locks.h"
-#include "locking/mode.h"
 #include "sqlnode/testing_engine.h"
 
 namespace dlog::supervisor::testing {

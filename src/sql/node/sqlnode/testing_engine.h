@@ -13,9 +13,6 @@
 #include <vector>
 
 #include "broker/testing_node.h"
-#include "ipc/frame.h"
-#include "ipc/log_messages.h"
-#include "ipc/shm/layout.h"
 #include "kafka/client_throttle.h"
 #include "kafka/internal_fetch.h"
 #include "kafka/internal_net.h"
@@ -23,6 +20,9 @@
 #include "port/process.h"
 #include "sim/run_task.h"
 #include "supervisor/engine_service.h"
+#include "wire/ipc/frame.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/shm/layout.h"
 
 namespace dlog::supervisor::testing {
 

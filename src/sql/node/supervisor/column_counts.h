@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "ipc/messages/sessions.h"
 #include "node/metric_sums.h"
+#include "wire/ipc/messages/sessions.h"
 
 namespace dlog::supervisor {
 

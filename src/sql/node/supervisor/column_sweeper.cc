@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "client/admin/admin.h"
-#include "columnar/disk_reserve.h"
+#include "iceberg/columnar/disk_reserve.h"
 #include "supervisor/column_policy.h"
 #include "supervisor/privileges.h"
 #include "supervisor/requests/topic_identity.h"

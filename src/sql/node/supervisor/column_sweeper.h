@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "columnar/orphan_files.h"
+#include "iceberg/columnar/orphan_files.h"
 #include "node/core.h"
 #include "node/engine_directories.h"
 #include "port/sync.h"

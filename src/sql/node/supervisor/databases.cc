@@ -7,11 +7,11 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "control/catalog_calls.h"
-#include "names/databases.h"
-#include "names/names.h"
 #include "node/topic_access.h"
 #include "port/clock.h"
 #include "schema/object.h"
+#include "statements/names/databases.h"
+#include "statements/names/names.h"
 #include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/sqlstate.h"
-#include "columnar/build_request.h"
+#include "iceberg/columnar/build_request.h"
 #include "metadata/tenants/settings.h"
 #include "port/spawn.h"
 #include "supervisor/privileges.h"

@@ -14,7 +14,6 @@
 
 #include "access/tenant.h"
 #include "base/time.h"
-#include "gateway/settings.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/process.h"
@@ -24,6 +23,7 @@
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/engine_process.h"
+#include "supervisor/gateway/settings.h"
 #include "supervisor/internal_client.h"
 #include "wire/error.h"
 
@@ -47,7 +47,7 @@ struct EngineShare {
 struct EngineRunner {
     /// Starts an engine for callers with these privileges (`Privileges::name`). For each core, the
     /// result has kStreamsOfCore streams, an optional handoff socket, and shared memory
-    /// (ipc/shm/layout.h). Called on the first core.
+    /// (wire/ipc/shm/layout.h). Called on the first core.
     std::function<port::StartResult(const std::string& privileges, const EngineShare& share)> start;
     /// Removes the temporary files of the engine with these privileges, or of all engines for
     /// nullopt. The caller ensures that these engines are not running. May block.

@@ -9,8 +9,6 @@
 #include "access/tenant.h"
 #include "base/log.h"
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
-#include "ipc/shm/layout.h"
 #include "node/cross_core.h"
 #include "node/value_keys.h"
 #include "port/clock.h"
@@ -21,6 +19,8 @@
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/revocations.h"
 #include "supervisor/shared_services.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/shm/layout.h"
 
 namespace dlog::supervisor {
 

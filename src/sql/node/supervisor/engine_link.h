@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "ipc/frame.h"
 #include "port/net.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::supervisor {
 

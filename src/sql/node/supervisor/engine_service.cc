@@ -7,8 +7,8 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "columnar/build_request.h"
-#include "ipc/messages/copies.h"
+#include "guard/tenants/accounts.h"
+#include "iceberg/columnar/build_request.h"
 #include "metadata/tenants/settings.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
@@ -19,7 +19,7 @@
 #include "supervisor/databases.h"
 #include "supervisor/privileges.h"
 #include "supervisor/revocations.h"
-#include "tenants/accounts.h"
+#include "wire/ipc/messages/copies.h"
 
 namespace dlog::supervisor {
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "guard/tenants/cpu_budget.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -18,7 +19,6 @@
 #include "supervisor/service.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_refresher.h"
-#include "tenants/cpu_budget.h"
 
 namespace dlog::supervisor {
 

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/sqlstate.h"
+#include "cel/rules/topic_rules.h"
 #include "client/copies.h"
 #include "client/producer/producer.h"
 #include "contract/writer.h"
@@ -11,7 +12,6 @@
 #include "metadata/tenants/settings.h"
 #include "node/health.h"
 #include "record/expectation.h"
-#include "rules/topic_rules.h"
 
 namespace dlog::supervisor {
 

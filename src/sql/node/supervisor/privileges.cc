@@ -13,7 +13,7 @@
 #include "access/host.h"
 #include "base/bytes.h"
 #include "base/hex.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::supervisor {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "ipc/shm/layout.h"
+#include "wire/ipc/shm/layout.h"
 
 namespace dlog::supervisor {
 

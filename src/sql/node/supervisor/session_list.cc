@@ -7,12 +7,12 @@
 #include <variant>
 
 #include "base/sqlstate.h"
-#include "ipc/node_messages.h"
-#include "names/names.h"
 #include "node/cross_core.h"
+#include "statements/names/names.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/engine_session.h"
 #include "supervisor/shared_services.h"
+#include "wire/ipc/node_messages.h"
 
 namespace dlog::supervisor {
 

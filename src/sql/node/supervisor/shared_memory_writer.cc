@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "definitions/leader_checks.h"
 #include "node/health.h"
 #include "node/log_start.h"
+#include "node/subjects/schema_source.h"
+#include "node/subjects/topic_subjects.h"
 #include "partition/commit_times.h"
 #include "partition/committed_range.h"
+#include "snapshots/definitions/leader_checks.h"
 #include "storage/log_config.h"
-#include "subjects/schema_source.h"
-#include "subjects/topic_subjects.h"
 
 namespace dlog::supervisor {
 

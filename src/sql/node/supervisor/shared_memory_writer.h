@@ -9,12 +9,12 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "ipc/shm/page.h"
 #include "node/core.h"
 #include "partition/partition.h"
 #include "port/clock.h"
 #include "port/sync.h"
 #include "supervisor/commits/observed_times.h"
+#include "wire/ipc/shm/page.h"
 
 namespace dlog::supervisor {
 

@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "gateway/gateway.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "subprocess/subprocess.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/commits/transaction_names.h"
+#include "supervisor/gateway/gateway.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "ipc/shm/note.h"
 #include "port/net.h"
 #include "port/process.h"
+#include "wire/ipc/shm/note.h"
 
 namespace dlog::supervisor {
 

@@ -4,10 +4,10 @@
 
 #include "base/log.h"
 #include "base/sqlstate.h"
-#include "ipc/messages/copies.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "replicas/call_body.h"
+#include "wire/ipc/messages/copies.h"
 
 namespace dlog::supervisor {
 

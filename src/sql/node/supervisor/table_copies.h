@@ -9,10 +9,10 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
-#include "columnar/build_request.h"
-#include "columnar/copy_request.h"
-#include "columnar/export_request.h"
 #include "contract/error.h"
+#include "iceberg/columnar/build_request.h"
+#include "iceberg/columnar/copy_request.h"
+#include "iceberg/columnar/export_request.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"

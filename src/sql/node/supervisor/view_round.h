@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "live/round.h"
 #include "port/task.h"
+#include "statements/live/round.h"
 #include "supervisor/requests/node_log.h"
 #include "supervisor/service.h"
 

@@ -14,7 +14,7 @@
 #include "base/sqlstate.h"
 #include "columnstore/column_layout.h"
 #include "contract/block_store.h"
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 
 namespace dlog::duck {
 namespace {

@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "columnar/jobs.h"
 #include "columnstore/column_layout.h"
-#include "datafile/file.h"
 #include "duck/errors.h"
+#include "files/datafile/file.h"
+#include "iceberg/columnar/jobs.h"
 
 namespace dlog::duck {
 namespace {

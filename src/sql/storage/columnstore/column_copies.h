@@ -8,11 +8,11 @@
 #include <optional>
 #include <string>
 
-#include "columnar/copy_request.h"
-#include "columnar/offset_span.h"
 #include "columnstore/column_store.h"
 #include "contract/log.h"
 #include "contract/table_copy.h"
+#include "iceberg/columnar/copy_request.h"
+#include "iceberg/columnar/offset_span.h"
 
 namespace dlog::duck {
 

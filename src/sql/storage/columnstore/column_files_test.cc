@@ -10,8 +10,8 @@
 
 #include "base/random.h"
 #include "base/testing_environment.h"
-#include "columnar/file_name.h"
 #include "contract/column_maintainer.h"
+#include "iceberg/columnar/file_name.h"
 #include "instance/testing_session.h"
 
 namespace dlog::contract {

@@ -9,13 +9,13 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
-#include "generation/generation.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/vector_type.h"
 #include "iceberg/schema.h"
 #include "tables/table_indexes.h"
-#include "types/enum_type.h"
-#include "types/json_fields.h"
-#include "types/jsonb_type.h"
-#include "types/vector_type.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 namespace {

@@ -17,8 +17,8 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "codec/crc32c.h"
-#include "columnar/disk_reserve.h"
 #include "columnstore/block_files.h"
+#include "iceberg/columnar/disk_reserve.h"
 
 namespace dlog::duck {
 namespace {

@@ -14,12 +14,12 @@
 #include <string_view>
 #include <vector>
 
-#include "columnar/demand.h"
-#include "columnar/file_name.h"
-#include "columnar/jobs.h"
 #include "contract/column_maintainer.h"
 #include "contract/log.h"
-#include "datafile/file.h"
+#include "files/datafile/file.h"
+#include "iceberg/columnar/demand.h"
+#include "iceberg/columnar/file_name.h"
+#include "iceberg/columnar/jobs.h"
 
 namespace dlog::duck {
 
@@ -68,8 +68,8 @@ class ColumnFile {
 };
 using ColumnFilePtr = std::shared_ptr<ColumnFile>;
 
-/// Describes a partition's files for `columnar/jobs.h`, omitting sorted copies. `columns` is the
-/// hash of the topic's current columns, and `clustering` that of its clustering columns.
+/// Describes a partition's files for `iceberg/columnar/jobs.h`, omitting sorted copies. `columns`
+/// is the hash of the topic's current columns, and `clustering` that of its clustering columns.
 [[nodiscard]] std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
                                                            std::uint32_t columns,
                                                            std::uint32_t clustering = 0);

@@ -12,9 +12,9 @@
 #include "base/assert.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/sorted_copy.h"
-#include "types/enum_type.h"
-#include "types/jsonb_type.h"
-#include "types/vector_type.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -11,8 +11,8 @@
 #include <duckdb/storage/buffer_manager.hpp>
 
 #include "columnstore/arrow_stream.h"
-#include "types/jsonb_type.h"
-#include "types/vector_type.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -18,7 +18,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "codec/crc32c.h"
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 
 namespace dlog::duck {
 namespace {

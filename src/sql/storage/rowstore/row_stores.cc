@@ -9,12 +9,12 @@
 #include <duckdb/common/types/hash.hpp>
 
 #include "base/sqlstate.h"
-#include "cdc/table_format.h"
 #include "duck/errors.h"
 #include "duck/memory_shares.h"
-#include "generation/generation.h"
+#include "duck/types/json_fields.h"
 #include "rowstore/store_files.h"
-#include "types/json_fields.h"
+#include "serde/cdc/table_format.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 namespace {

@@ -15,8 +15,8 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
-#include "datafile/file.h"
 #include "duck/result_reader.h"
+#include "files/datafile/file.h"
 
 namespace dlog::duck {
 namespace {

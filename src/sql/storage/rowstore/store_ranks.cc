@@ -8,13 +8,13 @@
 #include "base/bytes.h"
 #include "base/siphash.h"
 #include "base/sorted.h"
+#include "cel/rules/rank_rule.h"
 #include "duck/result_reader.h"
 #include "rowstore/row_index.h"
 #include "rowstore/row_lookup.h"
 #include "rowstore/store_files.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail.h"
-#include "rules/rank_rule.h"
 #include "tables/keyed_rows.h"
 
 namespace dlog::duck {

@@ -11,13 +11,13 @@
 #include <duckdb/planner/operator/logical_cteref.hpp>
 #include <duckdb/planner/operator/logical_materialized_cte.hpp>
 
+#include "duck/types/session_client.h"
+#include "duck/types/vector_type.h"
 #include "duck/vectors.h"
 #include "operators/index_scan.h"
 #include "search/index_search.h"
 #include "search/search_scan.h"
 #include "tables/transaction.h"
-#include "types/session_client.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

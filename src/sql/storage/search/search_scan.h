@@ -2,8 +2,8 @@
 #pragma once
 
 #include "duck/duckdb.h"
+#include "search/searchstore/search_index.h"
 #include "search/text_functions.h"
-#include "searchstore/search_index.h"
 
 namespace dlog::duck {
 

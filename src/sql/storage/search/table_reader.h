@@ -7,10 +7,10 @@
 #include <span>
 #include <vector>
 
-#include "columnar/offset_span.h"
 #include "duck/duckdb.h"
+#include "iceberg/columnar/offset_span.h"
+#include "search/searchstore/segments.h"
 #include "search/text_functions.h"
-#include "searchstore/segments.h"
 #include "tables/record_columns.h"
 #include "tables/scan_plan.h"
 

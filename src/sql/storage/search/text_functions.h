@@ -6,7 +6,7 @@
 #include <string>
 
 #include "duck/duckdb.h"
-#include "fulltext/query.h"
+#include "search/fulltext/query.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "changefeed/changefeed.h"
+#include "streaming/changefeed/changefeed.h"
 
 #include <algorithm>
 #include <span>
@@ -9,16 +9,16 @@
 #include "base/quotes.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
-#include "cdc/event_writer.h"
-#include "cdc/table_format.h"
-#include "changefeed/commit_clock.h"
 #include "duck/errors.h"
+#include "duck/types/json_column.h"
 #include "duck/vectors.h"
-#include "live/resume_token.h"
 #include "schema/sql_parts.h"
+#include "serde/cdc/event_writer.h"
+#include "serde/cdc/table_format.h"
+#include "statements/live/resume_token.h"
+#include "streaming/changefeed/commit_clock.h"
 #include "tables/keyed_rows.h"
 #include "tables/scan_plan.h"
-#include "types/json_column.h"
 
 namespace dlog::duck {
 namespace {

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "contract/log.h"
-#include "live/progress.h"
-#include "streamsession/live_session.h"
+#include "session/streamsession/live_session.h"
+#include "statements/live/progress.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "changefeed/commit_clock.h"
+#include "streaming/changefeed/commit_clock.h"
 
 #include <algorithm>
 

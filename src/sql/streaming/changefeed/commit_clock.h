@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "cdc/event_writer.h"
 #include "contract/log.h"
+#include "serde/cdc/event_writer.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "subscriptions/memory_store.h"
+#include "streaming/subscriptions/memory_store.h"
 
 #include <algorithm>
 #include <atomic>

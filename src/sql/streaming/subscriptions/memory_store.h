@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "live/resume_token.h"
+#include "statements/live/resume_token.h"
 #include "streaming/live_rows.h"
 
 namespace dlog::duck {

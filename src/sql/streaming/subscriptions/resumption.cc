@@ -1,4 +1,4 @@
-#include "subscriptions/resumption.h"
+#include "streaming/subscriptions/resumption.h"
 
 #include <algorithm>
 #include <string>
@@ -8,7 +8,7 @@
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
-#include "live/cut_delta.h"
+#include "statements/live/cut_delta.h"
 #include "streaming/live_refresh.h"
 
 namespace dlog::duck {

@@ -14,11 +14,11 @@
 
 #include <string_view>
 
-#include "live/progress.h"
-#include "live/resume_token.h"
+#include "statements/live/progress.h"
+#include "statements/live/resume_token.h"
 #include "streaming/live_inputs.h"
 #include "streaming/live_plan.h"
-#include "subscriptions/memory_store.h"
+#include "streaming/subscriptions/memory_store.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "subscriptions/subscription.h"
+#include "streaming/subscriptions/subscription.h"
 
 #include <algorithm>
 #include <optional>
@@ -10,13 +10,13 @@
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/values.h"
 #include "duck/vectors.h"
 #include "schema/sql_parts.h"
 #include "streaming/live_refresh.h"
-#include "subscriptions/memory_store.h"
-#include "subscriptions/resumption.h"
-#include "types/json_fields.h"
-#include "types/values.h"
+#include "streaming/subscriptions/memory_store.h"
+#include "streaming/subscriptions/resumption.h"
 
 namespace dlog::duck {
 namespace {

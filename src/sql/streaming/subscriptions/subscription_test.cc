@@ -6,7 +6,7 @@
 
 #include "base/random.h"
 #include "instance/testing_session.h"
-#include "live/resume_token.h"
+#include "statements/live/resume_token.h"
 
 namespace dlog::contract {
 namespace {

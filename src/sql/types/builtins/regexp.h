@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "builtins/result.h"
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::builtins {
 

@@ -14,7 +14,7 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::builtins {
 namespace {

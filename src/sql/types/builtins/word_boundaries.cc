@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::builtins {
 namespace {

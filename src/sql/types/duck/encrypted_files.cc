@@ -11,7 +11,7 @@
 #include <duckdb/common/local_file_system.hpp>
 #include <duckdb/common/virtual_file_system.hpp>
 
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 
 namespace dlog::duck {
 namespace {

@@ -10,7 +10,7 @@
 
 #include <duckdb/common/encryption_state.hpp>
 
-#include "digest/cipher.h"
+#include "crypto/digest/cipher.h"
 
 namespace dlog::duck {
 namespace {

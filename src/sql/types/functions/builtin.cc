@@ -13,17 +13,17 @@
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
+#include "duck/types/json_comparisons.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "functions/builtin_operators.h"
 #include "functions/builtin_signature.h"
 #include "functions/corrected_functions.h"
 #include "functions/float_errors.h"
 #include "functions/vector_functions.h"
-#include "types/json_comparisons.h"
-#include "types/jsonb_type.h"
-#include "types/postgres_text.h"
-#include "types/sort_key.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

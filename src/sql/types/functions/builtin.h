@@ -15,7 +15,7 @@
 #include "duck/duckdb.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "types/time_zones.h"
+#include "duck/types/time_zones.h"
 
 namespace dlog::builtins {
 class Regexp;

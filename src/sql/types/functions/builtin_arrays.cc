@@ -7,10 +7,10 @@
 #include "base/sqlstate.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/vector_type.h"
 #include "functions/builtin.h"
-#include "types/postgres_text.h"
-#include "types/sort_key.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -5,11 +5,11 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "builtins/time_units.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "functions/builtin.h"
 #include "pgtypes/time_input.h"
 #include "pgtypes/zones.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

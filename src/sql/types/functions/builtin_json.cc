@@ -9,14 +9,14 @@
 #include "builtins/jsonb.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
+#include "duck/types/json_values.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/values.h"
+#include "duck/types/vector_type.h"
 #include "duck/vectors.h"
 #include "functions/builtin.h"
-#include "types/json_values.h"
-#include "types/jsonb_type.h"
-#include "types/postgres_text.h"
-#include "types/sort_key.h"
-#include "types/values.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

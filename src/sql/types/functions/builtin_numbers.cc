@@ -11,12 +11,12 @@
 #include "builtins/number_template.h"
 #include "builtins/numeral.h"
 #include "builtins/texts.h"
+#include "duck/types/numeric.h"
+#include "duck/types/type_names.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
 #include "functions/float_errors.h"
 #include "functions/numeric_operators.h"
-#include "types/numeric.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

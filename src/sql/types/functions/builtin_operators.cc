@@ -10,13 +10,13 @@
 
 #include "base/sqlstate.h"
 #include "duck/replaced_bind.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/values.h"
+#include "duck/types/vector_type.h"
 #include "functions/builtin.h"
 #include "functions/float_errors.h"
 #include "functions/numeric_operators.h"
 #include "functions/vector_functions.h"
-#include "types/jsonb_type.h"
-#include "types/values.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

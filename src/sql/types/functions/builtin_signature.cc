@@ -4,11 +4,11 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
-#include "types/jsonb_type.h"
-#include "types/numeric.h"
-#include "types/type_names.h"
-#include "types/values.h"
-#include "types/vector_type.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/numeric.h"
+#include "duck/types/type_names.h"
+#include "duck/types/values.h"
+#include "duck/types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,13 +9,13 @@
 #include "base/utf8.h"
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
-#include "digest/named_hash.h"
+#include "crypto/digest/named_hash.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
 #include "functions/builtin.h"
+#include "merkle/blake3.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/numbers.h"
-#include "proof/blake3.h"
 
 namespace dlog::duck {
 namespace {
@@ -123,7 +123,7 @@ Value hashed(Call& call) {
 }
 
 Value blake3_hashed(Call& call) {
-    const proof::Hash hash = proof::blake3(as_bytes(call.text(0)));
+    const merkle::Hash hash = merkle::blake3(as_bytes(call.text(0)));
     return Value::BLOB(hash.data(), hash.size());
 }
 

@@ -9,9 +9,9 @@
 #include "builtins/time_template.h"
 #include "contract/cluster_time.h"
 #include "duck/memory_limit.h"
+#include "duck/types/session_client.h"
 #include "functions/builtin.h"
 #include "pgtypes/zones.h"
-#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {

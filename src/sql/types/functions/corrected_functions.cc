@@ -16,12 +16,12 @@
 #include "base/utf8.h"
 #include "duck/plan_expressions.h"
 #include "duck/replaced_bind.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
 #include "functions/sort_key_aggregates.h"
-#include "types/sort_key.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,12 +9,12 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/jsonpath/parser.h"
 #include "duck/errors.h"
+#include "duck/types/json_document.h"
 #include "duck/vectors.h"
 #include "functions/json_path.h"
 #include "functions/xml_path.h"
-#include "jsonpath/parser.h"
-#include "types/json_document.h"
 
 namespace dlog::duck {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
-#include "types/json_values.h"
+#include "duck/types/json_values.h"
 
 namespace dlog::duck {
 namespace {

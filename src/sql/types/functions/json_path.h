@@ -10,8 +10,8 @@
 
 #include <duckdb/common/re2_regex.hpp>
 
+#include "builtins/jsonpath/path.h"
 #include "duck/duckdb.h"
-#include "jsonpath/path.h"
 
 namespace dlog::duck {
 

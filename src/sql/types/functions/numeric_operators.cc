@@ -9,8 +9,8 @@
 #include "base/decimal.h"
 #include "base/sqlstate.h"
 #include "duck/replaced_bind.h"
+#include "duck/types/numeric.h"
 #include "functions/builtin_operators.h"
-#include "types/numeric.h"
 
 namespace dlog::duck {
 namespace {

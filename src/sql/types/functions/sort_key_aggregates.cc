@@ -17,9 +17,9 @@
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/sort_key.h"
 #include "functions/builtin.h"
 #include "functions/numeric_aggregates.h"
-#include "types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-/// Aggregates that compare their input, for types that need a sort key (`types/sort_key.h`).
+/// Aggregates that compare their input, for types that need a sort key (`duck/types/sort_key.h`).
 #pragma once
 
 #include "duck/duckdb.h"

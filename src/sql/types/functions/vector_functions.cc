@@ -12,10 +12,10 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/vector_type.h"
 #include "duck/vectors.h"
 #include "functions/builtin_operators.h"
 #include "functions/numeric_aggregates.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

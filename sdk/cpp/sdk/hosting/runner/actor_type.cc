@@ -1,4 +1,4 @@
-#include "hosting/runner/actor_type.h"
+#include "sdk/hosting/runner/actor_type.h"
 
 #include <algorithm>
 #include <set>
@@ -10,12 +10,12 @@
 #include "base/result.h"
 #include "client/admin/admin.h"
 #include "client/compaction_strategy.h"
-#include "digest/base64.h"
-#include "hosting/message.h"
-#include "hosting/runner/tables.h"
+#include "crypto/digest/base64.h"
 #include "protocol/messages/metadata.h"
 #include "schema/column_type.h"
 #include "schema/columns.h"
+#include "sdk/hosting/message.h"
+#include "sdk/hosting/runner/tables.h"
 
 namespace dlog::hosting {
 

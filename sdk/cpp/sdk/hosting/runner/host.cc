@@ -1,4 +1,4 @@
-#include "hosting/runner/host.h"
+#include "sdk/hosting/runner/host.h"
 
 #include <algorithm>
 #include <map>

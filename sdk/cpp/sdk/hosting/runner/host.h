@@ -9,9 +9,9 @@
 
 #include "client/cluster.h"
 #include "client/consumer/group_member.h"
-#include "hosting/runner/runner.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "sdk/hosting/runner/runner.h"
 
 namespace dlog::hosting {
 

@@ -1,6 +1,6 @@
 // Whole hosts against a simulated node. Hosts are killed, or cut off for longer than their session
 // and then return as zombies; responses are lost, connections are reset, and the node crashes.
-#include "hosting/runner/host.h"
+#include "sdk/hosting/runner/host.h"
 
 #include <doctest/doctest.h>
 
@@ -13,7 +13,7 @@
 #include "broker/testing_nodes.h"
 #include "client/admin/admin.h"
 #include "client/producer/producer.h"
-#include "hosting/testing_bank.h"
+#include "sdk/hosting/testing_bank.h"
 #include "sim/run_task.h"
 
 namespace dlog::hosting {

@@ -1,5 +1,5 @@
 /// The steps are those of "Rounds" in docs/formats/actors.md.
-#include "hosting/runner/runner.h"
+#include "sdk/hosting/runner/runner.h"
 
 #include <algorithm>
 #include <deque>

@@ -9,12 +9,12 @@
 #include <string>
 
 #include "client/cluster.h"
-#include "hosting/runner/actor_type.h"
-#include "hosting/runner/tables.h"
-#include "hosting/shard.h"
 #include "port/ports.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "sdk/hosting/runner/actor_type.h"
+#include "sdk/hosting/runner/tables.h"
+#include "sdk/hosting/shard.h"
 
 namespace dlog::hosting {
 

@@ -1,4 +1,4 @@
-#include "hosting/runner/tables.h"
+#include "sdk/hosting/runner/tables.h"
 
 #include <utility>
 #include <variant>

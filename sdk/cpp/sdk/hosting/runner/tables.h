@@ -11,9 +11,9 @@
 #include "client/cluster.h"
 #include "client/error.h"
 #include "client/sql_session.h"
-#include "hosting/cell.h"
-#include "hosting/shard.h"
 #include "port/task.h"
+#include "sdk/hosting/cell.h"
+#include "sdk/hosting/shard.h"
 
 namespace dlog::hosting {
 

@@ -1,4 +1,4 @@
-#include "planner/balance.h"
+#include "autopilot/planner/balance.h"
 
 #include <algorithm>
 #include <set>

@@ -12,7 +12,7 @@
 
 #include <string>
 
-#include "planner/model.h"
+#include "autopilot/planner/model.h"
 
 namespace dlog::planner {
 

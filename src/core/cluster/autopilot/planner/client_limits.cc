@@ -1,4 +1,4 @@
-#include "planner/client_limits.h"
+#include "autopilot/planner/client_limits.h"
 
 #include <algorithm>
 

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "autopilot/planner/decision.h"
+#include "autopilot/planner/history.h"
+#include "autopilot/planner/observation.h"
 #include "base/ids.h"
-#include "planner/decision.h"
-#include "planner/history.h"
-#include "planner/observation.h"
 
 namespace dlog::planner {
 

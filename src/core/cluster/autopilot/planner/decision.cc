@@ -1,4 +1,4 @@
-#include "planner/decision.h"
+#include "autopilot/planner/decision.h"
 
 #include <algorithm>
 #include <iterator>

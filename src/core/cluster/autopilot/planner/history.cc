@@ -1,4 +1,4 @@
-#include "planner/history.h"
+#include "autopilot/planner/history.h"
 
 #include <algorithm>
 #include <utility>

@@ -8,9 +8,9 @@
 #include <unordered_map>
 #include <vector>
 
+#include "autopilot/planner/observation.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "planner/observation.h"
 
 namespace dlog::planner {
 

@@ -1,4 +1,4 @@
-#include "planner/model.h"
+#include "autopilot/planner/model.h"
 
 #include <algorithm>
 #include <tuple>

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "planner/decision.h"
-#include "planner/history.h"
-#include "planner/observation.h"
+#include "autopilot/planner/decision.h"
+#include "autopilot/planner/history.h"
+#include "autopilot/planner/observation.h"
 
 namespace dlog::planner {
 

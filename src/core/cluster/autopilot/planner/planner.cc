@@ -1,14 +1,14 @@
-#include "planner/planner.h"
+#include "autopilot/planner/planner.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "autopilot/planner/balance.h"
+#include "autopilot/planner/model.h"
+#include "autopilot/planner/ranges.h"
+#include "autopilot/planner/repair.h"
 #include "base/assert.h"
 #include "base/text.h"
-#include "planner/balance.h"
-#include "planner/model.h"
-#include "planner/ranges.h"
-#include "planner/repair.h"
 
 namespace dlog::planner {
 

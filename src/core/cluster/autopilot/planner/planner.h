@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "planner/client_limits.h"
-#include "planner/decision.h"
-#include "planner/history.h"
-#include "planner/observation.h"
+#include "autopilot/planner/client_limits.h"
+#include "autopilot/planner/decision.h"
+#include "autopilot/planner/history.h"
+#include "autopilot/planner/observation.h"
 
 namespace dlog::planner {
 

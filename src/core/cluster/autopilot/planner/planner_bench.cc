@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <ctime>
 
-#include "planner/testing_cluster.h"
+#include "autopilot/planner/testing_cluster.h"
 
 namespace {
 

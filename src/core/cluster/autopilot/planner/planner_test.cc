@@ -1,11 +1,11 @@
-#include "planner/planner.h"
+#include "autopilot/planner/planner.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "planner/model.h"
-#include "planner/testing_cluster.h"
+#include "autopilot/planner/model.h"
+#include "autopilot/planner/testing_cluster.h"
 
 namespace dlog::planner {
 namespace {

@@ -1,4 +1,4 @@
-#include "planner/ranges.h"
+#include "autopilot/planner/ranges.h"
 
 #include <algorithm>
 #include <optional>

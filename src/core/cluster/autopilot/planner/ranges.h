@@ -2,8 +2,8 @@
 /// (docs/guides/cluster/dynamic-partitions.md).
 #pragma once
 
-#include "planner/model.h"
-#include "planner/observation.h"
+#include "autopilot/planner/model.h"
+#include "autopilot/planner/observation.h"
 
 namespace dlog::planner {
 

@@ -1,4 +1,4 @@
-#include "planner/repair.h"
+#include "autopilot/planner/repair.h"
 
 #include <algorithm>
 #include <map>

@@ -1,8 +1,8 @@
 /// Restores the redundancy that lost nodes have taken with them.
 #pragma once
 
+#include "autopilot/planner/model.h"
 #include "base/time.h"
-#include "planner/model.h"
 
 namespace dlog::planner {
 

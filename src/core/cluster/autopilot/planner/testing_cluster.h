@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "autopilot/planner/planner.h"
 #include "base/assert.h"
 #include "base/random.h"
-#include "planner/planner.h"
 
 namespace dlog::planner {
 

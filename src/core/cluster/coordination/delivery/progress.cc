@@ -1,4 +1,4 @@
-#include "delivery/progress.h"
+#include "coordination/delivery/progress.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "delivery/messages/stored_progress.h"
+#include "coordination/delivery/messages/stored_progress.h"
 #include "protocol/record_variant.h"
 #include "protocol/writer.h"
 

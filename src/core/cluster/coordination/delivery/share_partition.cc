@@ -1,4 +1,4 @@
-#include "delivery/share_partition.h"
+#include "coordination/delivery/share_partition.h"
 
 #include <algorithm>
 #include <utility>

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "delivery/progress.h"
+#include "coordination/delivery/progress.h"
 #include "protocol/error_code.h"
 
 namespace dlog::delivery {

@@ -1,4 +1,4 @@
-#include "delivery/share_partition.h"
+#include "coordination/delivery/share_partition.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <set>
 
 #include "base/random.h"
-#include "delivery/share_session.h"
+#include "coordination/delivery/share_session.h"
 
 namespace dlog::delivery {
 namespace {

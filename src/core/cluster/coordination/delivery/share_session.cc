@@ -1,4 +1,4 @@
-#include "delivery/share_session.h"
+#include "coordination/delivery/share_session.h"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 
 #include "base/joined.h"
 #include "coordination/group/consumer_groups.h"
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::coordination {
 

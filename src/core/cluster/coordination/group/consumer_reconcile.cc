@@ -30,7 +30,7 @@
 #include "base/assert.h"
 #include "coordination/group/consumer_groups.h"
 #include "coordination/group/range_assignment.h"
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::coordination {
 

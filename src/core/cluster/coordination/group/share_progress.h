@@ -20,7 +20,7 @@ struct ShareFields {
     std::int64_t token = 0;
     /// Orders the writes with one token, so that a delayed write cannot replace a later one.
     std::int64_t sequence = 0;
-    /// Opaque here: see delivery/progress.h.
+    /// Opaque here: see coordination/delivery/progress.h.
     std::string state = {};
     bool operator==(const ShareFields&) const = default;
 };

@@ -22,8 +22,8 @@
 
 #include "coordination/group/managed_group.h"
 #include "coordination/messages/group_records.h"
-#include "topology/task_assignor.h"
-#include "topology/topology.h"
+#include "coordination/topology/task_assignor.h"
+#include "coordination/topology/topology.h"
 
 namespace dlog::coordination {
 

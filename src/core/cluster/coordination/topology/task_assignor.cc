@@ -1,4 +1,4 @@
-#include "topology/task_assignor.h"
+#include "coordination/topology/task_assignor.h"
 
 #include <algorithm>
 #include <map>

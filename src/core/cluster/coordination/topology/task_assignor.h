@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "topology/topology.h"
+#include "coordination/topology/topology.h"
 
 namespace dlog::topology {
 

@@ -4,7 +4,7 @@
 /// 2. The repartition topics of a copartition group get the count of the group's other topics.
 /// 3. A subtopology has as many tasks, and its changelog topics as many partitions, as its largest
 ///    input has partitions.
-#include "topology/topology.h"
+#include "coordination/topology/topology.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,9 +1,9 @@
-#include "topology/topology.h"
+#include "coordination/topology/topology.h"
 
 #include <doctest/doctest.h>
 
 #include "base/random.h"
-#include "topology/task_assignor.h"
+#include "coordination/topology/task_assignor.h"
 
 namespace dlog::topology {
 namespace {

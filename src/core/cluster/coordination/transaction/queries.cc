@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "coordination/transaction/coordinator.h"
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::coordination::transaction {
 

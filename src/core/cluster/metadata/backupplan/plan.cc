@@ -1,4 +1,4 @@
-#include "backupplan/plan.h"
+#include "metadata/backupplan/plan.h"
 
 #include <algorithm>
 #include <utility>

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "backupplan/messages/backup_history.h"
-#include "backupplan/schedule.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "metadata/backupplan/messages/backup_history.h"
+#include "metadata/backupplan/schedule.h"
 
 namespace dlog::metadata {
 class State;

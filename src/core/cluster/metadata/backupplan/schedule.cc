@@ -1,4 +1,4 @@
-#include "backupplan/schedule.h"
+#include "metadata/backupplan/schedule.h"
 
 #include <optional>
 #include <vector>

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "backupplan/schedule.h"
 #include "base/bytes.h"
+#include "metadata/backupplan/schedule.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const auto schedule = dlog::backupplan::Schedule::parse(dlog::as_text({data, size}));

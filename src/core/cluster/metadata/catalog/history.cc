@@ -4,7 +4,6 @@
 #include <memory>
 #include <optional>
 
-#include "cdc/table_format.h"
 #include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
 #include "schema/authors.h"
@@ -17,6 +16,7 @@
 #include "schema/object.h"
 #include "schema/row_ids.h"
 #include "schema/sequence.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::metadata {
 

@@ -1,4 +1,4 @@
-#include "compliance/cluster_checks.h"
+#include "metadata/compliance/cluster_checks.h"
 
 #include <algorithm>
 #include <string>

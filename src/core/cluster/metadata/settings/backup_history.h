@@ -1,5 +1,5 @@
-/// Stores the history of scheduled backups, which `backupplan/` encodes. Like former names, it is a
-/// setting of a node that does not exist, so no client can describe or alter it.
+/// Stores the history of scheduled backups, which `metadata/backupplan/` encodes. Like former
+/// names, it is a setting of a node that does not exist, so no client can describe or alter it.
 #pragma once
 
 #include <string>

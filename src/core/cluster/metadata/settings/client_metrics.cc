@@ -9,7 +9,7 @@
 #include "base/split.h"
 #include "base/trim.h"
 #include "metadata/topic_config.h"
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 namespace dlog::metadata {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "metadata/config_definition.h"
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::metadata {
 

@@ -4,8 +4,8 @@
 
 #include "base/rank.h"
 #include "base/trim.h"
+#include "cel/rules/rank_rule.h"
 #include "metadata/topic_config.h"
-#include "rules/rank_rule.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
 

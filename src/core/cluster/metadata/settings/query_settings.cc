@@ -4,9 +4,9 @@
 #include <string_view>
 
 #include "access/caller_text.h"
+#include "cel/rules/topic_rules.h"
 #include "metadata/mirror_source.h"
 #include "metadata/value_rules.h"
-#include "rules/topic_rules.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 

@@ -1,7 +1,7 @@
 /// The controller's rules for topics with partitioning=range
 /// (docs/guides/cluster/dynamic-partitions.md). Their layout is the setting partition.ranges, which
-/// a request can set only on a mirror or restored topic. `splits/sealer.h` explains the steps of a
-/// split or merge.
+/// a request can set only on a mirror or restored topic. `snapshots/splits/sealer.h` explains the
+/// steps of a split or merge.
 #pragma once
 
 #include <cstdint>

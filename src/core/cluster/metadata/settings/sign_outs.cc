@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hex.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {

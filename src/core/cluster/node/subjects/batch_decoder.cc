@@ -1,9 +1,9 @@
-#include "subjects/batch_decoder.h"
+#include "node/subjects/batch_decoder.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "decoding/stored_record.h"
+#include "serde/decoding/stored_record.h"
 
 namespace dlog::subjects {
 

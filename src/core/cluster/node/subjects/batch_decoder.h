@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
-#include "decoding/record_decoder.h"
 #include "node/metadata_snapshot.h"
 #include "record/reader.h"
+#include "serde/decoding/record_decoder.h"
 
 namespace dlog::subjects {
 

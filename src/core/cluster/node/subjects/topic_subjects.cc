@@ -1,4 +1,4 @@
-#include "subjects/topic_subjects.h"
+#include "node/subjects/topic_subjects.h"
 
 #include <algorithm>
 #include <memory>

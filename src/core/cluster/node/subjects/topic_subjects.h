@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "decoding/topic_schemas.h"
 #include "node/metadata_snapshot.h"
 #include "node/part.h"
+#include "node/subjects/schema_source.h"
 #include "port/task.h"
-#include "subjects/schema_source.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::subjects {
 

@@ -1,6 +1,6 @@
 #include <utility>
 
-#include "peers/incoming_connections.h"
+#include "replicas/peers/incoming_connections.h"
 
 namespace dlog::peers {
 

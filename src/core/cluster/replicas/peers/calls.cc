@@ -1,4 +1,4 @@
-#include "peers/calls.h"
+#include "replicas/peers/calls.h"
 
 #include <utility>
 #include <vector>

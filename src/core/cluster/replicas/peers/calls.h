@@ -10,12 +10,12 @@
 
 #include "base/buffer.h"
 #include "base/time.h"
-#include "peers/call_error.h"
-#include "peers/metrics.h"
-#include "peers/send_queue.h"
 #include "port/clock.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "replicas/peers/call_error.h"
+#include "replicas/peers/metrics.h"
+#include "replicas/peers/send_queue.h"
 
 namespace dlog::peers {
 

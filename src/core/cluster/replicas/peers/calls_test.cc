@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "peers/testing_nodes.h"
+#include "replicas/peers/testing_nodes.h"
 
 namespace dlog::peers {
 namespace {

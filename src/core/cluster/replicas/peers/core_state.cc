@@ -1,11 +1,11 @@
-#include "peers/core_state.h"
+#include "replicas/peers/core_state.h"
 
 #include <utility>
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "peers/heartbeats.h"
 #include "port/clock.h"
+#include "replicas/peers/heartbeats.h"
 
 namespace dlog::peers {
 

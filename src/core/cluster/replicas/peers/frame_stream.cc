@@ -1,4 +1,4 @@
-#include "peers/frame_stream.h"
+#include "replicas/peers/frame_stream.h"
 
 #include <algorithm>
 #include <cstring>

@@ -10,8 +10,8 @@
 #include "base/ids.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/message.h"
-#include "peers/call_error.h"
 #include "port/task.h"
+#include "replicas/peers/call_error.h"
 
 namespace dlog::peers {
 

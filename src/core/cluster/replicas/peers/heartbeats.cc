@@ -1,4 +1,4 @@
-#include "peers/heartbeats.h"
+#include "replicas/peers/heartbeats.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "peers/core_state.h"
 #include "port/spawn.h"
+#include "replicas/peers/core_state.h"
 
 namespace dlog::peers {
 

@@ -10,11 +10,11 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/failure_detector.h"
-#include "peers/link.h"
-#include "peers/metrics.h"
-#include "peers/send_queue.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "replicas/peers/link.h"
+#include "replicas/peers/metrics.h"
+#include "replicas/peers/send_queue.h"
 
 namespace dlog::peers {
 

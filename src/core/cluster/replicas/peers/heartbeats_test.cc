@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "peers/testing_nodes.h"
+#include "replicas/peers/testing_nodes.h"
 
 namespace dlog::peers {
 namespace {

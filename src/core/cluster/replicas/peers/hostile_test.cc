@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "peers/testing_nodes.h"
+#include "replicas/peers/testing_nodes.h"
 
 namespace dlog::peers {
 namespace {

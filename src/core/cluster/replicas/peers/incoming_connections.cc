@@ -1,4 +1,4 @@
-#include "peers/incoming_connections.h"
+#include "replicas/peers/incoming_connections.h"
 
 #include <optional>
 #include <string>
@@ -8,8 +8,8 @@
 
 #include "base/log.h"
 #include "consensus/raft/wire.h"
-#include "peers/heartbeats.h"
 #include "port/close_after.h"
+#include "replicas/peers/heartbeats.h"
 
 namespace dlog::peers {
 

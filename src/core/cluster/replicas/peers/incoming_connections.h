@@ -1,9 +1,9 @@
 /// Handles connections that other nodes opened: identifies the node, then reads its frames.
 #pragma once
 
-#include "peers/core_state.h"
 #include "port/net.h"
 #include "port/task.h"
+#include "replicas/peers/core_state.h"
 
 namespace dlog::peers {
 

@@ -8,10 +8,10 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/frame.h"
-#include "peers/send_queue.h"
 #include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "replicas/peers/send_queue.h"
 
 namespace dlog::peers {
 

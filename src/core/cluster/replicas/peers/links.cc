@@ -1,8 +1,8 @@
-#include "peers/links.h"
+#include "replicas/peers/links.h"
 
 #include <utility>
 
-#include "peers/core_state.h"
+#include "replicas/peers/core_state.h"
 
 namespace dlog::peers {
 

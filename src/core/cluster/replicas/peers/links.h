@@ -12,9 +12,9 @@
 #include "consensus/raft/failure_detector.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/message.h"
-#include "peers/call_error.h"
-#include "peers/metrics.h"
 #include "port/task.h"
+#include "replicas/peers/call_error.h"
+#include "replicas/peers/metrics.h"
 
 namespace dlog::peers {
 

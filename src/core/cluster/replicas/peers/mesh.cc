@@ -1,11 +1,11 @@
-#include "peers/mesh.h"
+#include "replicas/peers/mesh.h"
 
 #include <utility>
 
 #include "base/assert.h"
-#include "peers/core_state.h"
-#include "peers/heartbeats.h"
-#include "peers/incoming_connections.h"
+#include "replicas/peers/core_state.h"
+#include "replicas/peers/heartbeats.h"
+#include "replicas/peers/incoming_connections.h"
 
 namespace dlog::peers {
 

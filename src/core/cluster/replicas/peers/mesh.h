@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "peers/config.h"
-#include "peers/handler.h"
-#include "peers/links.h"
-#include "peers/metrics.h"
 #include "port/net.h"
 #include "port/ports.h"
 #include "port/task.h"
+#include "replicas/peers/config.h"
+#include "replicas/peers/handler.h"
+#include "replicas/peers/links.h"
+#include "replicas/peers/metrics.h"
 
 namespace dlog::peers {
 

@@ -3,7 +3,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "peers/incoming_connections.h"
+#include "replicas/peers/incoming_connections.h"
 
 namespace dlog::peers {
 

@@ -3,7 +3,7 @@
 #include <functional>
 #include <set>
 
-#include "peers/testing_nodes.h"
+#include "replicas/peers/testing_nodes.h"
 
 namespace dlog::peers {
 namespace {

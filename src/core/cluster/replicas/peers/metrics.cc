@@ -1,4 +1,4 @@
-#include "peers/metrics.h"
+#include "replicas/peers/metrics.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "peers/outbox.h"
+#include "replicas/peers/outbox.h"
 
 #include <utility>
 #include <variant>

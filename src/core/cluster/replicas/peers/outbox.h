@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "consensus/raft/frame.h"
-#include "peers/metrics.h"
-#include "peers/send_queue.h"
+#include "replicas/peers/metrics.h"
+#include "replicas/peers/send_queue.h"
 
 namespace dlog::peers {
 

@@ -4,8 +4,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "peers/frame_stream.h"
 #include "port/net.h"
+#include "replicas/peers/frame_stream.h"
 
 namespace dlog::peers {
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/testing_deadline.h"
-#include "peers/testing_nodes.h"
 #include "port/net.h"
 #include "reactor/reactor.h"
+#include "replicas/peers/testing_nodes.h"
 
 namespace dlog::peers {
 namespace {

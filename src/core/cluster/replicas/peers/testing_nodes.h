@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "consensus/raft/frame.h"
-#include "peers/mesh.h"
 #include "port/clock.h"
 #include "port/spawn.h"
+#include "replicas/peers/mesh.h"
 #include "sim/run_task.h"
 #include "sim/world.h"
 

@@ -1,4 +1,4 @@
-#include "definitions/barrier.h"
+#include "snapshots/definitions/barrier.h"
 
 #include <algorithm>
 #include <map>
@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "base/log.h"
-#include "definitions/leader_checks.h"
-#include "definitions/messages/definition_calls.h"
-#include "definitions/peer.h"
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"
 #include "port/run_all.h"
 #include "replicas/partition_owner.h"
+#include "snapshots/definitions/leader_checks.h"
+#include "snapshots/definitions/messages/definition_calls.h"
+#include "snapshots/definitions/peer.h"
 
 namespace dlog::definitions {
 

@@ -1,15 +1,15 @@
-#include "definitions/leader_checks.h"
+#include "snapshots/definitions/leader_checks.h"
 
 #include <algorithm>
 #include <memory>
 
 #include "base/assert.h"
 #include "control/catalog_calls.h"
-#include "definitions/barrier.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "partition/hybrid_clock.h"
 #include "partition/partition.h"
+#include "snapshots/definitions/barrier.h"
 
 namespace dlog::definitions {
 

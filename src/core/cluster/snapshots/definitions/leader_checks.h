@@ -8,10 +8,10 @@
 #include <utility>
 #include <vector>
 
-#include "definitions/verdict.h"
 #include "node/metadata_snapshot.h"
 #include "node/part.h"
 #include "port/sync.h"
+#include "snapshots/definitions/verdict.h"
 
 namespace dlog::partition {
 class Partition;

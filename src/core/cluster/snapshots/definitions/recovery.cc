@@ -1,4 +1,4 @@
-#include "definitions/recovery.h"
+#include "snapshots/definitions/recovery.h"
 
 #include <map>
 #include <utility>
@@ -9,10 +9,10 @@
 #include "control/controller.h"
 #include "coordinators/partition_of.h"
 #include "coordinators/transactions.h"
-#include "definitions/messages/definition_calls.h"
-#include "definitions/peer.h"
 #include "node/metric_sums.h"
 #include "port/run_all.h"
+#include "snapshots/definitions/messages/definition_calls.h"
+#include "snapshots/definitions/peer.h"
 
 namespace dlog::definitions {
 

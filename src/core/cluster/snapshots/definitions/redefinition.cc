@@ -1,4 +1,4 @@
-#include "definitions/redefinition.h"
+#include "snapshots/definitions/redefinition.h"
 
 #include <string>
 #include <utility>
@@ -6,8 +6,8 @@
 
 #include "control/catalog_calls.h"
 #include "control/controller.h"
-#include "definitions/barrier.h"
 #include "partition/hybrid_clock.h"
+#include "snapshots/definitions/barrier.h"
 
 namespace dlog::definitions {
 

@@ -1,4 +1,4 @@
-#include "definitions/verdict.h"
+#include "snapshots/definitions/verdict.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "issuers/generators.h"
+#include "snapshots/issuers/generators.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "issuers/leases.h"
+#include "snapshots/issuers/leases.h"
 
 #include <map>
 #include <optional>

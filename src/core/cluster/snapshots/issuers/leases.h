@@ -4,10 +4,10 @@
 #include <memory>
 #include <vector>
 
-#include "issuers/generators.h"
 #include "node/part.h"
 #include "port/task.h"
 #include "primitives/lease.h"
+#include "snapshots/issuers/generators.h"
 
 namespace dlog::node {
 struct TopicView;

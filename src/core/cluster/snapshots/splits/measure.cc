@@ -1,4 +1,4 @@
-#include "splits/measure.h"
+#include "snapshots/splits/measure.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,7 +15,7 @@
 #include "replicas/cluster.h"
 #include "replicas/member.h"
 #include "replicas/partition_owner.h"
-#include "splits/messages/split_calls.h"
+#include "snapshots/splits/messages/split_calls.h"
 
 namespace dlog::splits {
 

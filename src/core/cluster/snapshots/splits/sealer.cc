@@ -1,4 +1,4 @@
-#include "splits/sealer.h"
+#include "snapshots/splits/sealer.h"
 
 #include <algorithm>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "metadata/settings/range_partitioning.h"
 #include "node/metric_sums.h"
 #include "port/run_all.h"
-#include "splits/measure.h"
+#include "snapshots/splits/measure.h"
 
 namespace dlog::splits {
 

@@ -1,11 +1,11 @@
-#include "splits/write_check.h"
+#include "snapshots/splits/write_check.h"
 
 #include "base/assert.h"
-#include "definitions/leader_checks.h"
 #include "node/core.h"
 #include "partition/commit_times.h"
 #include "partition/partition.h"
 #include "record/batch.h"
+#include "snapshots/definitions/leader_checks.h"
 
 namespace dlog::splits {
 

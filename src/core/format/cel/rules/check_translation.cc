@@ -9,7 +9,7 @@
 ///    errors. So each operation adds a *guard*, which the rule requires too.
 ///
 /// After the first error the parser sees only the end of the input.
-#include "rules/check_translation.h"
+#include "cel/rules/check_translation.h"
 
 #include <algorithm>
 #include <set>

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "rules/row_type.h"
+#include "cel/rules/row_type.h"
 
 namespace dlog::rules {
 

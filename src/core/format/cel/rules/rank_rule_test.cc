@@ -1,4 +1,4 @@
-#include "rules/rank_rule.h"
+#include "cel/rules/rank_rule.h"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
-#include "rules/record_rule.h"
+#include "cel/rules/record_rule.h"
 
 #include <algorithm>
 
 #include "base/result.h"
-#include "rules/record_variables.h"
+#include "cel/rules/record_variables.h"
 
 namespace dlog::rules {
 

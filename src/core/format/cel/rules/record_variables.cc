@@ -1,4 +1,4 @@
-#include "rules/record_variables.h"
+#include "cel/rules/record_variables.h"
 
 #include <algorithm>
 

@@ -7,8 +7,8 @@
 #include <string_view>
 
 #include "cel/program.h"
+#include "cel/rules/row_type.h"
 #include "record/reader.h"
-#include "rules/row_type.h"
 
 namespace dlog::rules {
 

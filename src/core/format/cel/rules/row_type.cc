@@ -1,4 +1,4 @@
-#include "rules/row_type.h"
+#include "cel/rules/row_type.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "rules/topic_rules.h"
+#include "cel/rules/topic_rules.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,9 +7,9 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "rules/check_translation.h"
-#include "rules/record_rule.h"
-#include "rules/record_variables.h"
+#include "cel/rules/check_translation.h"
+#include "cel/rules/record_rule.h"
+#include "cel/rules/record_variables.h"
 
 namespace dlog::rules {
 

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "cel/program.h"
+#include "cel/rules/row_type.h"
 #include "record/reader.h"
-#include "rules/row_type.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
 

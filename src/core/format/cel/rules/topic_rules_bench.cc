@@ -5,7 +5,7 @@
 
 #include "base/testing_cpu_time.h"
 #include "cel/json.h"
-#include "rules/topic_rules.h"
+#include "cel/rules/topic_rules.h"
 
 namespace {
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "rules/topic_rules.h"
+#include "cel/rules/topic_rules.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog;

@@ -1,11 +1,11 @@
-#include "rules/topic_rules.h"
+#include "cel/rules/topic_rules.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
+#include "cel/rules/record_rule.h"
 #include "record/builder.h"
-#include "rules/record_rule.h"
 
 namespace dlog::rules {
 namespace {

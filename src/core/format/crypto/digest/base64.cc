@@ -1,4 +1,4 @@
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 #include <array>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "digest/cipher.h"
+#include "crypto/digest/cipher.h"
 
 #include <openssl/evp.h>
 

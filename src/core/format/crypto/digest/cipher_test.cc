@@ -1,11 +1,11 @@
-#include "digest/cipher.h"
+#include "crypto/digest/cipher.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
 #include "base/testing_hex.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::digest {
 namespace {

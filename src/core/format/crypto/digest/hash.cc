@@ -1,4 +1,4 @@
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

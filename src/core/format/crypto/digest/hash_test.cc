@@ -1,11 +1,11 @@
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
 #include "base/testing_hex.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::digest {
 namespace {

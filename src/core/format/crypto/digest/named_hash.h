@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::digest {
 

@@ -1,4 +1,4 @@
-#include "digest/named_hash.h"
+#include "crypto/digest/named_hash.h"
 
 #include <doctest/doctest.h>
 #include <openssl/evp.h>

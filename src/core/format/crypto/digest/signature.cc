@@ -1,4 +1,4 @@
-#include "digest/signature.h"
+#include "crypto/digest/signature.h"
 
 #include <openssl/core_names.h>
 #include <openssl/ecdsa.h>
@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::digest {
 

@@ -1,11 +1,11 @@
-#include "digest/signature.h"
+#include "crypto/digest/signature.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "digest/base64.h"
-#include "digest/testing_signer.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/testing_signer.h"
 
 namespace dlog::digest {
 namespace {

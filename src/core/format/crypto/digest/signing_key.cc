@@ -1,10 +1,10 @@
-#include "digest/signing_key.h"
+#include "crypto/digest/signing_key.h"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
 
 #include "base/assert.h"
-#include "digest/signature.h"
+#include "crypto/digest/signature.h"
 
 namespace dlog::digest {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 struct evp_pkey_st;
 

@@ -1,9 +1,9 @@
-#include "digest/signing_key.h"
+#include "crypto/digest/signing_key.h"
 
 #include <doctest/doctest.h>
 
-#include "digest/base64.h"
-#include "digest/signature.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/signature.h"
 
 namespace dlog::digest {
 namespace {

@@ -1,4 +1,4 @@
-#include "digest/stream_cipher.h"
+#include "crypto/digest/stream_cipher.h"
 
 #include <openssl/evp.h>
 

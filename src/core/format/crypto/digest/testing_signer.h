@@ -11,8 +11,8 @@
 #include <string>
 #include <string_view>
 
-#include "digest/base64.h"
-#include "digest/hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::digest::testing {
 

@@ -1,4 +1,4 @@
-#include "envelope/chunks.h"
+#include "crypto/envelope/chunks.h"
 
 #include <algorithm>
 #include <array>

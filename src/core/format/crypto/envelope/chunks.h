@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "digest/cipher.h"
-#include "envelope/data_keys.h"
+#include "crypto/digest/cipher.h"
+#include "crypto/envelope/data_keys.h"
 
 namespace dlog::envelope {
 

@@ -1,9 +1,9 @@
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::envelope {
 

@@ -1,8 +1,8 @@
 #include <doctest/doctest.h>
 
 #include "base/random.h"
-#include "envelope/key_file.h"
-#include "envelope/sectors.h"
+#include "crypto/envelope/key_file.h"
+#include "crypto/envelope/sectors.h"
 
 namespace dlog::envelope {
 namespace {

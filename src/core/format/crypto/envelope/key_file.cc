@@ -1,4 +1,4 @@
-#include "envelope/key_file.h"
+#include "crypto/envelope/key_file.h"
 
 #include <array>
 
@@ -7,8 +7,8 @@
 #include "base/parse_number.h"
 #include "base/split.h"
 #include "codec/crc32c.h"
-#include "digest/base64.h"
-#include "digest/cipher.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/cipher.h"
 
 namespace dlog::envelope {
 

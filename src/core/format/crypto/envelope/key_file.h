@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "digest/hash.h"
-#include "envelope/data_keys.h"
+#include "crypto/digest/hash.h"
+#include "crypto/envelope/data_keys.h"
 
 namespace dlog::envelope {
 

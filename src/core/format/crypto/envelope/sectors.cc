@@ -1,10 +1,10 @@
-#include "envelope/sectors.h"
+#include "crypto/envelope/sectors.h"
 
 #include <algorithm>
 #include <bit>
 
 #include "base/assert.h"
-#include "digest/stream_cipher.h"
+#include "crypto/digest/stream_cipher.h"
 
 namespace dlog::envelope {
 

@@ -16,7 +16,7 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 
 namespace dlog::envelope {
 

@@ -1,10 +1,10 @@
-#include "leaves/batch_leaves.h"
+#include "integrity/leaves/batch_leaves.h"
 
 #include <algorithm>
 #include <span>
 
-#include "leaves/record_fields.h"
-#include "proof/tiles.h"
+#include "integrity/leaves/record_fields.h"
+#include "merkle/tiles.h"
 
 namespace dlog::leaves {
 
@@ -51,13 +51,13 @@ std::expected<Walked, std::string> walk(ByteView batches, Offset first,
 
 ByteView entry_of(const record::Record& record) {
     const ByteView value = record.value.value_or(ByteView());
-    return value.first(std::min(value.size(), proof::kEntryBytesMax));
+    return value.first(std::min(value.size(), merkle::kEntryBytesMax));
 }
 
 }  // namespace
 
 std::expected<BatchLeaves, std::string> hash_batches(ByteView batches, Offset first,
-                                                     proof::LeafHasher& hasher,
+                                                     merkle::LeafHasher& hasher,
                                                      record::ReaderScratch& scratch) {
     (void)hasher.finish();  // Discard any state left by an earlier error.
     const auto walked =
@@ -66,12 +66,12 @@ std::expected<BatchLeaves, std::string> hash_batches(ByteView batches, Offset fi
             hasher.add(fields_of(record, is_control, headers));
         });
     if (!walked) return std::unexpected(walked.error());
-    const std::span<const proof::Hash> leaves = hasher.finish();
+    const std::span<const merkle::Hash> leaves = hasher.finish();
     return BatchLeaves{.leaves = {leaves.begin(), leaves.end()}, .gap_end = walked->gap_end};
 }
 
 std::expected<std::vector<RecordLeaf>, std::string> hash_batch(ByteView batch,
-                                                               proof::LeafHasher& hasher,
+                                                               merkle::LeafHasher& hasher,
                                                                record::ReaderScratch& scratch) {
     (void)hasher.finish();  // Discard any state left by an earlier error.
     auto reader = record::BatchReader::open(batch, scratch);
@@ -86,7 +86,7 @@ std::expected<std::vector<RecordLeaf>, std::string> hash_batch(ByteView batch,
         hasher.add(fields_of(record, reader->header().is_control(), headers));
         found.push_back({.offset = record.offset});
     }
-    const std::span<const proof::Hash> hashes = hasher.finish();
+    const std::span<const merkle::Hash> hashes = hasher.finish();
     for (std::size_t i = 0; i < found.size(); ++i) found[i].leaf = hashes[i];
     return found;
 }
@@ -96,17 +96,17 @@ std::expected<BatchLeaves, std::string> hash_entries(ByteView batches, Offset fi
     BatchLeaves found;
     const auto walked =
         walk(batches, first, scratch, [&](const record::Record& record, bool /*is_control*/) {
-            found.leaves.push_back(proof::sha256_leaf(entry_of(record)));
+            found.leaves.push_back(merkle::sha256_leaf(entry_of(record)));
         });
     if (!walked) return std::unexpected(walked.error());
     found.gap_end = walked->gap_end;
     return found;
 }
 
-std::expected<BatchLeaves, std::string> hash_records(proof::Hashing hashing, ByteView batches,
-                                                     Offset first, proof::LeafHasher& hasher,
+std::expected<BatchLeaves, std::string> hash_records(merkle::Hashing hashing, ByteView batches,
+                                                     Offset first, merkle::LeafHasher& hasher,
                                                      record::ReaderScratch& scratch) {
-    if (hashing == proof::Hashing::kSha256) return hash_entries(batches, first, scratch);
+    if (hashing == merkle::Hashing::kSha256) return hash_entries(batches, first, scratch);
     return hash_batches(batches, first, hasher, scratch);
 }
 
@@ -115,7 +115,7 @@ std::expected<Offset, std::string> append_entries(ByteView batches, OffsetRange 
                                                   std::vector<std::uint8_t>& bundle) {
     const auto walked =
         walk(batches, range.first, scratch, [&](const record::Record& record, bool /*is_control*/) {
-            if (record.offset < range.end) proof::append_entry(bundle, entry_of(record));
+            if (record.offset < range.end) merkle::append_entry(bundle, entry_of(record));
         });
     if (!walked) return std::unexpected(walked.error());
     return std::min(walked->next, range.end);

@@ -1,4 +1,4 @@
-#include "leaves/deleted_leaves.h"
+#include "integrity/leaves/deleted_leaves.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,7 +11,7 @@ namespace dlog::leaves {
 
 namespace {
 
-constexpr std::size_t kHashBytes = sizeof(proof::Hash);
+constexpr std::size_t kHashBytes = sizeof(merkle::Hash);
 
 }  // namespace
 
@@ -51,14 +51,14 @@ const DeletedLeaves::Run* DeletedLeaves::find(Offset offset) const {
     return run != runs_.end() && run->first <= offset ? &*run : nullptr;
 }
 
-Offset DeletedLeaves::copy_to(std::vector<proof::Hash>& leaves, Offset first, Offset end) const {
+Offset DeletedLeaves::copy_to(std::vector<merkle::Hash>& leaves, Offset first, Offset end) const {
     while (first < end) {
         const Run* const run = find(first);
         if (run == nullptr) break;
         const Offset next = std::min(end, run->end);
         const auto skipped = static_cast<std::size_t>(first.since(run->first));
         const auto count = static_cast<std::size_t>(next.since(first));
-        const std::vector<proof::Hash> found = proof::hashes_in(
+        const std::vector<merkle::Hash> found = merkle::hashes_in(
             bytes_.view().subspan(run->position + skipped * kHashBytes, count * kHashBytes));
         leaves.insert(leaves.end(), found.begin(), found.end());
         first = next;
@@ -68,7 +68,7 @@ Offset DeletedLeaves::copy_to(std::vector<proof::Hash>& leaves, Offset first, Of
 
 std::expected<BatchLeaves, std::string> hash_with_deleted(ByteView batches, Offset first,
                                                           const DeletedLeaves& deleted,
-                                                          proof::LeafHasher& hasher,
+                                                          merkle::LeafHasher& hasher,
                                                           record::ReaderScratch& scratch) {
     BatchLeaves found;
     Offset next = first;

@@ -11,7 +11,7 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "leaves/batch_leaves.h"
+#include "integrity/leaves/batch_leaves.h"
 
 namespace dlog::leaves {
 
@@ -34,7 +34,7 @@ class DeletedLeaves {
     [[nodiscard]] bool has(Offset offset) const { return find(offset) != nullptr; }
     /// Appends the leaves of [first, end), stopping at the first missing one. Returns the offset
     /// after the last appended leaf.
-    Offset copy_to(std::vector<proof::Hash>& leaves, Offset first, Offset end) const;
+    Offset copy_to(std::vector<merkle::Hash>& leaves, Offset first, Offset end) const;
 
   private:
     struct Run {
@@ -51,7 +51,7 @@ class DeletedLeaves {
 /// Like `hash_batches`, but takes the leaves of missing records from `deleted`, and stops only at
 /// an offset that is in neither. An existing record is always hashed.
 [[nodiscard]] std::expected<BatchLeaves, std::string> hash_with_deleted(
-    ByteView batches, Offset first, const DeletedLeaves& deleted, proof::LeafHasher& hasher,
+    ByteView batches, Offset first, const DeletedLeaves& deleted, merkle::LeafHasher& hasher,
     record::ReaderScratch& scratch);
 
 }  // namespace dlog::leaves

@@ -4,13 +4,14 @@
 #include <span>
 #include <vector>
 
-#include "proof/leaf.h"
+#include "merkle/leaf.h"
 #include "record/reader.h"
 
 namespace dlog::leaves {
 
-[[nodiscard]] inline std::vector<proof::HeaderFields> header_fields(record::RecordHeaders headers) {
-    std::vector<proof::HeaderFields> fields;
+[[nodiscard]] inline std::vector<merkle::HeaderFields> header_fields(
+    record::RecordHeaders headers) {
+    std::vector<merkle::HeaderFields> fields;
     while (headers.count() > 0) {
         const record::RecordHeader header = headers.next();
         fields.push_back({.key = header.key, .value = header.value});
@@ -19,8 +20,8 @@ namespace dlog::leaves {
 }
 
 /// `headers` must be the result of `header_fields` for this record.
-[[nodiscard]] inline proof::RecordFields fields_of(const record::Record& record, bool is_control,
-                                                   std::span<const proof::HeaderFields> headers) {
+[[nodiscard]] inline merkle::RecordFields fields_of(const record::Record& record, bool is_control,
+                                                    std::span<const merkle::HeaderFields> headers) {
     return {.is_control = is_control,
             .offset = record.offset,
             .timestamp = record.timestamp,

@@ -1,4 +1,4 @@
-#include "sealing/key_tree.h"
+#include "integrity/sealing/key_tree.h"
 
 #include <algorithm>
 #include <bit>
@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
 namespace dlog::sealing {
 
@@ -21,20 +21,20 @@ constexpr std::size_t kNodeBytes = 1 + sizeof(Seed);
 /// The id, the locator, the number of destroyed leaves, and the number of nodes.
 constexpr std::size_t kTreeHeadBytes = 8 + 32 + 4 + 4;
 
-proof::Hash key_of(std::string_view text) {
-    proof::Hash key;
+merkle::Hash key_of(std::string_view text) {
+    merkle::Hash key;
     DLOG_ASSERT(text.size() == key.size(), text.size());
     std::ranges::copy(as_bytes(text), key.begin());
     return key;
 }
 
 /// The zero-padded input of one hash. The fixed size allows hashing many blocks in parallel.
-using Block = std::array<std::uint8_t, proof::kBlockBytes>;
+using Block = std::array<std::uint8_t, merkle::kBlockBytes>;
 
-std::vector<proof::Hash> hash_blocks(std::string_view key, std::span<const Block> blocks) {
-    std::vector<proof::Hash> hashes(blocks.size());
-    const proof::Hash with = key_of(key);
-    proof::blake3_many({blocks.data()->data(), blocks.size() * sizeof(Block)}, 1, &with, hashes);
+std::vector<merkle::Hash> hash_blocks(std::string_view key, std::span<const Block> blocks) {
+    std::vector<merkle::Hash> hashes(blocks.size());
+    const merkle::Hash with = key_of(key);
+    merkle::blake3_many({blocks.data()->data(), blocks.size() * sizeof(Block)}, 1, &with, hashes);
     return hashes;
 }
 
@@ -43,7 +43,7 @@ struct Branches {
     Seed right;
 };
 
-Branches branches_in(const proof::Hash& both) {
+Branches branches_in(const merkle::Hash& both) {
     Branches branches;
     std::memcpy(branches.left.data(), both.data(), sizeof(Seed));
     std::memcpy(branches.right.data(), both.data() + sizeof(Seed), sizeof(Seed));
@@ -61,22 +61,22 @@ bool turns_right(std::uint64_t leaf, int depth) {
     return ((leaf >> (kDepth - 1 - depth)) & 1U) != 0;
 }
 
-proof::Hash hash_of(const std::array<std::uint8_t, 32>& locator, ByteView record_key,
-                    std::uint32_t number) {
+merkle::Hash hash_of(const std::array<std::uint8_t, 32>& locator, ByteView record_key,
+                     std::uint32_t number) {
     std::vector<std::uint8_t> bytes(sizeof(number) + record_key.size());
     store_little_endian(bytes.data(), number);
     std::ranges::copy(record_key, bytes.begin() + sizeof(number));
-    return proof::blake3_keyed(locator, bytes);
+    return merkle::blake3_keyed(locator, bytes);
 }
 
-std::uint64_t leaf_in(const proof::Hash& hash) {
+std::uint64_t leaf_in(const merkle::Hash& hash) {
     return load_little_endian<std::uint64_t>(hash.data());
 }
 
 /// The state of one key derivation, from a stored node down to a leaf.
 struct Descent {
     std::size_t index = 0;  ///< The index of the record key.
-    proof::Hash hash{};
+    merkle::Hash hash{};
     Seed seed{};
     int depth = 0;
 };
@@ -94,7 +94,7 @@ void descend(std::vector<Descent>& descents) {
             std::ranges::copy(descent.seed, blocks.emplace_back().begin());
         }
         if (left.empty()) return;
-        const std::vector<proof::Hash> hashes = hash_blocks(kBranches, blocks);
+        const std::vector<merkle::Hash> hashes = hash_blocks(kBranches, blocks);
         for (std::size_t i = 0; i < left.size(); ++i) {
             const Branches branches = branches_in(hashes[i]);
             Descent& descent = *left[i];
@@ -126,7 +126,7 @@ std::vector<std::optional<DataKey>> KeyTree::find(std::span<const ByteView> reco
     std::vector<std::optional<DataKey>> keys(record_keys.size());
     std::vector<Descent> descents;
     for (std::size_t i = 0; i < record_keys.size(); ++i) {
-        const proof::Hash hash = hash_of(locator_, record_keys[i], number);
+        const merkle::Hash hash = hash_of(locator_, record_keys[i], number);
         const auto above = nodes_.find(leaf_in(hash));
         if (above == nodes_.end()) continue;
         descents.push_back(
@@ -140,7 +140,7 @@ std::vector<std::optional<DataKey>> KeyTree::find(std::span<const ByteView> reco
         auto* const rest = std::ranges::copy(descents[i].seed, blocks[i].begin()).out;
         std::ranges::copy(descents[i].hash, rest);
     }
-    const std::vector<proof::Hash> found = hash_blocks(kLeaf, blocks);
+    const std::vector<merkle::Hash> found = hash_blocks(kLeaf, blocks);
     for (std::size_t i = 0; i < descents.size(); ++i) keys[descents[i].index] = found[i];
     return keys;
 }

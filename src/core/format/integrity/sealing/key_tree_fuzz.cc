@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <vector>
 
-#include "sealing/key_tree.h"
+#include "integrity/sealing/key_tree.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     dlog::ByteView rest(data, size);

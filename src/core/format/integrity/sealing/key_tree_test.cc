@@ -1,4 +1,4 @@
-#include "sealing/key_tree.h"
+#include "integrity/sealing/key_tree.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "sealing/keyring.h"
+#include "integrity/sealing/keyring.h"
 
 namespace dlog::sealing {
 namespace {

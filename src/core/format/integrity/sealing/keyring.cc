@@ -1,4 +1,4 @@
-#include "sealing/keyring.h"
+#include "integrity/sealing/keyring.h"
 
 #include <algorithm>
 #include <cstring>
@@ -185,8 +185,8 @@ bool Keyring::merge(const Keyring& other) {
     return has_changed;
 }
 
-proof::Hash Keyring::digest() const {
-    proof::Blake3 hash;
+merkle::Hash Keyring::digest() const {
+    merkle::Blake3 hash;
     const auto add = [&hash](std::uint64_t number) {
         std::array<std::uint8_t, sizeof(number)> bytes{};
         store_little_endian(bytes.data(), number);

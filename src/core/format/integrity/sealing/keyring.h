@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "proof/blake3.h"
-#include "sealing/key_tree.h"
+#include "integrity/sealing/key_tree.h"
+#include "merkle/blake3.h"
 
 namespace dlog::sealing {
 
@@ -77,7 +77,7 @@ class Keyring {
     bool merge(const Keyring& other);
 
     /// Two keyrings of a topic with the same digest have the same keys.
-    [[nodiscard]] proof::Hash digest() const;
+    [[nodiscard]] merkle::Hash digest() const;
     [[nodiscard]] std::size_t size_bytes() const;
 
     /// Encodes the keyring in the format of docs/formats/keyring.md.

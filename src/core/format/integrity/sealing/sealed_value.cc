@@ -1,4 +1,4 @@
-#include "sealing/sealed_value.h"
+#include "integrity/sealing/sealed_value.h"
 
 #include <algorithm>
 #include <cstring>

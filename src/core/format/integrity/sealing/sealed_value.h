@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "base/bytes.h"
-#include "digest/cipher.h"
-#include "sealing/keyring.h"
+#include "crypto/digest/cipher.h"
+#include "integrity/sealing/keyring.h"
 
 namespace dlog::sealing {
 

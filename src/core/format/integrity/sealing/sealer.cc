@@ -1,4 +1,4 @@
-#include "sealing/sealer.h"
+#include "integrity/sealing/sealer.h"
 
 #include <optional>
 #include <set>
@@ -7,9 +7,9 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "integrity/sealing/sealed_value.h"
 #include "record/batch.h"
 #include "record/builder.h"
-#include "sealing/sealed_value.h"
 
 namespace dlog::sealing {
 

@@ -14,9 +14,9 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "digest/cipher.h"
+#include "crypto/digest/cipher.h"
+#include "integrity/sealing/keyring.h"
 #include "record/reader.h"
-#include "sealing/keyring.h"
 
 namespace dlog::sealing {
 

@@ -1,4 +1,4 @@
-#include "sealing/sealer.h"
+#include "integrity/sealing/sealer.h"
 
 #include <doctest/doctest.h>
 
@@ -7,11 +7,11 @@
 #include <string_view>
 #include <vector>
 
+#include "integrity/sealing/sealed_value.h"
 #include "record/batch.h"
 #include "record/builder.h"
 #include "record/end_marker.h"
 #include "record/validate.h"
-#include "sealing/sealed_value.h"
 
 namespace dlog::sealing {
 namespace {

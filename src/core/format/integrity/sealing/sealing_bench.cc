@@ -6,8 +6,8 @@
 #include <string>
 
 #include "base/testing_cpu_time.h"
+#include "integrity/sealing/sealer.h"
 #include "record/builder.h"
-#include "sealing/sealer.h"
 
 namespace {
 

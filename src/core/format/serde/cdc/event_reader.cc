@@ -1,4 +1,4 @@
-#include "cdc/event_reader.h"
+#include "serde/cdc/event_reader.h"
 
 #include <algorithm>
 #include <optional>

@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "cdc/logical_types.h"
-#include "cdc/table_format.h"
+#include "serde/cdc/logical_types.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::cdc {
 

@@ -1,4 +1,4 @@
-#include "cdc/event_writer.h"
+#include "serde/cdc/event_writer.h"
 
 #include <algorithm>
 

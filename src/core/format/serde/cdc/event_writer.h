@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cdc/logical_types.h"
 #include "schema/columns.h"
+#include "serde/cdc/logical_types.h"
 
 namespace dlog::cdc {
 

@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "cdc/event_reader.h"
-#include "cdc/event_writer.h"
-#include "cdc/table_format.h"
+#include "serde/cdc/event_reader.h"
+#include "serde/cdc/event_writer.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::cdc {
 namespace {

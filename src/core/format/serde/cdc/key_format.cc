@@ -1,4 +1,4 @@
-#include "cdc/key_format.h"
+#include "serde/cdc/key_format.h"
 
 #include <algorithm>
 #include <utility>

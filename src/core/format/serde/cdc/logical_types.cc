@@ -1,4 +1,4 @@
-#include "cdc/logical_types.h"
+#include "serde/cdc/logical_types.h"
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/trim.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 #include "schema/column_type.h"
 
 namespace dlog::cdc {

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/assert.h"
-#include "cdc/event_reader.h"
+#include "serde/cdc/event_reader.h"
 
 using namespace dlog;
 using namespace dlog::cdc;

@@ -1,4 +1,4 @@
-#include "cdc/table_format.h"
+#include "serde/cdc/table_format.h"
 
 #include <algorithm>
 #include <utility>

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "cdc/key_format.h"
-#include "cdc/logical_types.h"
 #include "schema/columns.h"
+#include "serde/cdc/key_format.h"
+#include "serde/cdc/logical_types.h"
 
 namespace dlog::cdc {
 

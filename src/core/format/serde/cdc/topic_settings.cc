@@ -1,4 +1,4 @@
-#include "cdc/topic_settings.h"
+#include "serde/cdc/topic_settings.h"
 
 #include <algorithm>
 #include <string_view>

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "cdc/table_format.h"
 #include "schema/columns.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::cdc {
 

@@ -1,10 +1,10 @@
-#include "decoding/record_decoder.h"
+#include "serde/decoding/record_decoder.h"
 
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/assert.h"
-#include "decoding/table_keys.h"
+#include "serde/decoding/table_keys.h"
 #include "serde/frame.h"
 
 namespace dlog::decoding {

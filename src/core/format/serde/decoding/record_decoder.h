@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include "cdc/event_reader.h"
-#include "cdc/table_format.h"
-#include "decoding/topic_schemas.h"
+#include "serde/cdc/event_reader.h"
+#include "serde/cdc/table_format.h"
 #include "serde/codec.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::decoding {
 

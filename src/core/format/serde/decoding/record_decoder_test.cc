@@ -1,11 +1,11 @@
-#include "decoding/record_decoder.h"
+#include "serde/decoding/record_decoder.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "decoding/record_encoder.h"
-#include "decoding/testing_schemas.h"
+#include "serde/decoding/record_encoder.h"
+#include "serde/decoding/testing_schemas.h"
 
 namespace dlog::decoding {
 namespace {

@@ -1,4 +1,4 @@
-#include "decoding/record_encoder.h"
+#include "serde/decoding/record_encoder.h"
 
 #include "base/assert.h"
 #include "base/json_text.h"

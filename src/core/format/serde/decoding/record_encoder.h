@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "decoding/topic_schemas.h"
 #include "serde/codec.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::decoding {
 

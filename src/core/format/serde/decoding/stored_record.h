@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/bytes.h"
-#include "decoding/record_decoder.h"
 #include "record/reader.h"
+#include "serde/decoding/record_decoder.h"
 
 namespace dlog::decoding {
 

@@ -1,4 +1,4 @@
-#include "decoding/table_keys.h"
+#include "serde/decoding/table_keys.h"
 
 #include <utility>
 

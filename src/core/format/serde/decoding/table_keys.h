@@ -1,5 +1,5 @@
-/// Converts the keys of a table with `key.format` (cdc/key_format.h), also in the registry's wire
-/// format. The SQL engine sees only canonical keys, and the log only stored ones.
+/// Converts the keys of a table with `key.format` (serde/cdc/key_format.h), also in the registry's
+/// wire format. The SQL engine sees only canonical keys, and the log only stored ones.
 #pragma once
 
 #include <cstddef>
@@ -7,8 +7,8 @@
 #include <string>
 #include <string_view>
 
-#include "cdc/key_format.h"
-#include "decoding/topic_schemas.h"
+#include "serde/cdc/key_format.h"
+#include "serde/decoding/topic_schemas.h"
 
 namespace dlog::decoding {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "decoding/topic_schemas.h"
 #include "idl/compile.h"
+#include "serde/decoding/topic_schemas.h"
 #include "serde/frame.h"
 
 namespace dlog::decoding {

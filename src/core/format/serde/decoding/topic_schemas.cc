@@ -1,4 +1,4 @@
-#include "decoding/topic_schemas.h"
+#include "serde/decoding/topic_schemas.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,8 +5,8 @@
 
 #include "base/ascii.h"
 #include "base/quotes.h"
-#include "jsonschema/program.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/program.h"
+#include "serde/jsonschema/schema.h"
 
 namespace dlog::jsonschema {
 namespace {

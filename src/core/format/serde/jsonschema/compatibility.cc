@@ -18,8 +18,8 @@
 #include <utility>
 
 #include "base/json.h"
-#include "jsonschema/schema.h"
-#include "jsonschema/validator.h"
+#include "serde/jsonschema/schema.h"
+#include "serde/jsonschema/validator.h"
 
 namespace dlog::jsonschema {
 namespace {

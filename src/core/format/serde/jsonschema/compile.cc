@@ -16,8 +16,8 @@
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "base/split.h"
-#include "jsonschema/program.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/program.h"
+#include "serde/jsonschema/schema.h"
 
 namespace dlog::jsonschema {
 namespace {

@@ -1,4 +1,4 @@
-#include "jsonschema/program.h"
+#include "serde/jsonschema/program.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/parse_number.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 
 namespace dlog::jsonschema {
 namespace {

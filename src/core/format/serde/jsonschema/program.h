@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "jsonschema/value.h"
-#include "pattern/search.h"
+#include "serde/jsonschema/value.h"
+#include "strings/pattern/search.h"
 
 namespace dlog::jsonschema {
 

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/split.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 
 /// The input has three lines: a reader's schema, a writer's schema and an instance.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,4 +1,4 @@
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "base/joined.h"
-#include "jsonschema/value.h"
+#include "serde/jsonschema/value.h"
 
 namespace dlog::jsonschema {
 namespace {

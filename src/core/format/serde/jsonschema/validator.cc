@@ -1,4 +1,4 @@
-#include "jsonschema/validator.h"
+#include "serde/jsonschema/validator.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/json.h"
 #include "base/utf8.h"
-#include "jsonschema/schema.h"
+#include "serde/jsonschema/schema.h"
 
 namespace dlog::jsonschema {
 namespace {

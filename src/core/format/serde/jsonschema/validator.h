@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "jsonschema/program.h"
+#include "serde/jsonschema/program.h"
 
 namespace dlog::jsonschema {
 

@@ -1,4 +1,4 @@
-#include "jsonschema/value.h"
+#include "serde/jsonschema/value.h"
 
 #include <algorithm>
 #include <nlohmann/json.hpp>

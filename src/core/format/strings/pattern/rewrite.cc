@@ -1,4 +1,4 @@
-#include "pattern/rewrite.h"
+#include "strings/pattern/rewrite.h"
 
 #include <re2/re2.h>
 

@@ -1,4 +1,4 @@
-#include "pattern/rewrite.h"
+#include "strings/pattern/rewrite.h"
 
 #include <doctest/doctest.h>
 

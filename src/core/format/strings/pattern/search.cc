@@ -1,4 +1,4 @@
-#include "pattern/search.h"
+#include "strings/pattern/search.h"
 
 #include <re2/re2.h>
 

@@ -1,4 +1,4 @@
-#include "pattern/topic_pattern.h"
+#include "strings/pattern/topic_pattern.h"
 
 #include <re2/re2.h>
 

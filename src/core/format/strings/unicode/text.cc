@@ -1,4 +1,4 @@
-#include "unicode/text.h"
+#include "strings/unicode/text.h"
 
 #include <unicase.h>
 #include <unictype.h>

@@ -1,4 +1,4 @@
-#include "unicode/text.h"
+#include "strings/unicode/text.h"
 
 #include <doctest/doctest.h>
 

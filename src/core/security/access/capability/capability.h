@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
+#include "access/capability/macaroon.h"
 #include "access/rule.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "capability/macaroon.h"
 #include "record/reader.h"
 
 namespace dlog::capability {

@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <string>
 
+#include "access/capability/capability.h"
 #include "base/assert.h"
 #include "base/split.h"
-#include "capability/capability.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 using dlog::access::Operation;
 using dlog::access::ResourceType;

@@ -1,4 +1,4 @@
-#include "capability/capability.h"
+#include "access/capability/capability.h"
 
 #include <doctest/doctest.h>
 

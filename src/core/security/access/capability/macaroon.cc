@@ -1,4 +1,4 @@
-#include "capability/macaroon.h"
+#include "access/capability/macaroon.h"
 
 #include <cstdint>
 #include <optional>
@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "digest/base64.h"
+#include "crypto/digest/base64.h"
 
 namespace dlog::capability {
 

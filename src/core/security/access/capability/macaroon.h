@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 
 namespace dlog::capability {
 

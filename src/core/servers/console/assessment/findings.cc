@@ -1,4 +1,4 @@
-#include "assessment/findings.h"
+#include "console/assessment/findings.h"
 
 #include <utility>
 #include <vector>
@@ -10,7 +10,7 @@
 #include "base/trim.h"
 #include "client/admin/admin.h"
 #include "client/outcome.h"
-#include "compliance/controls.h"
+#include "metadata/compliance/controls.h"
 #include "port/clock.h"
 #include "protocol/messages/describe_configs.h"
 

@@ -1,4 +1,4 @@
-#include "monitor/counters.h"
+#include "console/monitor/counters.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,4 +1,4 @@
-#include "monitor/health_checks.h"
+#include "console/monitor/health_checks.h"
 
 #include <algorithm>
 #include <iterator>

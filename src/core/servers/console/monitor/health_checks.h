@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "monitor/report.h"
-#include "monitor/snapshot.h"
-#include "monitor/visible_scope.h"
+#include "console/monitor/report.h"
+#include "console/monitor/snapshot.h"
+#include "console/monitor/visible_scope.h"
 
 namespace dlog::monitor {
 

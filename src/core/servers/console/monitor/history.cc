@@ -1,4 +1,4 @@
-#include "monitor/history.h"
+#include "console/monitor/history.h"
 
 #include <algorithm>
 #include <iterator>

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "monitor/report.h"
-#include "monitor/snapshot.h"
+#include "console/monitor/report.h"
+#include "console/monitor/snapshot.h"
 
 namespace dlog::monitor {
 

@@ -1,4 +1,4 @@
-#include "monitor/history.h"
+#include "console/monitor/history.h"
 
 #include <doctest/doctest.h>
 
@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "monitor/series.h"
-#include "monitor/testing_snapshots.h"
+#include "console/monitor/series.h"
+#include "console/monitor/testing_snapshots.h"
 
 namespace dlog::monitor {
 namespace {

@@ -1,4 +1,4 @@
-#include "monitor/report.h"
+#include "console/monitor/report.h"
 
 #include <algorithm>
 #include <map>

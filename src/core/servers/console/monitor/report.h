@@ -10,8 +10,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "monitor/snapshot.h"
-#include "monitor/visible_scope.h"
+#include "console/monitor/snapshot.h"
+#include "console/monitor/visible_scope.h"
 
 namespace dlog::monitor {
 

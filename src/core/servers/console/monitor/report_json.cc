@@ -1,4 +1,4 @@
-#include "monitor/report_json.h"
+#include "console/monitor/report_json.h"
 
 #include <optional>
 

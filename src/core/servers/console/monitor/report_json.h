@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "monitor/health_checks.h"
-#include "monitor/report.h"
+#include "console/monitor/health_checks.h"
+#include "console/monitor/report.h"
 
 namespace dlog::monitor {
 

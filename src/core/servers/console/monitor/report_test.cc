@@ -1,4 +1,4 @@
-#include "monitor/report.h"
+#include "console/monitor/report.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "monitor/health_checks.h"
-#include "monitor/report_json.h"
-#include "monitor/testing_snapshots.h"
+#include "console/monitor/health_checks.h"
+#include "console/monitor/report_json.h"
+#include "console/monitor/testing_snapshots.h"
 
 namespace dlog::monitor {
 namespace {

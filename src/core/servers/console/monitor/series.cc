@@ -1,4 +1,4 @@
-#include "monitor/series.h"
+#include "console/monitor/series.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,7 +7,7 @@
 #include "base/decimal.h"
 #include "base/joined.h"
 #include "base/json.h"
-#include "monitor/report.h"
+#include "console/monitor/report.h"
 
 namespace dlog::monitor {
 

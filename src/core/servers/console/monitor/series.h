@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "monitor/history.h"
-#include "monitor/visible_scope.h"
+#include "console/monitor/history.h"
+#include "console/monitor/visible_scope.h"
 
 namespace dlog::monitor {
 

@@ -1,4 +1,4 @@
-#include "monitor/snapshot.h"
+#include "console/monitor/snapshot.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,7 +15,7 @@
 #include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "monitor/counters.h"
+#include "console/monitor/counters.h"
 
 namespace dlog::monitor {
 

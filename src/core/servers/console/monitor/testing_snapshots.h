@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "monitor/snapshot.h"
+#include "console/monitor/snapshot.h"
 
 namespace dlog::monitor::testing {
 

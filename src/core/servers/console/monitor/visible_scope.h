@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "monitor/snapshot.h"
+#include "console/monitor/snapshot.h"
 
 namespace dlog::monitor {
 

@@ -1,4 +1,4 @@
-#include "tenants/accounts.h"
+#include "guard/tenants/accounts.h"
 
 #include <algorithm>
 #include <utility>

@@ -9,10 +9,10 @@
 #include <string>
 #include <string_view>
 
+#include "guard/tenants/messages/usage_calls.h"
 #include "node/core.h"
 #include "node/part.h"
 #include "port/sync.h"
-#include "tenants/messages/usage_calls.h"
 
 namespace dlog::tenants {
 

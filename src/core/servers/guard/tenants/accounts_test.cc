@@ -1,5 +1,5 @@
 /// The disk limit on whole simulated nodes.
-#include "tenants/accounts.h"
+#include "guard/tenants/accounts.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tenants/cpu_budget.h"
+#include "guard/tenants/cpu_budget.h"
 
 #include <doctest/doctest.h>
 

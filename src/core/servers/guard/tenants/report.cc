@@ -1,9 +1,9 @@
-#include "tenants/report.h"
+#include "guard/tenants/report.h"
 
 #include "access/tenant.h"
+#include "guard/tenants/accounts.h"
 #include "metadata/tenants/limits.h"
 #include "metadata/tenants/settings.h"
-#include "tenants/accounts.h"
 
 namespace dlog::tenants {
 

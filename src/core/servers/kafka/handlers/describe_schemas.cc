@@ -11,8 +11,8 @@
 #include "kafka/handlers/respond.h"
 #include "metadata/internal_topics.h"
 #include "node/core.h"
+#include "node/subjects/topic_subjects.h"
 #include "protocol/messages/describe_schemas.h"
-#include "subjects/topic_subjects.h"
 
 namespace dlog::kafka {
 

@@ -8,6 +8,7 @@
 #include "control/producer_ids.h"
 #include "coordination/transaction/owner.h"
 #include "coordinators/transactions.h"
+#include "guard/tenants/accounts.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -16,7 +17,6 @@
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "node/health.h"
-#include "tenants/accounts.h"
 
 namespace dlog::kafka {
 

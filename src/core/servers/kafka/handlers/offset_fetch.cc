@@ -13,7 +13,7 @@
 #include "node/core.h"
 #include "port/run_all.h"
 #include "protocol/messages/offset_fetch.h"
-#include "splits/measure.h"
+#include "snapshots/splits/measure.h"
 
 namespace dlog::kafka {
 

@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "coordinators/transactions.h"
-#include "definitions/leader_checks.h"
+#include "guard/tenants/accounts.h"
 #include "kafka/authorization.h"
 #include "kafka/capabilities.h"
 #include "kafka/client_throttle.h"
@@ -48,8 +48,8 @@
 #include "replicas/partition_owner.h"
 #include "schema/external.h"
 #include "schema/object.h"
-#include "splits/write_check.h"
-#include "tenants/accounts.h"
+#include "snapshots/definitions/leader_checks.h"
+#include "snapshots/splits/write_check.h"
 
 namespace dlog::kafka {
 

@@ -12,12 +12,12 @@
 #include "kafka/record_checks.h"
 #include "node/core.h"
 #include "node/errors.h"
+#include "node/subjects/topic_subjects.h"
 #include "port/turn.h"
 #include "record/batch.h"
 #include "record/builder.h"
 #include "record/recompressor.h"
 #include "record/validate.h"
-#include "subjects/topic_subjects.h"
 
 namespace dlog::kafka {
 

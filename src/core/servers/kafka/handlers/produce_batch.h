@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "capability/capability.h"
+#include "access/capability/capability.h"
 #include "coordinators/transactions.h"
 #include "kafka/connection.h"
 #include "kafka/encrypted_values.h"
@@ -18,8 +18,8 @@
 #include "kafka/record_rules.h"
 #include "node/expected_definition.h"
 #include "node/metadata_snapshot.h"
+#include "node/subjects/batch_decoder.h"
 #include "storage/latest_records.h"
-#include "subjects/batch_decoder.h"
 
 namespace dlog::kafka {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "access/principal.h"
-#include "delivery/progress.h"
+#include "coordination/delivery/progress.h"
 #include "partition/partition.h"
 #include "port/task.h"
 

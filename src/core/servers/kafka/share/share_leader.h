@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "delivery/share_partition.h"
+#include "coordination/delivery/share_partition.h"
 #include "kafka/share/dead_letters.h"
 #include "kafka/share/share_settings.h"
 #include "node/partition_watch.h"

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "delivery/share_session.h"
+#include "coordination/delivery/share_session.h"
 #include "kafka/request.h"
 #include "kafka/share/share_leader.h"
 #include "node/part.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "delivery/share_partition.h"
+#include "coordination/delivery/share_partition.h"
 #include "partition/partition_types.h"
 
 namespace dlog::node {

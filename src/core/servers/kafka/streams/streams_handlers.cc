@@ -4,10 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "coordination/topology/topology.h"
 #include "kafka/internal_call.h"
 #include "kafka/managed_groups.h"
 #include "protocol/messages/create_topics.h"
-#include "topology/topology.h"
 
 namespace dlog::kafka {
 

@@ -1,4 +1,4 @@
-#include "ldap/ber.h"
+#include "server/ldap/ber.h"
 
 #include "base/assert.h"
 

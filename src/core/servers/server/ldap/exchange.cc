@@ -1,4 +1,4 @@
-#include "ldap/exchange.h"
+#include "server/ldap/exchange.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "ldap/template.h"
+#include "server/ldap/template.h"
 
 namespace dlog::ldap {
 

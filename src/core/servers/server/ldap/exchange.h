@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ldap/message.h"
+#include "server/ldap/message.h"
 
 namespace dlog::ldap {
 

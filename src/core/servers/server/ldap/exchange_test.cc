@@ -1,4 +1,4 @@
-#include "ldap/exchange.h"
+#include "server/ldap/exchange.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "ldap/template.h"
+#include "server/ldap/template.h"
 
 namespace dlog::ldap {
 namespace {

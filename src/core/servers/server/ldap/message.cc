@@ -1,9 +1,9 @@
-#include "ldap/message.h"
+#include "server/ldap/message.h"
 
 #include <utility>
 
 #include "base/assert.h"
-#include "ldap/ber.h"
+#include "server/ldap/ber.h"
 
 namespace dlog::ldap {
 

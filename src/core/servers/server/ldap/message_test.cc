@@ -1,4 +1,4 @@
-#include "ldap/message.h"
+#include "server/ldap/message.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ldap/ber.h"
+#include "server/ldap/ber.h"
 
 namespace dlog::ldap {
 namespace {

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "ldap/ber.h"
-#include "ldap/exchange.h"
-#include "ldap/message.h"
+#include "server/ldap/ber.h"
+#include "server/ldap/exchange.h"
+#include "server/ldap/message.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::ldap;

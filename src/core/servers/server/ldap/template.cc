@@ -1,4 +1,4 @@
-#include "ldap/template.h"
+#include "server/ldap/template.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/result.h"
-#include "ldap/ber.h"
+#include "server/ldap/ber.h"
 
 namespace dlog::ldap {
 

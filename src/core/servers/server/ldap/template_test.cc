@@ -1,11 +1,11 @@
-#include "ldap/template.h"
+#include "server/ldap/template.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <string_view>
 
-#include "ldap/ber.h"
+#include "server/ldap/ber.h"
 
 namespace dlog::ldap {
 namespace {

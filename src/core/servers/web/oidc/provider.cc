@@ -1,4 +1,4 @@
-#include "oidc/provider.h"
+#include "web/oidc/provider.h"
 
 #include <memory>
 #include <utility>
@@ -6,8 +6,8 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "digest/base64.h"
-#include "digest/hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/hash.h"
 #include "port/spawn.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"

@@ -1,4 +1,4 @@
-#include "kms/hsm_key.h"
+#include "atrest/kms/hsm_key.h"
 
 #include <utility>
 

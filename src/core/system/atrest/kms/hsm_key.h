@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "kms/hsm_protocol.h"
+#include "atrest/kms/hsm_protocol.h"
 #include "subprocess/subprocess.h"
 
 namespace dlog::kms {

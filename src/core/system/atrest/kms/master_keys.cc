@@ -1,15 +1,15 @@
-#include "kms/master_keys.h"
+#include "atrest/kms/master_keys.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "atrest/kms/hsm_key.h"
+#include "atrest/kms/run_command.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "base/trim.h"
-#include "digest/base64.h"
-#include "envelope/key_file.h"
-#include "kms/hsm_key.h"
-#include "kms/run_command.h"
+#include "crypto/digest/base64.h"
+#include "crypto/envelope/key_file.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
 #include "tls/identity.h"

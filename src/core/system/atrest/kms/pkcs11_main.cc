@@ -1,4 +1,4 @@
-/// The dlog-pkcs11 program, which uses one key of a PKCS#11 module (kms/hsm_protocol.h).
+/// The dlog-pkcs11 program, which uses one key of a PKCS#11 module (atrest/kms/hsm_protocol.h).
 #include <p11-kit/p11-kit.h>
 #include <p11-kit/uri.h>
 #include <unistd.h>
@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
+#include "atrest/kms/hsm_protocol.h"
 #include "base/result.h"
-#include "kms/hsm_protocol.h"
 #include "subprocess/child.h"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "kms/run_command.h"
+#include "atrest/kms/run_command.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "envelope/sectors.h"
+#include "crypto/envelope/sectors.h"
 
 namespace dlog::datafile {
 

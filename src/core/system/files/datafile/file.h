@@ -1,4 +1,5 @@
-/// A file in a data directory, which is encrypted (envelope/sectors.h) if the process has keys.
+/// A file in a data directory, which is encrypted (crypto/envelope/sectors.h) if the process has
+/// keys.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +10,7 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "envelope/data_keys.h"
+#include "crypto/envelope/data_keys.h"
 
 namespace dlog::datafile {
 

@@ -1,4 +1,4 @@
-#include "datafile/file.h"
+#include "files/datafile/file.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-#include "sandbox/sandbox.h"
+#include "subprocess/sandbox/sandbox.h"
 
 #include <fcntl.h>
 #include <linux/audit.h>

@@ -1,4 +1,4 @@
-#include "sandbox/sandbox.h"
+#include "subprocess/sandbox/sandbox.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

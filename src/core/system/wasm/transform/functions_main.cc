@@ -1,8 +1,8 @@
 /// The dlog-functions program, which runs one WebAssembly function for a node.
 #include "base/heap.h"
 #include "subprocess/child.h"
-#include "transform/host.h"
 #include "wasm/library.h"
+#include "wasm/transform/host.h"
 
 int main(int count, char** arguments) {
     using namespace dlog;

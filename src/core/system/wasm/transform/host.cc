@@ -9,7 +9,7 @@
 /// 4. The module calls `read_next_record`, and `write_record` any number of times.
 /// 5. If `_start` traps or returns instead of reaching step 1, the host removes the output of the
 ///    current record, responds with the failure, and starts a new instance.
-#include "transform/host.h"
+#include "wasm/transform/host.h"
 
 #include <algorithm>
 #include <utility>
@@ -18,9 +18,9 @@
 #include "base/assert.h"
 #include "base/split.h"
 #include "base/text.h"
-#include "transform/messages.h"
 #include "wasm/instance.h"
 #include "wasm/scalar.h"
+#include "wasm/transform/messages.h"
 
 namespace dlog::transform {
 

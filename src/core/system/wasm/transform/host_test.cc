@@ -1,12 +1,12 @@
-#include "transform/host.h"
+#include "wasm/transform/host.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "transform/messages.h"
-#include "transform/testing_transforms.h"
+#include "wasm/transform/messages.h"
+#include "wasm/transform/testing_transforms.h"
 
 namespace dlog::transform {
 namespace {

@@ -1,4 +1,4 @@
-#include "transform/messages.h"
+#include "wasm/transform/messages.h"
 
 #include <array>
 #include <utility>

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "transform/transformer.h"
+#include "wasm/transform/transformer.h"
 
 namespace dlog::transform {
 

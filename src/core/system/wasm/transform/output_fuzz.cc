@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include "base/assert.h"
-#include "transform/messages.h"
+#include "wasm/transform/messages.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog;

@@ -11,9 +11,9 @@
 
 #include "base/heap.h"
 #include "subprocess/child.h"
-#include "transform/host.h"
-#include "transform/messages.h"
-#include "transform/testing_transforms.h"
+#include "wasm/transform/host.h"
+#include "wasm/transform/messages.h"
+#include "wasm/transform/testing_transforms.h"
 
 namespace {
 

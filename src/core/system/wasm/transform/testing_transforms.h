@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "transform/transformer.h"
 #include "wasm/testing_modules.h"
+#include "wasm/transform/transformer.h"
 
 namespace dlog::transform {
 

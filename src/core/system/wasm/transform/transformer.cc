@@ -1,4 +1,4 @@
-#include "transform/transformer.h"
+#include "wasm/transform/transformer.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "port/spawn.h"
 #include "port/sync.h"
-#include "transform/messages.h"
+#include "wasm/transform/messages.h"
 
 namespace dlog::transform {
 

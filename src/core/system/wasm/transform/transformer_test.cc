@@ -1,4 +1,4 @@
-#include "transform/transformer.h"
+#include "wasm/transform/transformer.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include "port/spawn.h"
 #include "sim/world.h"
 #include "subprocess/in_process.h"
-#include "transform/messages.h"
-#include "transform/testing_transforms.h"
+#include "wasm/transform/messages.h"
+#include "wasm/transform/testing_transforms.h"
 
 namespace dlog::transform {
 namespace {

@@ -1,4 +1,4 @@
-#include "backuprunner/relay.h"
+#include "backup/node/backuprunner/relay.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "backuprunner/runner.h"
+#include "backup/node/backuprunner/runner.h"
 
 #include <algorithm>
 #include <array>
@@ -6,10 +6,10 @@
 #include <string_view>
 #include <utility>
 
-#include "backupplan/plan.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "control/controller.h"
+#include "metadata/backupplan/plan.h"
 #include "metadata/settings/backup_history.h"
 #include "node/core.h"
 #include "node/metric_sums.h"

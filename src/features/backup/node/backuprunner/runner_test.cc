@@ -1,5 +1,5 @@
 /// Tests the runner on complete nodes in the simulator. The test plays the backup processes.
-#include "backuprunner/runner.h"
+#include "backup/node/backuprunner/runner.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 #include <string>
 #include <utility>
 
-#include "backupplan/plan.h"
 #include "broker/testing_nodes.h"
+#include "metadata/backupplan/plan.h"
 #include "node/core.h"
 #include "port/pipe.h"
 

@@ -12,8 +12,8 @@
 #include <variant>
 #include <vector>
 
-#include "chain/encoding.h"
-#include "dht/messages.h"
+#include "federation/chain/encoding.h"
+#include "federation/cli/dht/messages.h"
 #include "subprocess/child.h"
 
 namespace dlog::dht {

@@ -1,6 +1,6 @@
-#include "dht/messages.h"
+#include "federation/cli/dht/messages.h"
 
-#include "chain/encoding.h"
+#include "federation/chain/encoding.h"
 
 namespace dlog::dht {
 

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "base/buffer.h"
-#include "member/address.h"
+#include "federation/member/address.h"
 
 namespace dlog::dht {
 

@@ -1,11 +1,11 @@
-#include "federator/archive.h"
+#include "federation/cli/federator/archive.h"
 
 #include <algorithm>
 #include <map>
 
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "proof/tree.h"
+#include "merkle/tree.h"
 
 namespace dlog::federator {
 
@@ -14,10 +14,10 @@ namespace {
 constexpr std::int64_t kServedSizeMax = 4 << 20;
 constexpr std::size_t kServedBlockBytes = 256 << 10;
 
-struct HistoryNodes final : proof::NodeSource {
-    std::optional<proof::Hash> find(proof::NodeId node) const override { return nodes.at(node); }
+struct HistoryNodes final : merkle::NodeSource {
+    std::optional<merkle::Hash> find(merkle::NodeId node) const override { return nodes.at(node); }
 
-    std::map<proof::NodeId, std::optional<proof::Hash>> nodes;
+    std::map<merkle::NodeId, std::optional<merkle::Hash>> nodes;
 };
 
 /// Removes the batches below `end` from the front of `batches`, and returns them.
@@ -151,15 +151,15 @@ Task<Result<chain::StorageProof>> Archive::prove_storage(chain::Challenge challe
     const auto index = static_cast<std::uint64_t>(target.light.header.height - 1);
     chain::StorageProof shown{{}, target.light.header.app_hash, index};
     DLOG_CO_TRY_ASSIGN(shown.record, co_await prove_in(&target, offset));
-    const proof::LeafRange leaf{index, index + 1};
+    const merkle::LeafRange leaf{index, index + 1};
     const auto size = static_cast<std::uint64_t>(challenge.height);
     HistoryNodes history;
-    for (const proof::NodeId node : proof::nodes_of_proof(leaf, size)) {
+    for (const merkle::NodeId node : merkle::nodes_of_proof(leaf, size)) {
         DLOG_CO_TRY_ASSIGN(const StoredBlock last,
                            co_await block(static_cast<Height>((node.index + 1) << node.level)));
         history.nodes[node] = last.history_node(node.level);
     }
-    auto path = proof::make_proof(proof::Hashing::kBlake3, history, leaf, size);
+    auto path = merkle::make_proof(merkle::Hashing::kBlake3, history, leaf, size);
     if (!path) co_return fatal(path.error().reason);
     shown.path = *std::move(path);
     co_return shown;

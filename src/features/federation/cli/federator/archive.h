@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "chain/receipt.h"
-#include "federator/topics.h"
-#include "member/messages.h"
+#include "federation/chain/receipt.h"
+#include "federation/cli/federator/topics.h"
+#include "federation/member/messages.h"
 
 namespace dlog::federator {
 

@@ -1,9 +1,9 @@
-#include "federator/discovery.h"
+#include "federation/cli/federator/discovery.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "dht/messages.h"
+#include "federation/cli/dht/messages.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
 

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "federator/driver.h"
+#include "federation/cli/federator/driver.h"
 #include "port/process.h"
 
 namespace dlog::federator {

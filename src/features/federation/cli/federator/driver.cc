@@ -1,4 +1,4 @@
-#include "federator/driver.h"
+#include "federation/cli/federator/driver.h"
 
 #include <utility>
 

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "federator/links.h"
-#include "federator/store.h"
-#include "member/member.h"
+#include "federation/cli/federator/links.h"
+#include "federation/cli/federator/store.h"
+#include "federation/member/member.h"
 #include "port/clock.h"
 #include "port/stop_signal.h"
 

@@ -1,13 +1,13 @@
-#include "federator/federator.h"
+#include "federation/cli/federator/federator.h"
 
 #include <utility>
 
 #include "base/log.h"
 #include "base/result.h"
-#include "federator/forwarder.h"
-#include "federator/rewards.h"
-#include "federator/rpc.h"
-#include "member/report.h"
+#include "federation/cli/federator/forwarder.h"
+#include "federation/cli/federator/rewards.h"
+#include "federation/cli/federator/rpc.h"
+#include "federation/member/report.h"
 #include "port/entropy.h"
 #include "port/run_all.h"
 

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "client/cluster.h"
-#include "federator/discovery.h"
-#include "federator/driver.h"
-#include "federator/forwarder.h"
+#include "federation/cli/federator/discovery.h"
+#include "federation/cli/federator/driver.h"
+#include "federation/cli/federator/forwarder.h"
 
 namespace dlog::federator {
 

@@ -1,6 +1,6 @@
 // Whole members, each with a complete node, in the simulator: TLS links, topics, crashes and
 // partitions.
-#include "federator/federator.h"
+#include "federation/cli/federator/federator.h"
 
 #include <doctest/doctest.h>
 
@@ -12,9 +12,9 @@
 
 #include "base/testing_environment.h"
 #include "broker/testing_nodes.h"
-#include "chain/testing_federation.h"
 #include "client/admin/admin.h"
 #include "client/producer/single_record.h"
+#include "federation/chain/testing_federation.h"
 #include "sim/run_task.h"
 #include "sim/world.h"
 

@@ -1,4 +1,4 @@
-#include "federator/forwarder.h"
+#include "federation/cli/federator/forwarder.h"
 
 #include <utility>
 #include <vector>

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "client/consumer/fetcher.h"
-#include "federator/driver.h"
+#include "federation/cli/federator/driver.h"
 
 namespace dlog::federator {
 

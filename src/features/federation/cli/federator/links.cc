@@ -1,4 +1,4 @@
-#include "federator/links.h"
+#include "federation/cli/federator/links.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "federator/driver.h"
+#include "federation/cli/federator/driver.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
 

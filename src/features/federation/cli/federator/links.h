@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "federator/archive.h"
-#include "member/member.h"
+#include "federation/cli/federator/archive.h"
+#include "federation/member/member.h"
 #include "port/close_after.h"
 #include "port/net.h"
 #include "port/ports.h"

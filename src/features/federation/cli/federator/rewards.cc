@@ -1,10 +1,10 @@
-#include "federator/rewards.h"
+#include "federation/cli/federator/rewards.h"
 
 #include <string>
 #include <utility>
 
-#include "chain/actions.h"
-#include "chain/election.h"
+#include "federation/chain/actions.h"
+#include "federation/chain/election.h"
 
 namespace dlog::federator {
 

@@ -3,8 +3,8 @@
 
 #include <cstdint>
 
-#include "federator/archive.h"
-#include "federator/driver.h"
+#include "federation/cli/federator/archive.h"
+#include "federation/cli/federator/driver.h"
 
 namespace dlog::federator {
 

@@ -1,4 +1,4 @@
-#include "federator/rpc.h"
+#include "federation/cli/federator/rpc.h"
 
 #include <nlohmann/json.hpp>
 #include <string>
@@ -8,11 +8,11 @@
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "base/text.h"
-#include "cometbft/json.h"
-#include "digest/base64.h"
-#include "digest/named_hash.h"
+#include "crypto/digest/base64.h"
+#include "crypto/digest/named_hash.h"
+#include "federation/cometbft/json.h"
+#include "federation/member/report.h"
 #include "http/server.h"
-#include "member/report.h"
 
 namespace dlog::federator {
 

@@ -4,13 +4,13 @@
 /// | POST /                   | CometBFT's JSON-RPC methods `commit` and `validators` |
 /// | GET /commit, /validators | the same, with the parameter `height`                 |
 /// | GET /websocket           | opens and closes, which CometBFT's light client needs |
-/// | GET /status, /metrics    | `member/report.h`                                     |
+/// | GET /status, /metrics    | `federation/member/report.h`                                     |
 /// | GET /account?name=NAME   | the signers, balance and nonce of an account          |
 /// | POST /transaction        | submits a transaction, given as JSON                  |
 #pragma once
 
-#include "federator/archive.h"
-#include "federator/driver.h"
+#include "federation/cli/federator/archive.h"
+#include "federation/cli/federator/driver.h"
 #include "port/net.h"
 
 namespace dlog::federator {

@@ -1,4 +1,4 @@
-#include "federator/store.h"
+#include "federation/cli/federator/store.h"
 
 #include <utility>
 

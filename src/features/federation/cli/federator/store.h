@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "federator/archive.h"
-#include "federator/topics.h"
-#include "member/member.h"
+#include "federation/cli/federator/archive.h"
+#include "federation/cli/federator/topics.h"
+#include "federation/member/member.h"
 
 namespace dlog::federator {
 

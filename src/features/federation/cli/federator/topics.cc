@@ -1,15 +1,15 @@
-#include "federator/topics.h"
+#include "federation/cli/federator/topics.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/log.h"
 #include "base/result.h"
-#include "chain/block.h"
 #include "client/admin/admin.h"
 #include "client/consumer/fetcher.h"
 #include "client/consumer/record_cursor.h"
-#include "federator/archive.h"
+#include "federation/chain/block.h"
+#include "federation/cli/federator/archive.h"
 #include "record/builder.h"
 
 namespace dlog::federator {

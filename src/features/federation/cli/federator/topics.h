@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "chain/charter.h"
 #include "client/cluster.h"
 #include "client/copies.h"
+#include "federation/chain/charter.h"
 
 namespace dlog::federator {
 

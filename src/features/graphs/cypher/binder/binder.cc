@@ -1,11 +1,11 @@
-#include "cypher/binder/binder.h"
+#include "graphs/cypher/binder/binder.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "cypher/binder/binder_state.h"
+#include "graphs/cypher/binder/binder_state.h"
 
 namespace dlog::cypher {
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "cypher/binder/binder.h"
-#include "cypher/functions.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 

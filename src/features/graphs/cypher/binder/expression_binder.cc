@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "cypher/binder/binder_state.h"
-#include "cypher/functions.h"
+#include "graphs/cypher/binder/binder_state.h"
+#include "graphs/cypher/functions.h"
 
 namespace dlog::cypher {
 

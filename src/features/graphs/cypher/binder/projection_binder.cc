@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "cypher/binder/binder_state.h"
+#include "graphs/cypher/binder/binder_state.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/interpreter/interpreter.h"
+#include "graphs/cypher/interpreter/interpreter.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,9 +9,9 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "cypher/binder/binder.h"
-#include "cypher/functions.h"
-#include "cypher/interpreter/lookup.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/interpreter/lookup.h"
 
 namespace dlog::cypher {
 

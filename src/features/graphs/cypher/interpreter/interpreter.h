@@ -10,11 +10,11 @@
 #include <unordered_set>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/graph.h"
-#include "cypher/interpreter/matcher.h"
-#include "cypher/tree.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/graph.h"
+#include "graphs/cypher/interpreter/matcher.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

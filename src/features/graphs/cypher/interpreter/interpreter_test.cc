@@ -1,5 +1,5 @@
 /// Runs the interpreter against the openCypher TCK, in the directory given by DLOG_SUITES.
-#include "cypher/interpreter/interpreter.h"
+#include "graphs/cypher/interpreter/interpreter.h"
 
 #include <doctest/doctest.h>
 
@@ -11,9 +11,9 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "base/testing_suites.h"
-#include "cypher/binder/binder.h"
-#include "cypher/parser/parser.h"
-#include "cypher/testing_tck.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/testing_tck.h"
 
 namespace dlog::cypher {
 namespace {

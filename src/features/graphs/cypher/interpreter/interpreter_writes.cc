@@ -5,10 +5,10 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sorted.h"
-#include "cypher/interpreter/interpreter.h"
-#include "cypher/interpreter/lookup.h"
-#include "cypher/json.h"
-#include "cypher/operators.h"
+#include "graphs/cypher/interpreter/interpreter.h"
+#include "graphs/cypher/interpreter/lookup.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/operators.h"
 
 namespace dlog::cypher {
 

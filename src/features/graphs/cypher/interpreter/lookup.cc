@@ -1,9 +1,9 @@
-#include "cypher/interpreter/lookup.h"
+#include "graphs/cypher/interpreter/lookup.h"
 
 #include <algorithm>
 
 #include "base/assert.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "cypher/tree.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

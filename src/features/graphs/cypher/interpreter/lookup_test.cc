@@ -1,12 +1,12 @@
-#include "cypher/interpreter/lookup.h"
+#include "graphs/cypher/interpreter/lookup.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <variant>
 
-#include "cypher/binder/binder.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 namespace {

@@ -1,4 +1,4 @@
-#include "cypher/interpreter/matcher.h"
+#include "graphs/cypher/interpreter/matcher.h"
 
 #include <algorithm>
 #include <unordered_map>
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "cypher/interpreter/lookup.h"
+#include "graphs/cypher/interpreter/lookup.h"
 
 namespace dlog::cypher {
 

@@ -9,10 +9,10 @@
 #include <unordered_map>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/graph.h"
-#include "cypher/tree.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/graph.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

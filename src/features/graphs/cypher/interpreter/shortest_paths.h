@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "cypher/tree.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

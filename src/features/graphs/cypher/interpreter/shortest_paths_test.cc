@@ -1,4 +1,4 @@
-#include "cypher/interpreter/shortest_paths.h"
+#include "graphs/cypher/interpreter/shortest_paths.h"
 
 #include <doctest/doctest.h>
 

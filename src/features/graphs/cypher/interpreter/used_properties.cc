@@ -1,4 +1,4 @@
-#include "cypher/interpreter/used_properties.h"
+#include "graphs/cypher/interpreter/used_properties.h"
 
 #include <algorithm>
 #include <set>

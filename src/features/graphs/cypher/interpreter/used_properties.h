@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "cypher/tree.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

@@ -1,9 +1,9 @@
-#include "cypher/interpreter/used_properties.h"
+#include "graphs/cypher/interpreter/used_properties.h"
 
 #include <doctest/doctest.h>
 
-#include "cypher/binder/binder.h"
-#include "cypher/parser/parser.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/parser/parser.h"
 
 namespace dlog::cypher {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "cypher/parser/parser_state.h"
+#include "graphs/cypher/parser/parser_state.h"
 
 namespace dlog::cypher {
 

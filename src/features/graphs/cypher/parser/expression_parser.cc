@@ -4,9 +4,9 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "cypher/json.h"
-#include "cypher/parser/parser_state.h"
-#include "cypher/text_functions.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/parser/parser_state.h"
+#include "graphs/cypher/text_functions.h"
 
 namespace dlog::cypher {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "cypher/error.h"
-#include "cypher/tree.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "cypher/parser/parser.h"
-#include "cypher/parser/tokens.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/parser/tokens.h"
 
 namespace dlog::cypher {
 

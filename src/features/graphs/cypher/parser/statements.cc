@@ -1,4 +1,4 @@
-#include "cypher/parser/statements.h"
+#include "graphs/cypher/parser/statements.h"
 
 #include <algorithm>
 #include <cstddef>

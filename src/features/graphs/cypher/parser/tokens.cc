@@ -1,4 +1,4 @@
-#include "cypher/parser/tokens.h"
+#include "graphs/cypher/parser/tokens.h"
 
 #include <algorithm>
 #include <array>

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/value.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/value.h"
 
 namespace dlog::cypher {
 

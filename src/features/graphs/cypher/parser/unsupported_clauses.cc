@@ -3,7 +3,7 @@
 #include <string>
 
 #include "base/ascii.h"
-#include "cypher/parser/parser_state.h"
+#include "graphs/cypher/parser/parser_state.h"
 
 namespace dlog::cypher {
 

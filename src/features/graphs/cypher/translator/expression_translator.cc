@@ -3,9 +3,9 @@
 
 #include "base/joined.h"
 #include "base/result.h"
-#include "cypher/json.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator_state.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator_state.h"
 
 namespace dlog::cypher {
 

@@ -3,8 +3,8 @@
 
 #include "base/joined.h"
 #include "base/result.h"
-#include "cypher/parser/parser.h"
-#include "cypher/translator/translator_state.h"
+#include "graphs/cypher/parser/parser.h"
+#include "graphs/cypher/translator/translator_state.h"
 
 namespace dlog::cypher {
 

@@ -1,4 +1,4 @@
-#include "cypher/translator/translator.h"
+#include "graphs/cypher/translator/translator.h"
 
 #include <algorithm>
 #include <set>
@@ -8,10 +8,10 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "cypher/binder/binder.h"
-#include "cypher/functions.h"
-#include "cypher/json.h"
-#include "cypher/translator/translator_state.h"
+#include "graphs/cypher/binder/binder.h"
+#include "graphs/cypher/functions.h"
+#include "graphs/cypher/json.h"
+#include "graphs/cypher/translator/translator_state.h"
 
 namespace dlog::cypher {
 

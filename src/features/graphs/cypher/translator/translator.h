@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "cypher/error.h"
-#include "cypher/evaluator.h"
-#include "cypher/tree.h"
+#include "graphs/cypher/error.h"
+#include "graphs/cypher/evaluator.h"
+#include "graphs/cypher/tree.h"
 
 namespace dlog::cypher {
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cypher/translator/translator.h"
+#include "graphs/cypher/translator/translator.h"
 
 namespace dlog::cypher {
 

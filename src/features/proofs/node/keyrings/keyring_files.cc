@@ -1,4 +1,4 @@
-#include "keyrings/keyring_files.h"
+#include "proofs/node/keyrings/keyring_files.h"
 
 #include <algorithm>
 #include <cstring>

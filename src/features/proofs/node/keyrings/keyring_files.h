@@ -12,9 +12,9 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "integrity/sealing/keyring.h"
 #include "port/disk.h"
 #include "port/task.h"
-#include "sealing/keyring.h"
 
 namespace dlog::keyrings {
 

@@ -1,4 +1,4 @@
-#include "keyrings/keyring_store.h"
+#include "proofs/node/keyrings/keyring_store.h"
 
 #include <algorithm>
 #include <span>
@@ -10,8 +10,6 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "control/cluster_side.h"
-#include "keyrings/keyrings.h"
-#include "keyrings/messages/keyring_calls.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/state.h"
 #include "node/core.h"
@@ -19,6 +17,8 @@
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
+#include "proofs/node/keyrings/keyrings.h"
+#include "proofs/node/keyrings/messages/keyring_calls.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
@@ -121,7 +121,7 @@ enum class Damage : std::uint8_t { kNone, kMissing, kCorrupt };
 /// An immutable copy of a keyring, with the summary that is sent to other nodes.
 struct Snapshot {
     Keyring keyring;
-    proof::Hash digest{};
+    merkle::Hash digest{};
     /// An encoded KeyringChanges. It takes 17 bytes per retired or destroyed key, versus about 900
     /// in the keyring.
     Buffer changes;
@@ -398,7 +398,7 @@ Task<bool> KeyringStore::compare(EntryPtr entry, NodeId node, CompareOptions opt
     std::optional<std::vector<std::uint64_t>> their_trees;
     for (int i = 0; i < kComparisonsMax; ++i) {
         if (!co_await save(entry)) co_return false;
-        const proof::Hash digest = entry->on_disk.digest;
+        const merkle::Hash digest = entry->on_disk.digest;
         const Buffer changes = entry->on_disk.changes;
         std::vector<std::uint8_t> trees;
         if (their_trees) trees = co_await missing_trees(entry, *their_trees);
@@ -436,7 +436,7 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
     }
     if (call->wants_tree && entry->keyring.is_empty()) add_tree(*entry);
     if (!co_await save(entry)) co_return std::nullopt;
-    const proof::Hash digest = entry->on_disk.digest;
+    const merkle::Hash digest = entry->on_disk.digest;
     const Buffer changes = entry->on_disk.changes;
     const bool is_same = std::ranges::equal(call->digest, digest);
     if (call->is_last) {

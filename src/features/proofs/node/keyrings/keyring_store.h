@@ -17,11 +17,11 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "keyrings/keyring_files.h"
+#include "integrity/sealing/keyring.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "proofs/node/keyrings/keyring_files.h"
 #include "protocol/error_code.h"
-#include "sealing/keyring.h"
 
 namespace dlog::node {
 struct Core;

@@ -1,4 +1,4 @@
-#include "keyrings/keyrings.h"
+#include "proofs/node/keyrings/keyrings.h"
 
 #include <algorithm>
 #include <utility>

@@ -11,12 +11,12 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "keyrings/keyring_store.h"
+#include "integrity/sealing/sealer.h"
 #include "node/value_keys.h"
 #include "partition/partition.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "sealing/sealer.h"
+#include "proofs/node/keyrings/keyring_store.h"
 
 namespace dlog::node {
 struct Core;

@@ -1,4 +1,4 @@
-#include "ledger/checkpoint_log.h"
+#include "proofs/node/ledger/checkpoint_log.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,12 +7,12 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "control/internal_topic.h"
-#include "leaves/batch_leaves.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "merkle/tiles.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "proof/tiles.h"
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
 
@@ -34,7 +34,7 @@ bool say_the_same(const SignedHeadPtr& one, const SignedHeadPtr& other) {
 
 void CheckpointLog::note(const Ledger& ledger, SignedHeadPtr head) {
     const bool is_kept = core_.config.proofs.checkpoints_interval > Duration{0};
-    if (!is_kept || ledger.hashing() == proof::Hashing::kSha256) return;
+    if (!is_kept || ledger.hashing() == merkle::Hashing::kSha256) return;
     Log& log = logs_[{ledger.log()->key().topic_id, ledger.log()->key().partition}];
     if (say_the_same(log.written, head)) return;
     log.waiting = std::move(head);
@@ -98,7 +98,7 @@ Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
     record::BatchBuilder checkpoints(record::BatchSpec{});
     for (const SignedHeadPtr& head : heads) {
         // Only a checkpoint with hundreds of signatures could exceed the entry size limit.
-        if (head->checkpoint.size() > proof::kEntryBytesMax) continue;
+        if (head->checkpoint.size() > merkle::kEntryBytesMax) continue;
         checkpoints.append(core_.shard.wall_now(), std::nullopt, as_bytes(head->checkpoint));
     }
     if (checkpoints.record_count() == 0) co_return true;
@@ -115,12 +115,12 @@ Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
 }
 
 Task<Result<std::vector<std::uint8_t>>> read_entries(node::Core& core, LedgerPtr ledger,
-                                                     proof::TileId tile) {
+                                                     merkle::TileId tile) {
     constexpr std::size_t kReadBytes = 1 << 20;
-    if (proof::tile_hashes(0, tile.index, ledger->head().size) < tile.hashes) {
+    if (merkle::tile_hashes(0, tile.index, ledger->head().size) < tile.hashes) {
         co_return unexpected(std::string("there is no such tile yet"));
     }
-    Offset next(static_cast<std::int64_t>(tile.index * proof::kTileHashes));
+    Offset next(static_cast<std::int64_t>(tile.index * merkle::kTileHashes));
     const Offset end = next + tile.hashes;
     std::vector<std::uint8_t> bundle;
     while (next < end) {

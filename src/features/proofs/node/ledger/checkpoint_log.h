@@ -10,9 +10,9 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "ledger/ledger.h"
-#include "ledger/signed_head.h"
 #include "port/task.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/signed_head.h"
 
 namespace dlog::ledger {
 
@@ -52,9 +52,9 @@ class CheckpointLog {
 };
 
 /// Returns the checkpoint log entries that a tile (a block of up to 256 leaves) covers, in the
-/// format of `proof/tiles.h`.
+/// format of `merkle/tiles.h`.
 [[nodiscard]] port::Task<Result<std::vector<std::uint8_t>>> read_entries(node::Core& core,
                                                                          LedgerPtr ledger,
-                                                                         proof::TileId tile);
+                                                                         merkle::TileId tile);
 
 }  // namespace dlog::ledger

@@ -1,4 +1,4 @@
-#include "ledger/checkpoints.h"
+#include "proofs/node/ledger/checkpoints.h"
 
 #include <algorithm>
 #include <array>
@@ -9,16 +9,16 @@
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
-#include "ledger/countersign.h"
-#include "ledger/external_witnesses.h"
-#include "ledger/ledgers.h"
-#include "ledger/signed_file.h"
+#include "merkle/checkpoint.h"
+#include "merkle/note.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "partition/tiered_log.h"
 #include "port/clock.h"
-#include "proof/checkpoint.h"
-#include "proof/note.h"
+#include "proofs/node/ledger/countersign.h"
+#include "proofs/node/ledger/external_witnesses.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/signed_file.h"
 
 namespace dlog::ledger {
 
@@ -41,24 +41,24 @@ std::uint64_t signable_size_min(const partition::Partition& log) {
 }
 
 /// The note has no signature yet if the key is in an HSM.
-Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
-                               const proof::TreeHead& head, const Signer& signer) {
+Result<merkle::Note> sign_alone(const node::Core& core, const Ledger& ledger,
+                                const merkle::TreeHead& head, const Signer& signer) {
     if (ledger.has_diverged()) return unexpected(ledger.fault());
     const partition::Partition& log = *ledger.log();
     if (head.size < signable_size_min(log))
         return unexpected(std::string("its hashes are being rebuilt"));
     const Timestamp now = core.shard.wall_now();
-    proof::Checkpoint checkpoint{
+    merkle::Checkpoint checkpoint{
         .origin = signer.verifier().name(), .tree = head, .hashing = ledger.hashing(), .time = now};
     // A SHA-256 checkpoint is for external tools, so it omits DLog's extra fields. It keeps the
     // time, which shows whether a key signed it before being rotated.
-    if (ledger.hashing() == proof::Hashing::kBlake3) {
+    if (ledger.hashing() == merkle::Hashing::kBlake3) {
         checkpoint.epoch = log.leader_epoch();
         if (log.log_start_offset() > Offset{0}) {
             checkpoint.log_start_offset = log.log_start_offset();
         }
     }
-    proof::Note note{.text = checkpoint.text(), .signatures = {}};
+    merkle::Note note{.text = checkpoint.text(), .signatures = {}};
     if (signer.local()) note.sign(*signer.local(), now);
     if (core.config.proofs.signs_with_ml_dsa) {
         if (!signer.local()) return unexpected("a key in an HSM cannot sign with ML-DSA");
@@ -74,7 +74,7 @@ Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
 Task<std::expected<Countersignatures, CountersignFailure>> have_signed(node::Core* core,
                                                                        LedgerPtr ledger,
                                                                        std::string checkpoint,
-                                                                       proof::TreeHead head) {
+                                                                       merkle::TreeHead head) {
     auto given = co_await countersign(*core, ledger, checkpoint);
     if (!given) co_return given;
     auto outside = co_await collect_cosignatures(*core, ledger, std::move(checkpoint), head);
@@ -92,8 +92,8 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
         // each attempt.
         DLOG_CO_TRY_ASSIGN(const Signer signer, signer_for(core, origin));
         DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(origin));
-        const proof::TreeHead head = ledger->head();
-        DLOG_CO_TRY_ASSIGN(proof::Note note, sign_alone(core, *ledger, head, signer));
+        const merkle::TreeHead head = ledger->head();
+        DLOG_CO_TRY_ASSIGN(merkle::Note note, sign_alone(core, *ledger, head, signer));
         if (!signer.local()) DLOG_CO_TRY(co_await signer.sign(&core, &note, core.shard.wall_now()));
         auto others = co_await have_signed(&core, ledger, note.to_text(), head);
         if (others) {
@@ -176,7 +176,7 @@ void sign_for_file(node::Core& core, const LedgerPtr& ledger) {
 }
 
 void sign_last(const node::Core& core, Ledger& ledger) {
-    const proof::TreeHead head = ledger.head();
+    const merkle::TreeHead head = ledger.head();
     const SignedHeadPtr newest = ledger.signed_heads().newest;
     const bool is_news = head.size > 0 && (newest == nullptr || newest->head.size < head.size);
     if (!is_news || core.view == nullptr) return;
@@ -224,14 +224,14 @@ Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger, 
     }
 }
 
-Task<Result<proof::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
-                                         std::uint64_t size) {
-    const proof::TreeHead& head = newer->head;
+Task<Result<merkle::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
+                                          std::uint64_t size) {
+    const merkle::TreeHead& head = newer->head;
     if (size > head.size) {
         co_return unexpected("the Merkle tree has only " + std::to_string(head.size) +
                              " leaves so far");
     }
-    proof::Growth growth{.old_size = size, .proof = {}, .checkpoint = newer->checkpoint};
+    merkle::Growth growth{.old_size = size, .proof = {}, .checkpoint = newer->checkpoint};
     if (size > 0 && size < head.size) {
         DLOG_CO_TRY_ASSIGN(growth.proof, co_await ledger->prove({0, size}, head));
     }

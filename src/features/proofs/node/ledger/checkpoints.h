@@ -7,11 +7,11 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "ledger/ledger.h"
-#include "ledger/signed_head.h"
-#include "ledger/signing_keys.h"
+#include "merkle/consistency_proof.h"
 #include "port/task.h"
-#include "proof/consistency_proof.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/signed_head.h"
+#include "proofs/node/ledger/signing_keys.h"
 
 namespace dlog::ledger {
 
@@ -32,8 +32,8 @@ namespace dlog::ledger {
                                                                 std::uint64_t size,
                                                                 Instant deadline);
 /// Returns the consistency proof from the tree of `size` leaves to a newer checkpoint.
-[[nodiscard]] port::Task<Result<proof::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
-                                                             std::uint64_t size);
+[[nodiscard]] port::Task<Result<merkle::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
+                                                              std::uint64_t size);
 /// Starts signing the current Merkle tree. The signature goes only to the file `signed.tree`, not
 /// to the checkpoint log.
 void sign_for_file(node::Core& core, const LedgerPtr& ledger);

@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "base/result.h"
-#include "ledger/ledger.h"
-#include "ledger/replica_trees.h"
 #include "node/core.h"
 #include "port/clock.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/replica_trees.h"
 
 namespace dlog::ledger {
 
@@ -38,24 +38,24 @@ void Ledger::offer(leaves::DeletedLeaves leaves) {
 
 /// A compacted log has many small gaps, so this also fetches the leaves after the gap from another
 /// replica, and keeps them for the next gaps. The records between gaps are still hashed locally.
-Task<Result<std::vector<proof::Hash>>> Ledger::find_copied(Offset end) {
+Task<Result<std::vector<merkle::Hash>>> Ledger::find_copied(Offset end) {
     gap_at_ = next_offset();
     grown_.notify_all();
     const std::uint64_t size = tree_.size();
     const auto committed = static_cast<std::uint64_t>(log_->high_watermark().value);
-    const proof::LeafRange range{size, std::min(committed, size + kLeavesPerCall)};
+    const merkle::LeafRange range{size, std::min(committed, size + kLeavesPerCall)};
     for (const NodeId node : peer_replicas(core_, *log_)) {
         if (std::cmp_less_equal(range.end, end.value) || offered_.has(gap_at_)) break;
         const auto piece = co_await fetch_tree(core_, node, log_->key(), range);
         if (!piece || offered_.has(gap_at_)) continue;
-        proof::Frontier grown = tree_;
+        merkle::Frontier grown = tree_;
         grown.append(piece->leaves);
         if (grown.root() != piece->root) continue;
         std::vector<std::uint8_t> run;
-        leaves::DeletedLeaves::append_run(run, gap_at_, proof::bytes_of(piece->leaves));
+        leaves::DeletedLeaves::append_run(run, gap_at_, merkle::bytes_of(piece->leaves));
         DLOG_CO_TRY_ASSIGN(offered_, leaves::DeletedLeaves::parse(Buffer::copy_of(run)));
     }
-    std::vector<proof::Hash> found;
+    std::vector<merkle::Hash> found;
     offered_.copy_to(found, gap_at_, end);
     if (found.empty()) co_return co_await find_deleted(end);
     co_return found;
@@ -71,7 +71,7 @@ Task<Result<void>> Ledger::reach_or_await(Offset end, Instant deadline) {
     co_return {};
 }
 
-Task<Result<void>> Ledger::keep_on_majority(proof::TreeHead head, Instant deadline) {
+Task<Result<void>> Ledger::keep_on_majority(merkle::TreeHead head, Instant deadline) {
     const auto self = shared_from_this();
     DLOG_CO_TRY(co_await keep(head.size));
     port::Clock& clock = core_.ports.clock;

@@ -1,4 +1,4 @@
-#include "ledger/countersign.h"
+#include "proofs/node/ledger/countersign.h"
 
 #include <algorithm>
 #include <array>
@@ -8,16 +8,16 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "control/cluster_side.h"
-#include "ledger/checkpoints.h"
-#include "ledger/ledgers.h"
-#include "ledger/messages/tree_calls.h"
-#include "ledger/replica_trees.h"
-#include "ledger/signed_file.h"
+#include "merkle/checkpoint.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
-#include "proof/checkpoint.h"
+#include "proofs/node/ledger/checkpoints.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/messages/tree_calls.h"
+#include "proofs/node/ledger/replica_trees.h"
+#include "proofs/node/ledger/signed_file.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/partition_owner.h"
@@ -61,7 +61,7 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
     const std::string origin = origin_of(core, ledger->log()->key());
     const auto log_key = signer_for(core, origin);
     if (!log_key) co_return rejection();
-    const auto opened = proof::open_checkpoint(
+    const auto opened = merkle::open_checkpoint(
         checkpoint, {.logs = {log_key->verifier()}, .witnesses = {}, .now = core.shard.wall_now()});
     if (!opened) {
         core.ports.log.warn(
@@ -70,7 +70,7 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
         co_return rejection();
     }
     if (opened->checkpoint.tree.size < heads.countersigned_size) co_return rejection();
-    const proof::TreeHead head = opened->checkpoint.tree;
+    const merkle::TreeHead head = opened->checkpoint.tree;
     const Offset last(static_cast<std::int64_t>(head.size) - 1);
     if (!co_await ledger->reach(last, core.ports.clock.now() + kLagMax)) co_return rejection();
     const auto own = co_await ledger->head_at(head.size);
@@ -91,14 +91,14 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
     // A concurrent call may have signed a larger tree in the meantime.
     if (ledger->has_diverged() || head.size < heads.countersigned_size) co_return rejection();
     heads.countersigned_size = head.size;
-    proof::Note note{.text = opened->checkpoint.text(), .signatures = {}};
+    merkle::Note note{.text = opened->checkpoint.text(), .signatures = {}};
     if (const auto done = co_await (*key)->sign(&core, &note, core.shard.wall_now()); !done) {
         core.ports.log.error("cannot countersign a checkpoint", {{"reason", done.error()}});
         co_return rejection();
     }
     // The stored checkpoint also needs the log's own signature.
     const auto chain = core.part<Ledgers>().keys().get(origin);
-    if (auto kept = proof::parse_note(checkpoint); kept && chain && head.size > 0) {
+    if (auto kept = merkle::parse_note(checkpoint); kept && chain && head.size > 0) {
         kept->signatures.push_back(note.signatures.front());
         ledger->keep_signed(signed_file_text(std::array{log_key->verifier(), (*key)->verifier()},
                                              kept->to_text(), **chain));
@@ -112,11 +112,12 @@ Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string
 /// `text`.
 std::optional<Countersignature> take(const CountersignReply& answer, std::string_view text,
                                      std::string_view name) {
-    auto key = proof::VerifierKey::parse(answer.key);
-    if (!key || key->kind() != proof::KeyKind::kWitness || key->name() != name) return std::nullopt;
-    auto note = proof::parse_note(answer.checkpoint);
+    auto key = merkle::VerifierKey::parse(answer.key);
+    if (!key || key->kind() != merkle::KeyKind::kWitness || key->name() != name)
+        return std::nullopt;
+    auto note = merkle::parse_note(answer.checkpoint);
     if (!note || note->text != text || note->signatures.size() != 1) return std::nullopt;
-    const auto signers = proof::verify(*note, std::array{*key});
+    const auto signers = merkle::verify(*note, std::array{*key});
     if (!signers || signers->size() != 1) return std::nullopt;
     return Countersignature{.key = *std::move(key),
                             .signature = std::move(note->signatures.front())};

@@ -9,16 +9,16 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "ledger/ledger.h"
+#include "merkle/keys.h"
+#include "merkle/note.h"
 #include "port/task.h"
-#include "proof/keys.h"
-#include "proof/note.h"
+#include "proofs/node/ledger/ledger.h"
 
 namespace dlog::ledger {
 
 struct Countersignature {
-    proof::VerifierKey key;
-    proof::NoteSignature signature;
+    merkle::VerifierKey key;
+    merkle::NoteSignature signature;
 };
 
 /// The other replicas' signatures on a checkpoint. Empty if no other node has a replica.

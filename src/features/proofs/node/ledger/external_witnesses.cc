@@ -1,4 +1,4 @@
-#include "ledger/external_witnesses.h"
+#include "proofs/node/ledger/external_witnesses.h"
 
 #include <algorithm>
 #include <array>
@@ -9,13 +9,13 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "ledger/checkpoints.h"
-#include "ledger/ledgers.h"
+#include "merkle/consistency_proof.h"
+#include "merkle/lines.h"
+#include "merkle/note.h"
 #include "node/core.h"
 #include "port/clock.h"
-#include "proof/consistency_proof.h"
-#include "proof/lines.h"
-#include "proof/note.h"
+#include "proofs/node/ledger/checkpoints.h"
+#include "proofs/node/ledger/ledgers.h"
 
 namespace dlog::ledger {
 
@@ -35,7 +35,7 @@ constexpr int kAttemptsMax = 5;
 /// complete after the caller has returned.
 struct WitnessRound {
     std::string checkpoint;
-    proof::TreeHead head;
+    merkle::TreeHead head;
     Countersignatures given;
     std::uint64_t signed_size = 0;
     std::string reasons;  ///< Why witnesses have not signed.
@@ -53,17 +53,17 @@ std::string first_line(std::string_view text) {
 /// Builds the body of an `add-checkpoint` request.
 Task<Result<std::string>> add_checkpoint_body(LedgerPtr ledger, const WitnessRound* round,
                                               std::uint64_t size) {
-    proof::Growth growth{.old_size = size, .proof = {}, .checkpoint = round->checkpoint};
+    merkle::Growth growth{.old_size = size, .proof = {}, .checkpoint = round->checkpoint};
     if (size > 0 && size < round->head.size) {
         DLOG_CO_TRY_ASSIGN(growth.proof, co_await ledger->prove({0, size}, round->head));
     }
     co_return growth.to_text();
 }
 
-Reason take_signature(WitnessRound& round, const proof::VerifierKey& key, std::string_view lines) {
-    const auto note = proof::parse_note(round.checkpoint + std::string(lines));
-    const auto signers = note ? proof::verify(*note, std::array{key})
-                              : proof::Result<std::vector<proof::NoteSigner>>();
+Reason take_signature(WitnessRound& round, const merkle::VerifierKey& key, std::string_view lines) {
+    const auto note = merkle::parse_note(round.checkpoint + std::string(lines));
+    const auto signers = note ? merkle::verify(*note, std::array{key})
+                              : merkle::Result<std::vector<merkle::NoteSigner>>();
     if (!note || !signers || signers->empty()) return "responded without a valid signature";
     const auto own = std::ranges::find_if(note->signatures, [&](const auto& signature) {
         return signature.name == key.name() && signature.key_id == key.id();
@@ -85,7 +85,7 @@ Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const ExternalWitnesses
 
 Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, WitnessRound* round,
                               const ExternalWitnesses::Place* place) {
-    const auto key = proof::VerifierKey::parse(place->key);
+    const auto key = merkle::VerifierKey::parse(place->key);
     DLOG_ASSERT(key.has_value(), place->key);
     std::uint64_t& known_size = ledger->signed_heads().witnessed[place->url];
     bool has_told_keys = false;
@@ -108,7 +108,7 @@ Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, WitnessRound* 
             co_return take_signature(*round, *key, answer->body);
         }
         const auto told =
-            proof::number_in(std::string_view(answer->body).substr(0, answer->body.find('\n')));
+            merkle::number_in(std::string_view(answer->body).substr(0, answer->body.find('\n')));
         if (answer->status == 409 && told && *told != size) {
             known_size = *told;
             continue;
@@ -139,9 +139,9 @@ Task<void> call_witness(node::Core* core, LedgerPtr ledger, std::shared_ptr<Witn
 }  // namespace
 
 Task<std::expected<Countersignatures, CountersignFailure>> collect_cosignatures(
-    node::Core& core, LedgerPtr ledger, std::string checkpoint, proof::TreeHead head) {
+    node::Core& core, LedgerPtr ledger, std::string checkpoint, merkle::TreeHead head) {
     const node::ProofConfig& config = core.config.proofs;
-    const ExternalWitnesses& witnesses = ledger->hashing() == proof::Hashing::kSha256
+    const ExternalWitnesses& witnesses = ledger->hashing() == merkle::Hashing::kSha256
                                              ? config.checkpoints_witnesses
                                              : config.witnesses;
     if (witnesses.places.empty()) co_return Countersignatures{};

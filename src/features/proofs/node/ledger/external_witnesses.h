@@ -5,16 +5,16 @@
 #include <cstdint>
 #include <string>
 
-#include "ledger/countersign.h"
-#include "ledger/ledger.h"
+#include "merkle/tree.h"
 #include "port/task.h"
-#include "proof/tree.h"
+#include "proofs/node/ledger/countersign.h"
+#include "proofs/node/ledger/ledger.h"
 
 namespace dlog::ledger {
 
 /// Collects the witnesses' signatures on `checkpoint`, whose tree is `head`. Fails if fewer than
 /// the required number sign. It does not wait long for the rest.
 [[nodiscard]] port::Task<std::expected<Countersignatures, CountersignFailure>> collect_cosignatures(
-    node::Core& core, LedgerPtr ledger, std::string checkpoint, proof::TreeHead head);
+    node::Core& core, LedgerPtr ledger, std::string checkpoint, merkle::TreeHead head);
 
 }  // namespace dlog::ledger

@@ -5,12 +5,12 @@
 
 #include "base/log.h"
 #include "control/cluster_side.h"
-#include "ledger/checkpoints.h"
-#include "ledger/ledger.h"
-#include "ledger/replica_trees.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/turn.h"
+#include "proofs/node/ledger/checkpoints.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/replica_trees.h"
 
 namespace dlog::ledger {
 
@@ -69,7 +69,7 @@ Task<void> Ledger::watch(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*/
 /// one of them. The majority wins, regardless of which replica leads.
 Task<void> Ledger::compare() {
     compare_at_ = kNever;
-    const proof::TreeHead head = tree_.head();
+    const merkle::TreeHead head = tree_.head();
     const Comparison found = co_await compare_trees(core_, log_, head);
     if (is_over()) co_return;
     if (found.different != std::exchange(different_, found.different) && !different_.empty()) {
@@ -156,9 +156,9 @@ Task<void> Ledger::review() {
 }
 
 /// Compares the hashes of the records from `reviewed_to_` on with those in the tree.
-Task<void> Ledger::check_leaves(std::vector<proof::Hash> leaves) {
+Task<void> Ledger::check_leaves(std::vector<merkle::Hash> leaves) {
     const auto from = static_cast<std::uint64_t>(reviewed_to_.value);
-    const proof::TreeHead head = tree_.head();
+    const merkle::TreeHead head = tree_.head();
     // A rebuild of the tree may have started in the meantime.
     if (wanted_ || are_files_wrong_ || head.size <= from) co_return;
     const std::uint64_t count = std::min<std::uint64_t>(leaves.size(), head.size - from);
@@ -167,7 +167,7 @@ Task<void> Ledger::check_leaves(std::vector<proof::Hash> leaves) {
         review_at_ = core_.ports.clock.now() + kReviewAgain;
         co_return distrust_files();
     }
-    const std::vector<proof::Hash> stored = proof::hashes_in(known->view());
+    const std::vector<merkle::Hash> stored = merkle::hashes_in(known->view());
     const auto same =
         static_cast<std::uint64_t>(std::ranges::mismatch(leaves, stored).in1 - leaves.begin());
     reviewed_to_ = reviewed_to_ + static_cast<std::int64_t>(same);

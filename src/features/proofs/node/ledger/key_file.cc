@@ -1,4 +1,4 @@
-#include "ledger/key_file.h"
+#include "proofs/node/ledger/key_file.h"
 
 #include <cstdint>
 #include <utility>
@@ -19,9 +19,9 @@ namespace {
 
 constexpr std::size_t kFileBytesMax = 4096;
 
-Result<proof::SignerKey> draw(port::Entropy& entropy, std::string_view name) {
-    auto key = proof::SignerKey::make(proof::KeyKind::kWitness, name,
-                                      random_bytes<digest::SigningKey::kSeedBytes>(entropy));
+Result<merkle::SignerKey> draw(port::Entropy& entropy, std::string_view name) {
+    auto key = merkle::SignerKey::make(merkle::KeyKind::kWitness, name,
+                                       random_bytes<digest::SigningKey::kSeedBytes>(entropy));
     if (!key) return unexpected(key.error().reason);
     return *std::move(key);
 }
@@ -38,20 +38,20 @@ Task<port::DiskResult<void>> write_secret(port::Disk& disk, std::string path, st
 
 }  // namespace
 
-Task<Result<proof::SignerKey>> load_or_create_key(const port::Ports* ports, std::string path,
-                                                  std::string name) {
+Task<Result<merkle::SignerKey>> load_or_create_key(const port::Ports* ports, std::string path,
+                                                   std::string name) {
     const auto failed = [&](std::string_view what, port::DiskError error) {
         return unexpected(port::disk_failure("cannot " + std::string(what), path, error));
     };
     const auto file = co_await port::read_file(ports->disk, path, kFileBytesMax);
     if (file) {
         const std::string_view text = as_text(file->view());
-        auto key = proof::SignerKey::parse(text.substr(0, text.find('\n')));
+        auto key = merkle::SignerKey::parse(text.substr(0, text.find('\n')));
         if (!key) co_return unexpected("the file " + path + " is corrupt: " + key.error().reason);
         co_return *std::move(key);
     }
     if (file.error() != port::DiskError::kNotFound) co_return failed("read", file.error());
-    DLOG_CO_TRY_ASSIGN(proof::SignerKey key, draw(ports->entropy, name));
+    DLOG_CO_TRY_ASSIGN(merkle::SignerKey key, draw(ports->entropy, name));
     const auto written = co_await write_secret(ports->disk, path, key.text() + "\n");
     if (!written) co_return failed("write", written.error());
     co_return key;

@@ -1,4 +1,4 @@
-#include "ledger/key_transfer.h"
+#include "proofs/node/ledger/key_transfer.h"
 
 #include <set>
 #include <utility>
@@ -6,12 +6,12 @@
 #include "base/bytes.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
-#include "ledger/ledgers.h"
-#include "ledger/signing_keys.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/entropy.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/signing_keys.h"
 
 namespace dlog::ledger {
 
@@ -49,9 +49,9 @@ Result<std::vector<KeyTexts>> export_keys(node::Core& core) {
 
 Result<metadata::ImportedKey> check_imported_key(node::Core& core, std::string_view chain_text,
                                                  std::string_view private_key) {
-    const auto chain = proof::KeyChain::parse(chain_text);
+    const auto chain = merkle::KeyChain::parse(chain_text);
     if (!chain) return unexpected("its public keys are corrupt: " + chain.error().reason);
-    const auto signer = proof::SignerKey::parse(private_key);
+    const auto signer = merkle::SignerKey::parse(private_key);
     if (!signer || signer->verifier() != chain->newest()) {
         return unexpected(std::string("its private key does not match its newest public key"));
     }
@@ -62,7 +62,7 @@ Result<metadata::ImportedKey> check_imported_key(node::Core& core, std::string_v
     metadata::ImportedKey imported{.cluster_id = cluster,
                                    .key = {.first_key = chain->first().text(), .keys = {}}};
     imported.key.keys.seed = as_text(signer->seed());
-    for (const proof::KeyRotation& rotation : chain->rotations()) {
+    for (const merkle::KeyRotation& rotation : chain->rotations()) {
         imported.key.keys.notes.push_back(rotation.note);
     }
     if (cluster != core.shared.dir.meta.cluster_id) return imported;
@@ -88,11 +88,11 @@ Result<metadata::ImportSecrets> generate_adopted_keys(const node::Core& core) {
         }
         DLOG_TRY_ASSIGN(const Signer before, signer_for(core, cluster));
         const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);
-        const auto after = proof::SignerKey::make(proof::KeyKind::kLog, cluster, seed);
+        const auto after = merkle::SignerKey::make(merkle::KeyKind::kLog, cluster, seed);
         if (!after) return unexpected(after.error().reason);
         key.keys.seed = as_text(seed);
         key.keys.notes.push_back(
-            proof::sign_key_rotation(before.local().value(), *after, core.shard.wall_now()));
+            merkle::sign_key_rotation(before.local().value(), *after, core.shard.wall_now()));
         drawn.keys.push_back({.cluster_id = cluster, .key = std::move(key)});
     }
     return drawn;

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "ledger/signed_head.h"
 #include "metadata/imported_secrets.h"
+#include "proofs/node/ledger/signed_head.h"
 
 namespace dlog::node {
 struct Core;
@@ -16,8 +16,8 @@ struct Core;
 namespace dlog::ledger {
 
 struct KeyTexts {
-    std::string chain;        ///< In the format of `proof::KeyChain::text`.
-    std::string private_key;  ///< The newest key, as `proof::SignerKey::text`.
+    std::string chain;        ///< In the format of `merkle::KeyChain::text`.
+    std::string private_key;  ///< The newest key, as `merkle::SignerKey::text`.
 };
 
 /// Returns the cluster's own key, if it has one yet, and all imported keys. A cluster's first key

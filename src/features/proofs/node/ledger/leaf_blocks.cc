@@ -1,4 +1,4 @@
-#include "ledger/leaf_blocks.h"
+#include "proofs/node/ledger/leaf_blocks.h"
 
 #include <algorithm>
 #include <bit>
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "ledger/checkpoints.h"
+#include "proofs/node/ledger/checkpoints.h"
 
 namespace dlog::ledger {
 
@@ -21,7 +21,7 @@ static_assert(std::has_single_bit(kLeavesPerBlock));
 port::Task<Result<LeafBlock>> find_leaf_block(node::Core& core, LedgerPtr ledger,
                                               BlockWanted wanted, Instant deadline) {
     const auto end = static_cast<std::uint64_t>(ledger->log()->high_watermark().value);
-    if (ledger->hashing() != proof::Hashing::kBlake3) {
+    if (ledger->hashing() != merkle::Hashing::kBlake3) {
         co_return unexpected(
             std::string("the checkpoint log serves hashes only through its tile URLs"));
     }
@@ -35,11 +35,11 @@ port::Task<Result<LeafBlock>> find_leaf_block(node::Core& core, LedgerPtr ledger
     DLOG_CO_TRY_ASSIGN(block.signed_head, co_await make_checkpoint(core, ledger, least, deadline));
     DLOG_CO_TRY_ASSIGN(block.growth,
                        co_await prove_growth(ledger, block.signed_head, wanted.known_size));
-    const proof::TreeHead& tree = block.signed_head->head;
+    const merkle::TreeHead& tree = block.signed_head->head;
     block.first = wanted.index - wanted.index % kLeavesPerBlock;
     // The checkpoint's tree contains the requested leaf.
     DLOG_ASSERT(block.first < tree.size, block.first, tree.size);
-    const proof::LeafRange range{block.first, std::min(tree.size, block.first + kLeavesPerBlock)};
+    const merkle::LeafRange range{block.first, std::min(tree.size, block.first + kLeavesPerBlock)};
     DLOG_CO_TRY_ASSIGN(block.proven, co_await ledger->prove_leaves(range, tree));
     co_return block;
 }

@@ -4,16 +4,17 @@
 #include <cstdint>
 
 #include "base/time.h"
-#include "ledger/ledger.h"
-#include "ledger/signed_head.h"
+#include "merkle/consistency_proof.h"
 #include "port/task.h"
-#include "proof/consistency_proof.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/signed_head.h"
 
 namespace dlog::ledger {
 
 struct LeafBlock {
     SignedHeadPtr signed_head;
-    proof::Growth growth;  ///< The consistency proof from the client's known tree to `signed_head`.
+    merkle::Growth
+        growth;  ///< The consistency proof from the client's known tree to `signed_head`.
     std::uint64_t first = 0;
     /// The leaf hashes from `first` on, with their inclusion proof in `signed_head`.
     ProvenLeaves proven;

@@ -1,4 +1,4 @@
-#include "ledger/ledger.h"
+#include "proofs/node/ledger/ledger.h"
 
 #include <algorithm>
 #include <iterator>
@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "ledger/replica_trees.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "partition/decode_offload.h"
@@ -15,6 +14,7 @@
 #include "partition/tiered_log.h"
 #include "port/clock.h"
 #include "port/turn.h"
+#include "proofs/node/ledger/replica_trees.h"
 #include "record/reader.h"
 #include "replicas/partition_owner.h"
 
@@ -52,23 +52,23 @@ bool is_remote_only(const partition::Partition& log, Offset offset) {
 }
 
 /// Returns the range of the next leaves before `end` that one RPC can fetch.
-proof::LeafRange next_range(const proof::Frontier& tree, Offset end) {
+merkle::LeafRange next_range(const merkle::Frontier& tree, Offset end) {
     return {tree.size(),
             std::min(static_cast<std::uint64_t>(end.value), tree.size() + kLeavesPerCall)};
 }
 
 /// Fetches the leaves of `next_range` from a replica whose tree extends `tree`. Returns none if no
 /// such replica has them.
-Task<std::vector<proof::Hash>> fetch_next_leaves(node::Core* core, partition::PartitionPtr log,
-                                                 proof::Frontier tree, Offset end) {
+Task<std::vector<merkle::Hash>> fetch_next_leaves(node::Core* core, partition::PartitionPtr log,
+                                                  merkle::Frontier tree, Offset end) {
     for (const NodeId node : peer_replicas(*core, *log)) {
         auto piece = co_await fetch_tree(*core, node, log->key(), next_range(tree, end));
         if (!piece) continue;
-        proof::Frontier grown = tree;
+        merkle::Frontier grown = tree;
         grown.append(piece->leaves);
         if (grown.root() == piece->root) co_return std::move(piece->leaves);
     }
-    co_return std::vector<proof::Hash>();
+    co_return std::vector<merkle::Hash>();
 }
 
 }  // namespace
@@ -82,8 +82,8 @@ LedgerResources::LedgerResources(const port::Ports& ports)
 Ledger::Ledger(node::Core& core, partition::PartitionPtr log, LedgerResources& resources)
     : core_(core),
       log_(std::move(log)),
-      hashing_(log_->key().topic == metadata::kCheckpointsTopicName ? proof::Hashing::kSha256
-                                                                    : proof::Hashing::kBlake3),
+      hashing_(log_->key().topic == metadata::kCheckpointsTopicName ? merkle::Hashing::kSha256
+                                                                    : merkle::Hashing::kBlake3),
       resources_(resources),
       files_(core.ports.disk, core.shard.flusher(), resources.files,
              partition::partition_dir(core.config.data_dir, log_->key()), hashing_) {}
@@ -222,12 +222,12 @@ void Ledger::distrust_files() {
 
 void Ledger::restart_empty() {
     core_.ports.log.warn("the record hashes are corrupt; rebuilding them", {{"place", place()}});
-    wanted_ = std::exchange(tree_, proof::Frontier(hashing_));
+    wanted_ = std::exchange(tree_, merkle::Frontier(hashing_));
     log_->keep_from(partition::Holder::kLedger, Offset{0});
 }
 
 void Ledger::end_rebuild() {
-    proof::Frontier wanted = *std::move(wanted_);
+    merkle::Frontier wanted = *std::move(wanted_);
     wanted_.reset();
     was_rebuilt_ = true;
     saved_size_ = 0;  // The files must be synced again.
@@ -254,7 +254,7 @@ Task<Result<void>> Ledger::grow() {
         const std::uint64_t missing = wanted_->size() - tree_.size();
         leaves->resize(std::min<std::uint64_t>(leaves->size(), missing));
     }
-    for (std::span<const proof::Hash> rest(*leaves); !rest.empty();) {
+    for (std::span<const merkle::Hash> rest(*leaves); !rest.empty();) {
         const auto step = rest.first(std::min(rest.size(), kTurnLeaves));
         rest = rest.subspan(step.size());
         co_await port::yield_if_due(core_.ports);
@@ -267,7 +267,7 @@ Task<Result<void>> Ledger::grow() {
     co_return {};
 }
 
-Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
+Task<Result<std::vector<merkle::Hash>>> Ledger::next_leaves() {
     const Offset next = next_offset();
     gap_at_ = kNoOffset;
     // Fetch the hashes from a replica: they are much smaller than the records, and need no store.
@@ -313,7 +313,7 @@ Task<Result<leaves::BatchLeaves>> Ledger::hash(Buffer batches, Offset first,
     co_await port::await_short_turn(&core_.ports);
     Result<leaves::BatchLeaves> found;
     const auto decode = [&](record::ReaderScratch& scratch) {
-        proof::LeafHasher hasher;
+        merkle::LeafHasher hasher;
         found = deleted.is_empty()
                     ? leaves::hash_records(hashing_, batches.view(), first, hasher, scratch)
                     : leaves::hash_with_deleted(batches.view(), first, deleted, hasher, scratch);
@@ -328,11 +328,11 @@ Task<void> Ledger::offload(std::move_only_function<void()> job) {
     co_await core_.ports.spawn.offload(std::move(job));
 }
 
-Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
+Task<Result<void>> Ledger::add(std::vector<merkle::Hash> leaves) {
     if (log_->is_closed()) co_return unexpected(std::string("the partition is closed"));
     const port::Gate::Hold hold = log_->use_dir();
-    proof::Frontier grown = tree_;
-    std::vector<proof::NewNode> nodes;
+    merkle::Frontier grown = tree_;
+    std::vector<merkle::NewNode> nodes;
     grown.append(leaves, &nodes);
     const auto written = co_await files_.append(tree_.size(), std::move(leaves), std::move(nodes));
     if (!written) co_return unexpected(words_of(written.error()));
@@ -343,16 +343,16 @@ Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
 /// Finds the leaves of records that retention or compaction deleted. They are fetched from another
 /// replica. The local leaf file has no checksums, so only a sole replica reads it: a wrong leaf
 /// would make an intact replica count as tampered with.
-Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
+Task<Result<std::vector<merkle::Hash>>> Ledger::find_deleted(Offset end) {
     auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
     if (!fetched.empty()) co_return fetched;
     if (peer_replicas(core_, *log_).empty()) {
         const auto own = co_await files_.read_leaves(next_range(tree_, end));
-        std::vector<proof::Hash> leaves = proof::hashes_in(own ? own->view() : ByteView());
+        std::vector<merkle::Hash> leaves = merkle::hashes_in(own ? own->view() : ByteView());
         // A crash can leave zeros in place of bytes that were never synced. In an encrypted file
         // they decrypt to random bytes, so a saved root must confirm the leaves.
         const bool is_checkable = !core_.config.is_encrypted || wanted_;
-        if (own && is_checkable && std::ranges::find(leaves, proof::Hash{}) == leaves.end())
+        if (own && is_checkable && std::ranges::find(leaves, merkle::Hash{}) == leaves.end())
             co_return leaves;
     }
     co_return unexpected("the records from offset " + std::to_string(tree_.size()) +
@@ -416,18 +416,18 @@ Task<Result<void>> Ledger::reach(Offset offset, Instant deadline) {
 
 /// Reads the subtree root of a range of leaves and its inclusion proof in `tree`, and verifies
 /// both, because the files may be corrupt.
-Task<Result<Ledger::Part>> Ledger::find_part(proof::LeafRange part, proof::TreeHead tree) {
+Task<Result<Ledger::Part>> Ledger::find_part(merkle::LeafRange part, merkle::TreeHead tree) {
     DLOG_ASSERT(part.begin < part.end && part.end <= tree.size, part.begin, part.end, tree.size);
-    std::vector<proof::NodeId> read = proof::nodes_of_proof(part, tree.size);
-    std::ranges::copy(proof::nodes_of(part), std::back_inserter(read));
+    std::vector<merkle::NodeId> read = merkle::nodes_of_proof(part, tree.size);
+    std::ranges::copy(merkle::nodes_of(part), std::back_inserter(read));
     const auto nodes = co_await files_.read_nodes(std::move(read), tree.size);
     if (!nodes && nodes.error() != port::DiskError::kNotFound) {
         co_return unexpected(words_of(nodes.error()));
     }
     if (nodes) {
-        auto proof = proof::make_proof(hashing_, *nodes, part, tree.size);
-        const auto root = proof::root_of(hashing_, *nodes, part);
-        if (proof && root && proof::verify_part(hashing_, part, *root, tree, *proof)) {
+        auto proof = merkle::make_proof(hashing_, *nodes, part, tree.size);
+        const auto root = merkle::root_of(hashing_, *nodes, part);
+        if (proof && root && merkle::verify_part(hashing_, part, *root, tree, *proof)) {
             co_return Part{.root = *root, .proof = *std::move(proof)};
         }
     }
@@ -435,19 +435,20 @@ Task<Result<Ledger::Part>> Ledger::find_part(proof::LeafRange part, proof::TreeH
     co_return unexpected(std::string("the hashes needed for the proof are corrupt"));
 }
 
-Task<Result<std::vector<proof::Hash>>> Ledger::prove(proof::LeafRange part, proof::TreeHead tree) {
+Task<Result<std::vector<merkle::Hash>>> Ledger::prove(merkle::LeafRange part,
+                                                      merkle::TreeHead tree) {
     const auto self = shared_from_this();
     DLOG_CO_TRY_ASSIGN(Part found, co_await find_part(part, tree));
     co_return std::move(found.proof);
 }
 
-Task<Result<ProvenLeaves>> Ledger::prove_leaves(proof::LeafRange part, proof::TreeHead tree) {
+Task<Result<ProvenLeaves>> Ledger::prove_leaves(merkle::LeafRange part, merkle::TreeHead tree) {
     const auto self = shared_from_this();
     DLOG_CO_TRY_ASSIGN(Part found, co_await find_part(part, tree));
     DLOG_CO_TRY_ASSIGN(Buffer hashes, co_await leaves(part));
     // `find_part` has verified only the nodes above these leaves, not the leaves themselves.
-    proof::Frontier hashed(hashing_);
-    hashed.append(proof::hashes_in(hashes.view()));
+    merkle::Frontier hashed(hashing_);
+    hashed.append(merkle::hashes_in(hashes.view()));
     if (hashed.root() != found.root) {
         distrust_files();
         co_return unexpected(std::string("the hashes needed for the proof are corrupt"));
@@ -455,27 +456,27 @@ Task<Result<ProvenLeaves>> Ledger::prove_leaves(proof::LeafRange part, proof::Tr
     co_return ProvenLeaves{.leaves = std::move(hashes), .proof = std::move(found.proof)};
 }
 
-Task<Result<proof::TreeHead>> Ledger::head_at(std::uint64_t size) {
+Task<Result<merkle::TreeHead>> Ledger::head_at(std::uint64_t size) {
     const auto self = shared_from_this();
-    const proof::TreeHead newest = tree_.head();
+    const merkle::TreeHead newest = tree_.head();
     if (size == newest.size) co_return newest;
-    if (size == 0) co_return proof::Frontier(hashing_).head();
+    if (size == 0) co_return merkle::Frontier(hashing_).head();
     if (size > newest.size)
         co_return unexpected(std::string("the Merkle tree has not reached that size yet"));
     DLOG_CO_TRY_ASSIGN(const Part found, co_await find_part({0, size}, newest));
-    co_return proof::TreeHead{.size = size, .root = found.root};
+    co_return merkle::TreeHead{.size = size, .root = found.root};
 }
 
-Task<Result<Buffer>> Ledger::leaves(proof::LeafRange range) {
+Task<Result<Buffer>> Ledger::leaves(merkle::LeafRange range) {
     const auto self = shared_from_this();
     auto bytes = co_await files_.read_leaves(range);
     if (!bytes) co_return unexpected(words_of(bytes.error()));
     co_return *std::move(bytes);
 }
 
-Task<Result<Buffer>> Ledger::tile(proof::TileId tile) {
+Task<Result<Buffer>> Ledger::tile(merkle::TileId tile) {
     const auto self = shared_from_this();
-    if (proof::tile_hashes(tile.level, tile.index, tree_.size()) < tile.hashes) {
+    if (merkle::tile_hashes(tile.level, tile.index, tree_.size()) < tile.hashes) {
         co_return unexpected(std::string("there is no such tile yet"));
     }
     auto bytes = co_await files_.read(tile);

@@ -11,17 +11,17 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "leaves/batch_leaves.h"
-#include "leaves/deleted_leaves.h"
-#include "ledger/semaphore.h"
-#include "ledger/signed_head.h"
-#include "ledger/tree_files.h"
+#include "integrity/leaves/batch_leaves.h"
+#include "integrity/leaves/deleted_leaves.h"
+#include "merkle/frontier.h"
 #include "partition/byte_rate.h"
 #include "partition/open_files.h"
 #include "partition/partition.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "proof/frontier.h"
+#include "proofs/node/ledger/semaphore.h"
+#include "proofs/node/ledger/signed_head.h"
+#include "proofs/node/ledger/tree_files.h"
 
 namespace dlog::node {
 struct Core;
@@ -51,8 +51,8 @@ struct LedgerResources {
 };
 
 struct ProvenLeaves {
-    Buffer leaves;                   ///< The concatenated leaf hashes.
-    std::vector<proof::Hash> proof;  ///< The inclusion proof for these leaves.
+    Buffer leaves;                    ///< The concatenated leaf hashes.
+    std::vector<merkle::Hash> proof;  ///< The inclusion proof for these leaves.
 };
 
 /// Belongs to the partition's core. It hashes only records below the high watermark, so none of
@@ -71,10 +71,10 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
 
     [[nodiscard]] const partition::PartitionPtr& log() const { return log_; }
     /// BLAKE3, except for the checkpoint log, which uses SHA-256.
-    [[nodiscard]] proof::Hashing hashing() const { return hashing_; }
+    [[nodiscard]] merkle::Hashing hashing() const { return hashing_; }
     /// The reason why the tree has stopped growing. Empty while it is healthy.
     [[nodiscard]] const std::string& fault() const { return fault_; }
-    [[nodiscard]] proof::TreeHead head() const { return tree_.head(); }
+    [[nodiscard]] merkle::TreeHead head() const { return tree_.head(); }
     /// True if the local records differ from the majority of replicas, or some were lost. The
     /// ledger must then issue no proofs.
     [[nodiscard]] bool has_diverged() const { return has_diverged_; }
@@ -90,21 +90,21 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     /// Waits until the first `size` leaves, which the tree must already have, are on stable
     /// storage.
     [[nodiscard]] port::Task<Result<void>> keep(std::uint64_t size);
-    /// Returns a verified proof (see `proof::make_proof`). `tree` is the size and root of this
+    /// Returns a verified proof (see `merkle::make_proof`). `tree` is the size and root of this
     /// tree, now or earlier.
-    [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> prove(proof::LeafRange part,
-                                                                     proof::TreeHead tree);
+    [[nodiscard]] port::Task<Result<std::vector<merkle::Hash>>> prove(merkle::LeafRange part,
+                                                                      merkle::TreeHead tree);
     /// Like `prove`, but also returns the part's leaf hashes. If one is corrupt, it fails and
     /// triggers a rebuild of the tree.
-    [[nodiscard]] port::Task<Result<ProvenLeaves>> prove_leaves(proof::LeafRange part,
-                                                                proof::TreeHead tree);
+    [[nodiscard]] port::Task<Result<ProvenLeaves>> prove_leaves(merkle::LeafRange part,
+                                                                merkle::TreeHead tree);
     /// Returns the size and root that the tree had at `size` leaves.
-    [[nodiscard]] port::Task<Result<proof::TreeHead>> head_at(std::uint64_t size);
+    [[nodiscard]] port::Task<Result<merkle::TreeHead>> head_at(std::uint64_t size);
     /// Returns a tile, which is a block of up to 256 hashes. Fails if the tree is too small to have
     /// it.
-    [[nodiscard]] port::Task<Result<Buffer>> tile(proof::TileId tile);
+    [[nodiscard]] port::Task<Result<Buffer>> tile(merkle::TileId tile);
     /// Returns the concatenated hashes of these leaves, as stored on disk and without verification.
-    [[nodiscard]] port::Task<Result<Buffer>> leaves(proof::LeafRange range);
+    [[nodiscard]] port::Task<Result<Buffer>> leaves(merkle::LeafRange range);
 
     // The functions below serve a mirror or restored topic whose source had deleted some records
     // (copied_leaves.cc).
@@ -116,7 +116,8 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] port::Task<Result<void>> reach_or_await(Offset end, Instant deadline);
     /// Waits until the tree up to `head` is on local stable storage, and a majority of replicas has
     /// it.
-    [[nodiscard]] port::Task<Result<void>> keep_on_majority(proof::TreeHead head, Instant deadline);
+    [[nodiscard]] port::Task<Result<void>> keep_on_majority(merkle::TreeHead head,
+                                                            Instant deadline);
 
   private:
     static port::Task<void> follow(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
@@ -124,7 +125,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     static port::Task<void> watch(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
     [[nodiscard]] port::Task<void> compare();
     [[nodiscard]] port::Task<void> review();
-    [[nodiscard]] port::Task<void> check_leaves(std::vector<proof::Hash> leaves);
+    [[nodiscard]] port::Task<void> check_leaves(std::vector<merkle::Hash> leaves);
     void note_changed(Offset offset);
     void part(std::string why);
     [[nodiscard]] Instant next_signature() const;
@@ -134,13 +135,13 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     // The functions below are defined in copied_leaves.cc.
     [[nodiscard]] bool is_copy() const;
     [[nodiscard]] bool awaits_leaves() const;
-    [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_copied(Offset end);
+    [[nodiscard]] port::Task<Result<std::vector<merkle::Hash>>> find_copied(Offset end);
 
     struct Part {
-        proof::Hash root{};
-        std::vector<proof::Hash> proof;
+        merkle::Hash root{};
+        std::vector<merkle::Hash> proof;
     };
-    [[nodiscard]] port::Task<Result<Part>> find_part(proof::LeafRange part, proof::TreeHead tree);
+    [[nodiscard]] port::Task<Result<Part>> find_part(merkle::LeafRange part, merkle::TreeHead tree);
     [[nodiscard]] bool is_over() const {
         return is_stopping_ || has_diverged_ || log_->is_closed();
     }
@@ -151,13 +152,13 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] port::Task<void> grow_or_pause();
     [[nodiscard]] port::Task<void> catch_up();
     [[nodiscard]] port::Task<Result<void>> grow();
-    [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> next_leaves();
+    [[nodiscard]] port::Task<Result<std::vector<merkle::Hash>>> next_leaves();
     [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> read_next();
     [[nodiscard]] port::Task<Result<leaves::BatchLeaves>> hash(Buffer batches, Offset first,
                                                                leaves::DeletedLeaves deleted);
     [[nodiscard]] port::Task<void> offload(std::move_only_function<void()> job);
-    [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_deleted(Offset end);
-    [[nodiscard]] port::Task<Result<void>> add(std::vector<proof::Hash> leaves);
+    [[nodiscard]] port::Task<Result<std::vector<merkle::Hash>>> find_deleted(Offset end);
+    [[nodiscard]] port::Task<Result<void>> add(std::vector<merkle::Hash> leaves);
     void restart_empty();
     void end_rebuild();
     void distrust_files();
@@ -167,13 +168,13 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
 
     node::Core& core_;
     const partition::PartitionPtr log_;
-    const proof::Hashing hashing_;
+    const merkle::Hashing hashing_;
     LedgerResources& resources_;
     TreeFiles files_;
-    proof::Frontier tree_{hashing_};
+    merkle::Frontier tree_{hashing_};
     std::uint64_t saved_size_ = 0;
     /// During a rebuild of the files: the previous tree, which the rebuild must reproduce.
-    std::optional<proof::Frontier> wanted_;
+    std::optional<merkle::Frontier> wanted_;
     leaves::DeletedLeaves offered_;
     /// The offset of the missing record at which the tree of a copied topic is blocked.
     Offset gap_at_ = kNoOffset;

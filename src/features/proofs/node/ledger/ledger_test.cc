@@ -1,5 +1,5 @@
 // Tests one partition's tree on a single node, under corruption, deletions and crashes.
-#include "ledger/ledger.h"
+#include "proofs/node/ledger/ledger.h"
 
 #include <doctest/doctest.h>
 
@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "codec/crc32c.h"
-#include "ledger/ledgers.h"
 #include "metadata/assignment.h"
 #include "node/core.h"
 #include "port/clock.h"
+#include "proofs/node/ledger/ledgers.h"
 #include "record/builder.h"
 #include "sim/world.h"
 
@@ -92,7 +92,7 @@ Task<void> reach(LedgerProgram& program, Offset offset, LedgerNotes& notes) {
 /// Proves the leaf, and computes the tree's head at that size.
 Task<void> prove(LedgerProgram& program, std::uint64_t leaf, LedgerNotes& notes) {
     const LedgerPtr ledger = program.ledger();
-    const proof::TreeHead head = ledger->head();
+    const merkle::TreeHead head = ledger->head();
     const auto inclusion = co_await ledger->prove({leaf, leaf + 1}, head);
     const auto growth = co_await ledger->prove({0, leaf}, head);
     notes.error = !inclusion ? inclusion.error() : !growth ? growth.error() : std::string();
@@ -162,7 +162,7 @@ struct LedgerHarness {
         run(append_batches(program(), count, notes));
         CHECK(notes.error.empty());
     }
-    proof::TreeHead head_at(std::int64_t size) {
+    merkle::TreeHead head_at(std::int64_t size) {
         run(reach(program(), Offset(size - 1), notes));
         CHECK_MESSAGE(notes.error.empty(), notes.error, "\n", world.last_lines(10));
         return program().ledger()->head();
@@ -181,7 +181,7 @@ struct LedgerHarness {
 TEST_CASE("a hash that the disk has changed is found by the first proof, and made again") {
     LedgerHarness harness;
     harness.append_records(1000);
-    const proof::TreeHead head = harness.head_at(1000);
+    const merkle::TreeHead head = harness.head_at(1000);
     REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
                                          32 * 300, 1));
     harness.run(prove(harness.program(), 301, harness.notes));
@@ -194,7 +194,7 @@ TEST_CASE("a hash that the disk has changed is found by the first proof, and mad
 TEST_CASE("hashes of neighbours that the disk has changed are made again, and not given out") {
     LedgerHarness harness;
     harness.append_records(1000);
-    const proof::TreeHead head = harness.head_at(1000);
+    const merkle::TreeHead head = harness.head_at(1000);
     harness.run(prove_tile(harness.program(), harness.notes));
     CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
     REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
@@ -254,7 +254,7 @@ TEST_CASE("deleted records keep their hashes where another file of the tree is l
         CAPTURE(name);
         LedgerHarness harness;
         harness.append_records(1000);
-        const proof::TreeHead head = harness.head_at(1000);
+        const merkle::TreeHead head = harness.head_at(1000);
         harness.world.run_for(seconds(10));
         harness.run(delete_before(harness.program(), Offset{505}, harness.notes));
         harness.run(remove_file(harness.program(), name, harness.notes));
@@ -282,7 +282,7 @@ TEST_CASE("a save that is under way releases no records that a rebuild has to re
     harness.append_records(1000);
     // Afterwards the records are read from the files, so a rebuild takes a step for each segment.
     harness.restart();
-    const proof::TreeHead head = harness.head_at(1000);
+    const merkle::TreeHead head = harness.head_at(1000);
     REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
                                          32 * 500, 1));
     harness.host.disk().options.write = {seconds(1), seconds(1)};
@@ -359,9 +359,9 @@ TEST_CASE("a batch with many records is hashed in the compute pool, to the same 
     record::BatchBuilder builder({.compression = codec::Compression::kZstd});
     for (std::int64_t i = 0; i < kCount; ++i) builder.append(Timestamp{1'000}, {}, as_bytes("v"));
     const Buffer batch = *builder.build();
-    proof::LeafHasher hasher;
+    merkle::LeafHasher hasher;
     record::ReaderScratch scratch;
-    proof::Frontier expected(proof::Hashing::kBlake3);
+    merkle::Frontier expected(merkle::Hashing::kBlake3);
     expected.append(leaves::hash_batches(batch.view(), Offset(0), hasher, scratch)->leaves);
     test.program().core.shard.set_config(kOrders, PartitionId(0), {.retention_ms = -1});
     REQUIRE(test.program().partition->append(batch, Timestamp{1'000}).has_value());

@@ -1,12 +1,12 @@
-#include "ledger/ledgers.h"
+#include "proofs/node/ledger/ledgers.h"
 
 #include "base/assert.h"
 #include "control/controller.h"
-#include "ledger/countersign.h"
-#include "ledger/replica_trees.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "port/clock.h"
+#include "proofs/node/ledger/countersign.h"
+#include "proofs/node/ledger/replica_trees.h"
 
 namespace dlog::ledger {
 

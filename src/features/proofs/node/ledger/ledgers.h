@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "ledger/checkpoint_log.h"
-#include "ledger/ledger.h"
-#include "ledger/signing_keys.h"
-#include "ledger/witness_key.h"
 #include "node/metadata_snapshot.h"
 #include "node/part.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "proofs/node/ledger/checkpoint_log.h"
+#include "proofs/node/ledger/ledger.h"
+#include "proofs/node/ledger/signing_keys.h"
+#include "proofs/node/ledger/witness_key.h"
 #include "replicas/partition_owner.h"
 
 namespace dlog::ledger {

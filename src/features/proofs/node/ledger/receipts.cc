@@ -1,4 +1,4 @@
-#include "ledger/receipts.h"
+#include "proofs/node/ledger/receipts.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "base/result.h"
-#include "leaves/record_fields.h"
-#include "ledger/checkpoints.h"
+#include "integrity/leaves/record_fields.h"
+#include "merkle/receipt.h"
 #include "metadata/records.h"
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "node/log_start.h"
 #include "partition/decode_offload.h"
-#include "proof/receipt.h"
+#include "proofs/node/ledger/checkpoints.h"
 #include "record/reader.h"
 #include "replicas/partition_owner.h"
 #include "storage/aborted_transactions.h"
@@ -31,7 +31,7 @@ constexpr std::size_t kValueBytesMax = 1 << 20;
 
 struct Leaf {
     std::vector<std::uint8_t> encoding;  ///< In the format used in receipts.
-    proof::Hash hash{};
+    merkle::Hash hash{};
 };
 
 using Aborted = std::vector<storage::AbortedTransaction>;
@@ -92,23 +92,23 @@ Result<Leaf> leaf_at(ByteView batches, const Place& place, record::ReaderScratch
         if (record.offset == offset) break;
     }
     DLOG_TRY(check_secret(place.partition, record));
-    const std::vector<proof::HeaderFields> headers = leaves::header_fields(record.headers);
-    const proof::RecordFields fields =
+    const std::vector<merkle::HeaderFields> headers = leaves::header_fields(record.headers);
+    const merkle::RecordFields fields =
         leaves::fields_of(record, reader->header().is_control(), headers);
     const bool with_value = record.value.value_or(ByteView()).size() <= kValueBytesMax;
-    Leaf leaf{.encoding = proof::encode_leaf(fields, with_value), .hash = proof::leaf_of(fields)};
+    Leaf leaf{.encoding = merkle::encode_leaf(fields, with_value), .hash = merkle::leaf_of(fields)};
     // A receipt holds the encoding in base64.
-    if (leaf.encoding.size() <= proof::kReceiptBytesMax / 4 * 3) return leaf;
+    if (leaf.encoding.size() <= merkle::kReceiptBytesMax / 4 * 3) return leaf;
     return unexpected("the key and headers of the record at offset " +
                       std::to_string(offset.value) + " are too large for a receipt");
 }
 
 /// Returns the inclusion proof at `index`, after verifying it against the record's actual leaf.
-Task<Result<std::vector<proof::Hash>>> prove_leaf(LedgerPtr ledger, std::uint64_t index,
-                                                  proof::Hash leaf, proof::TreeHead tree) {
+Task<Result<std::vector<merkle::Hash>>> prove_leaf(LedgerPtr ledger, std::uint64_t index,
+                                                   merkle::Hash leaf, merkle::TreeHead tree) {
     auto proof = co_await ledger->prove({index, index + 1}, tree);
     if (!proof) co_return proof;
-    if (!proof::verify_inclusion(proof::Hashing::kBlake3, index, leaf, tree, *proof)) {
+    if (!merkle::verify_inclusion(merkle::Hashing::kBlake3, index, leaf, tree, *proof)) {
         co_return unexpected("the record at offset " + std::to_string(index) +
                              " is not the one that was signed: it was modified on this node");
     }
@@ -120,7 +120,7 @@ Task<Result<std::vector<proof::Hash>>> prove_leaf(LedgerPtr ledger, std::uint64_
 Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offset offset,
                                        Instant deadline, partition::Offload offload) {
     partition::Partition& log = *ledger->log();
-    if (ledger->hashing() != proof::Hashing::kBlake3) {
+    if (ledger->hashing() != merkle::Hashing::kBlake3) {
         co_return unexpected(
             std::string("the checkpoint log has no receipts; read its tiles instead"));
     }
@@ -161,12 +161,12 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
         proof = co_await prove_leaf(ledger, index, leaf.hash, signed_head->head);
     }
     if (!proof) co_return unexpected(std::move(proof).error());
-    const proof::KeyChain& chain = *signed_head->chain;
-    const proof::Receipt receipt{
+    const merkle::KeyChain& chain = *signed_head->chain;
+    const merkle::Receipt receipt{
         .keys = signed_head->keys,
         .chain = chain.rotations().empty()
                      ? std::nullopt
-                     : std::optional(chain.last(proof::kReceiptKeyRotationsMax)),
+                     : std::optional(chain.last(merkle::kReceiptKeyRotationsMax)),
         .leaf = std::move(leaf.encoding),
         .index = index,
         .proof = *std::move(proof),

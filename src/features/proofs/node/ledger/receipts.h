@@ -6,9 +6,9 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "ledger/ledger.h"
 #include "partition/decode_offload.h"
 #include "port/task.h"
+#include "proofs/node/ledger/ledger.h"
 
 namespace dlog::ledger {
 

@@ -1,4 +1,4 @@
-#include "ledger/replica_trees.h"
+#include "proofs/node/ledger/replica_trees.h"
 
 #include <algorithm>
 #include <cstring>
@@ -8,11 +8,11 @@
 #include "base/assert.h"
 #include "base/joined.h"
 #include "control/cluster_side.h"
-#include "ledger/ledgers.h"
-#include "ledger/messages/tree_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
+#include "proofs/node/ledger/ledgers.h"
+#include "proofs/node/ledger/messages/tree_calls.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
@@ -21,8 +21,8 @@
 
 namespace dlog::ledger {
 
+using merkle::Hash;
 using port::Task;
-using proof::Hash;
 
 namespace {
 
@@ -61,7 +61,7 @@ Task<std::optional<Buffer>> read_here(node::Core& core, TreeCall call) {
 
 Task<std::optional<TreePiece>> fetch_tree(node::Core& core, NodeId node,
                                           partition::PartitionKey partition,
-                                          proof::LeafRange leaves) {
+                                          merkle::LeafRange leaves) {
     // The other node rejects larger requests.
     DLOG_ASSERT(leaves.begin <= leaves.end && leaves.end - leaves.begin <= kLeavesPerCall,
                 leaves.begin, leaves.end);
@@ -76,13 +76,13 @@ Task<std::optional<TreePiece>> fetch_tree(node::Core& core, NodeId node,
                                                         core.ports.clock.now() + kTreeCallTimeout);
     const std::uint64_t count = leaves.end - leaves.begin;
     if (!answer || answer->size() != (count + 1) * sizeof(Hash)) co_return std::nullopt;
-    TreePiece piece{.leaves = proof::hashes_in(answer->view().subspan(sizeof(Hash)))};
+    TreePiece piece{.leaves = merkle::hashes_in(answer->view().subspan(sizeof(Hash)))};
     std::memcpy(piece.root.data(), answer->data(), sizeof(Hash));
     co_return piece;
 }
 
 Task<Comparison> compare_trees(node::Core& core, partition::PartitionPtr partition,
-                               proof::TreeHead head) {
+                               merkle::TreeHead head) {
     Comparison found;
     const std::vector<NodeId> others = peer_replicas(core, *partition);
     std::vector<NodeId> different;

@@ -9,10 +9,10 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
+#include "merkle/tree.h"
 #include "partition/partition.h"
 #include "partition/partition_types.h"
 #include "port/task.h"
-#include "proof/tree.h"
 
 namespace dlog::node {
 struct Core;
@@ -24,14 +24,14 @@ namespace dlog::ledger {
 inline constexpr std::uint64_t kLeavesPerCall = 32'768;
 
 struct TreePiece {
-    proof::Hash root{};  ///< The root of the tree that ends with the last of these leaves.
-    std::vector<proof::Hash> leaves;
+    merkle::Hash root{};  ///< The root of the tree that ends with the last of these leaves.
+    std::vector<merkle::Hash> leaves;
 };
 
 /// Returns nothing if the node lacks the leaves or does not respond.
 [[nodiscard]] port::Task<std::optional<TreePiece>> fetch_tree(node::Core& core, NodeId node,
                                                               partition::PartitionKey partition,
-                                                              proof::LeafRange leaves);
+                                                              merkle::LeafRange leaves);
 /// The result of comparing a tree with those of the other replicas.
 struct Comparison {
     /// A majority of replicas, including this one, has this tree.
@@ -45,7 +45,7 @@ struct Comparison {
 };
 [[nodiscard]] port::Task<Comparison> compare_trees(node::Core& core,
                                                    partition::PartitionPtr partition,
-                                                   proof::TreeHead head);
+                                                   merkle::TreeHead head);
 
 /// Returns the nodes in the partition's replica set, which may include this one.
 [[nodiscard]] std::vector<NodeId> replicas_of(const node::Core& core,

@@ -1,4 +1,4 @@
-#include "ledger/semaphore.h"
+#include "proofs/node/ledger/semaphore.h"
 
 #include <doctest/doctest.h>
 

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include "ledger/signed_head.h"
-#include "proof/key_chain.h"
-#include "proof/keys.h"
+#include "merkle/key_chain.h"
+#include "merkle/keys.h"
+#include "proofs/node/ledger/signed_head.h"
 
 namespace dlog::ledger {
 
@@ -19,15 +19,15 @@ inline constexpr char kSignedFile[] = "signed.tree";
 struct SignedFile {
     /// The log's key, and those of the countersigning replicas. They are not authenticated, so
     /// compare them with keys from a trusted source.
-    std::vector<proof::VerifierKey> keys;
+    std::vector<merkle::VerifierKey> keys;
     /// The chain from the log's earlier keys to its current one, if the key was ever rotated.
-    std::optional<proof::KeyChain> chain = {};
+    std::optional<merkle::KeyChain> chain = {};
     std::string checkpoint;  ///< A signed note.
 };
 
-[[nodiscard]] std::string signed_file_text(std::span<const proof::VerifierKey> keys,
+[[nodiscard]] std::string signed_file_text(std::span<const merkle::VerifierKey> keys,
                                            std::string_view checkpoint,
-                                           const proof::KeyChain& chain);
+                                           const merkle::KeyChain& chain);
 [[nodiscard]] Result<SignedFile> parse_signed_file(std::string_view text);
 
 }  // namespace dlog::ledger

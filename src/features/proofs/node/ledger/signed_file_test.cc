@@ -1,4 +1,4 @@
-#include "ledger/signed_file.h"
+#include "proofs/node/ledger/signed_file.h"
 
 #include <doctest/doctest.h>
 
@@ -8,15 +8,15 @@
 namespace dlog::ledger {
 namespace {
 
-proof::VerifierKey key_named(std::string_view name) {
+merkle::VerifierKey key_named(std::string_view name) {
     const std::array<std::uint8_t, 32> seed{1, 2, 3};
-    return proof::SignerKey::make(proof::KeyKind::kLog, name, seed)->verifier();
+    return merkle::SignerKey::make(merkle::KeyKind::kLog, name, seed)->verifier();
 }
 
 TEST_CASE("a signed checkpoint lies in its file with the keys that check it") {
     const std::array keys{key_named("c/orders/0"), key_named("c/node/1")};
     const std::string note = "c/orders/0\n3\nroot\n\n- a signature\n";
-    const std::string text = signed_file_text(keys, note, proof::KeyChain(keys.front()));
+    const std::string text = signed_file_text(keys, note, merkle::KeyChain(keys.front()));
     const auto file = parse_signed_file(text);
     REQUIRE(file.has_value());
     CHECK(file->keys.size() == 2);
@@ -27,11 +27,11 @@ TEST_CASE("a signed checkpoint lies in its file with the keys that check it") {
 
 TEST_CASE("the file leads whoever trusts an earlier key of the log to the one that has signed") {
     const std::array<std::uint8_t, 32> seed{9};
-    const auto older = proof::SignerKey::make(proof::KeyKind::kLog, "c", seed);
+    const auto older = merkle::SignerKey::make(merkle::KeyKind::kLog, "c", seed);
     const auto newer =
-        proof::SignerKey::make(proof::KeyKind::kLog, "c", std::array<std::uint8_t, 32>{8});
-    proof::KeyChain chain(older->verifier());
-    REQUIRE(chain.add(proof::sign_key_rotation(*older, *newer, {1'000})));
+        merkle::SignerKey::make(merkle::KeyKind::kLog, "c", std::array<std::uint8_t, 32>{8});
+    merkle::KeyChain chain(older->verifier());
+    REQUIRE(chain.add(merkle::sign_key_rotation(*older, *newer, {1'000})));
     const auto file = parse_signed_file(
         signed_file_text(std::array{*newer->verifier().for_origin("c/orders/0")}, "note", chain));
     REQUIRE(file.has_value());
@@ -41,7 +41,7 @@ TEST_CASE("the file leads whoever trusts an earlier key of the log to the one th
 
 TEST_CASE("a file that is cut short, or begins with something else, holds no checkpoint") {
     const std::string text = signed_file_text(std::array{key_named("c/orders/0")}, "note",
-                                              proof::KeyChain(key_named("c")));
+                                              merkle::KeyChain(key_named("c")));
     const std::size_t head = text.find("\n\n");
     for (std::size_t size = 0; size <= head; ++size) {
         CHECK_FALSE(parse_signed_file(text.substr(0, size)).has_value());

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "base/time.h"
+#include "merkle/key_chain.h"
+#include "merkle/keys.h"
+#include "merkle/tree.h"
 #include "port/sync.h"
-#include "proof/key_chain.h"
-#include "proof/keys.h"
-#include "proof/tree.h"
 
 namespace dlog::ledger {
 
@@ -20,13 +20,13 @@ namespace dlog::ledger {
 template <class T>
 using Result = std::expected<T, std::string>;
 
-using KeyChainPtr = std::shared_ptr<const proof::KeyChain>;
+using KeyChainPtr = std::shared_ptr<const merkle::KeyChain>;
 
 struct SignedHead {
-    proof::TreeHead head;
+    merkle::TreeHead head;
     std::string checkpoint;  ///< A signed note (c2sp.org/tlog-checkpoint).
     /// The log's key, followed by those of the countersigning replicas.
-    std::vector<proof::VerifierKey> keys;
+    std::vector<merkle::VerifierKey> keys;
     KeyChainPtr chain;  ///< Ends with the log key that signed this head.
     Instant signed_at;
 };

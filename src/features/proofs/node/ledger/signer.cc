@@ -1,4 +1,4 @@
-#include "ledger/signer.h"
+#include "proofs/node/ledger/signer.h"
 
 #include "base/result.h"
 #include "node/core.h"
@@ -10,13 +10,13 @@ port::Task<Result<Signer>> Signer::in_hsm(const node::Core* core, node::Hsm::Rol
     const auto bytes = co_await core->config.proofs.hsm->public_key(&core->ports.spawn, role);
     if (!bytes) co_return unexpected("cannot read the key in the HSM: " + bytes.error());
     const auto kind =
-        role == node::Hsm::Role::kNode ? proof::KeyKind::kWitness : proof::KeyKind::kLog;
-    const auto key = proof::VerifierKey::make(kind, name, as_bytes(*bytes));
+        role == node::Hsm::Role::kNode ? merkle::KeyKind::kWitness : merkle::KeyKind::kLog;
+    const auto key = merkle::VerifierKey::make(kind, name, as_bytes(*bytes));
     if (!key) co_return unexpected(key.error().reason);
     co_return Signer(*key);
 }
 
-port::Task<Result<void>> Signer::sign(const node::Core* core, proof::Note* note,
+port::Task<Result<void>> Signer::sign(const node::Core* core, merkle::Note* note,
                                       Timestamp now) const {
     if (local_) {
         note->sign(*local_, now);

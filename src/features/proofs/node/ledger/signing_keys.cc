@@ -1,4 +1,4 @@
-#include "ledger/signing_keys.h"
+#include "proofs/node/ledger/signing_keys.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -17,7 +17,7 @@ namespace dlog::ledger {
 namespace {
 
 Result<Signer> make_signer(std::string_view name, ByteView seed) {
-    auto signer = proof::SignerKey::make(proof::KeyKind::kLog, name, seed);
+    auto signer = merkle::SignerKey::make(merkle::KeyKind::kLog, name, seed);
     if (!signer) return unexpected(signer.error().reason);
     return Signer(*std::move(signer));
 }
@@ -39,13 +39,13 @@ const metadata::AdoptedKeys::value_type* find_adopted(const metadata::State& sta
     return found == state.adopted_keys().end() ? nullptr : &*found;
 }
 
-Result<KeyChainPtr> make_chain(const proof::VerifierKey& first, const metadata::LogKeys* keys) {
-    proof::KeyChain chain(first);
+Result<KeyChainPtr> make_chain(const merkle::VerifierKey& first, const metadata::LogKeys* keys) {
+    merkle::KeyChain chain(first);
     for (std::size_t i = 0; keys != nullptr && i < keys->notes.size(); ++i) {
         const auto added = chain.add(keys->notes[i]);
         if (!added) return unexpected("a log signing key is corrupt: " + added.error().reason);
     }
-    return std::make_shared<const proof::KeyChain>(std::move(chain));
+    return std::make_shared<const merkle::KeyChain>(std::move(chain));
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ Result<Signer> signer_for(const node::Core& core, std::string_view name) {
     const metadata::LogKeysPtr& keys = state.log_keys();
     if (keys == nullptr) return first_signer(state, name);
     if (!keys->seed.empty()) return make_signer(name, as_bytes(keys->seed));
-    const auto rotation = proof::parse_key_rotation(keys->notes.back());
+    const auto rotation = merkle::parse_key_rotation(keys->notes.back());
     const auto key = rotation ? rotation->after.for_origin(name) : std::nullopt;
     if (!key) return unexpected("the key in the HSM cannot sign for " + std::string(name));
     return Signer(*key);
@@ -79,7 +79,7 @@ port::Task<Result<metadata::RotateLogKey>> generate_log_key(const node::Core* co
     if (keys != nullptr && std::ranges::any_of(keys->notes, names_key))
         co_return unexpected("the first key in proofs.signing.key has been used: add a new one");
     const Timestamp now = core->shard.wall_now();
-    proof::Note note = proof::key_rotation_note(before.verifier(), after->verifier(), now);
+    merkle::Note note = merkle::key_rotation_note(before.verifier(), after->verifier(), now);
     DLOG_CO_TRY(co_await before.sign(core, &note, now));
     DLOG_CO_TRY(co_await after->sign(core, &note, now));
     co_return metadata::RotateLogKey{
@@ -94,7 +94,7 @@ Result<KeyChainPtr> LogKeyChain::get(std::string_view name) {
         const auto& [cluster_id, key] = *adopted;
         Adopted& known = adopted_[cluster_id];
         if (known.key == key) return known.chain;
-        const auto first = proof::VerifierKey::parse(key->first_key);
+        const auto first = merkle::VerifierKey::parse(key->first_key);
         if (!first) return unexpected("a log signing key is corrupt: " + first.error().reason);
         DLOG_TRY_ASSIGN(known.chain, make_chain(*first, &key->keys));
         known.key = key;

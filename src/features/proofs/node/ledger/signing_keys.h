@@ -8,10 +8,10 @@
 #include <string>
 #include <string_view>
 
-#include "ledger/signed_head.h"
-#include "ledger/signer.h"
+#include "merkle/keys.h"
 #include "metadata/signing_keys.h"
-#include "proof/keys.h"
+#include "proofs/node/ledger/signed_head.h"
+#include "proofs/node/ledger/signer.h"
 
 namespace dlog::node {
 struct Core;

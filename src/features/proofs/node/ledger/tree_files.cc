@@ -1,4 +1,4 @@
-#include "ledger/tree_files.h"
+#include "proofs/node/ledger/tree_files.h"
 
 #include <algorithm>
 #include <cstring>
@@ -7,16 +7,16 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "codec/crc32c.h"
-#include "ledger/signed_file.h"
+#include "proofs/node/ledger/signed_file.h"
 
 namespace dlog::ledger {
 
+using merkle::Hash;
+using merkle::TileId;
 using port::DiskError;
 using port::DiskResult;
 using port::FilePtr;
 using port::Task;
-using proof::Hash;
-using proof::TileId;
 
 namespace {
 
@@ -28,7 +28,7 @@ constexpr std::size_t kEdgeBytesMax = 4096;
 constexpr std::size_t kHashBytes = sizeof(Hash);
 constexpr std::uint64_t kHashesPerCopy = 32'768;
 
-Buffer encode_edge(const proof::Frontier& tree) {
+Buffer encode_edge(const merkle::Frontier& tree) {
     const std::vector<std::uint8_t> bytes = tree.to_bytes();
     Buffer file = Buffer::allocate(kEdgeHeadBytes + bytes.size());
     std::memcpy(file.mutable_data(), kMagic, sizeof(kMagic));
@@ -40,21 +40,21 @@ Buffer encode_edge(const proof::Frontier& tree) {
 /// Returns the number of hashes stored for a tile level (every eighth tree level) in a tree of
 /// `size` leaves.
 std::uint64_t hashes_of(std::uint8_t level, std::uint64_t size) {
-    static_assert((proof::kTileLevels - 1) * proof::kTileHeight < 64);
-    DLOG_ASSERT(level < proof::kTileLevels, level);
-    return size >> (level * proof::kTileHeight);
+    static_assert((merkle::kTileLevels - 1) * merkle::kTileHeight < 64);
+    DLOG_ASSERT(level < merkle::kTileLevels, level);
+    return size >> (level * merkle::kTileHeight);
 }
 
 }  // namespace
 
-std::optional<proof::Frontier> decode_edge(ByteView file) {
+std::optional<merkle::Frontier> decode_edge(ByteView file) {
     if (file.size() < kEdgeHeadBytes || std::memcmp(file.data(), kMagic, sizeof(kMagic)) != 0) {
         return std::nullopt;
     }
     const ByteView bytes = file.subspan(kEdgeHeadBytes);
     const auto crc = load_little_endian<std::uint32_t>(file.data() + sizeof(kMagic));
     if (crc != codec::crc32c(bytes)) return std::nullopt;
-    auto tree = proof::Frontier::of_bytes(bytes);
+    auto tree = merkle::Frontier::of_bytes(bytes);
     if (!tree) return std::nullopt;
     return *std::move(tree);
 }
@@ -73,9 +73,9 @@ Task<std::optional<TreeFiles::Saved>> TreeFiles::open() {
     const std::uint64_t size = tree->size();
     Saved saved{.tree = *std::move(tree), .is_whole = size == 0};
     if (size == 0) co_return saved;
-    const auto nodes = co_await read_nodes(proof::nodes_of({0, size}), size);
+    const auto nodes = co_await read_nodes(merkle::nodes_of({0, size}), size);
     if (!nodes) co_return saved;
-    const auto found = proof::Frontier::at(hashing_, *nodes, size);
+    const auto found = merkle::Frontier::at(hashing_, *nodes, size);
     saved.is_whole = found && found->root() == saved.tree.root();
     if (saved.is_whole) synced_size_ = size;
     co_return saved;
@@ -89,19 +89,19 @@ Task<DiskResult<void>> TreeFiles::write(std::uint8_t level, std::uint64_t first,
 }
 
 Task<DiskResult<void>> TreeFiles::append(std::uint64_t size, std::vector<Hash> leaves,
-                                         std::vector<proof::NewNode> nodes) {
+                                         std::vector<merkle::NewNode> nodes) {
     synced_size_ = std::min(synced_size_, size);
-    DLOG_CO_TRY(co_await write(0, size, Buffer::copy_of(proof::bytes_of(leaves))));
-    for (std::uint8_t level = 1; level < proof::kTileLevels; ++level) {
+    DLOG_CO_TRY(co_await write(0, size, Buffer::copy_of(merkle::bytes_of(leaves))));
+    for (std::uint8_t level = 1; level < merkle::kTileLevels; ++level) {
         std::vector<Hash> hashes;
         std::uint64_t first = 0;
-        for (const proof::NewNode& node : nodes) {
-            if (node.id.level != level * proof::kTileHeight) continue;
+        for (const merkle::NewNode& node : nodes) {
+            if (node.id.level != level * merkle::kTileHeight) continue;
             if (hashes.empty()) first = node.id.index;
             hashes.push_back(node.hash);
         }
         if (!hashes.empty())
-            DLOG_CO_TRY(co_await write(level, first, Buffer::copy_of(proof::bytes_of(hashes))));
+            DLOG_CO_TRY(co_await write(level, first, Buffer::copy_of(merkle::bytes_of(hashes))));
     }
     co_return {};
 }
@@ -109,7 +109,7 @@ Task<DiskResult<void>> TreeFiles::append(std::uint64_t size, std::vector<Hash> l
 /// Rewrites the unsynced hashes. After a failed fsync the kernel marks the dirty pages as clean, so
 /// they stay readable but would be lost on a power failure.
 Task<DiskResult<void>> TreeFiles::write_again(std::uint64_t size) {
-    for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
+    for (std::uint8_t level = 0; level < merkle::kTileLevels; ++level) {
         const std::uint64_t end = hashes_of(level, size);
         std::uint64_t first = hashes_of(level, synced_size_);
         while (first < end) {
@@ -122,7 +122,7 @@ Task<DiskResult<void>> TreeFiles::write_again(std::uint64_t size) {
     co_return {};
 }
 
-Task<DiskResult<void>> TreeFiles::save(proof::Frontier tree) {
+Task<DiskResult<void>> TreeFiles::save(merkle::Frontier tree) {
     const std::uint64_t size = tree.size();
     const std::uint64_t synced = synced_size_;
     // `append` has lowered `synced_size_` if the tree is being rebuilt.
@@ -130,7 +130,7 @@ Task<DiskResult<void>> TreeFiles::save(proof::Frontier tree) {
     if (was_rejected_) DLOG_CO_TRY(co_await write_again(size));
     std::vector<FilePtr> files;
     bool has_new_files = false;
-    for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
+    for (std::uint8_t level = 0; level < merkle::kTileLevels; ++level) {
         if (hashes_of(level, size) == hashes_of(level, synced)) continue;
         DLOG_CO_TRY_ASSIGN(FilePtr file, co_await open_files_.get(path_of(level)));
         files.push_back(std::move(file));
@@ -179,18 +179,18 @@ Task<DiskResult<Buffer>> TreeFiles::read_hashes(std::uint8_t level, std::uint64_
 }
 
 Task<DiskResult<Buffer>> TreeFiles::read(TileId tile) {
-    return read_hashes(tile.level, tile.index * proof::kTileHashes, tile.hashes);
+    return read_hashes(tile.level, tile.index * merkle::kTileHashes, tile.hashes);
 }
 
-Task<DiskResult<Buffer>> TreeFiles::read_leaves(proof::LeafRange leaves) {
+Task<DiskResult<Buffer>> TreeFiles::read_leaves(merkle::LeafRange leaves) {
     DLOG_ASSERT(leaves.begin <= leaves.end, leaves.begin, leaves.end);
     return read_hashes(0, leaves.begin, leaves.end - leaves.begin);
 }
 
-Task<DiskResult<proof::TileNodes>> TreeFiles::read_nodes(std::vector<proof::NodeId> nodes,
-                                                         std::uint64_t size) {
-    proof::TileNodes found(hashing_);
-    for (const TileId& tile : proof::tiles_of(nodes, size)) {
+Task<DiskResult<merkle::TileNodes>> TreeFiles::read_nodes(std::vector<merkle::NodeId> nodes,
+                                                          std::uint64_t size) {
+    merkle::TileNodes found(hashing_);
+    for (const TileId& tile : merkle::tiles_of(nodes, size)) {
         DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await read(tile));
         if (!found.add(tile, bytes.view())) co_return std::unexpected(DiskError::kIo);
     }

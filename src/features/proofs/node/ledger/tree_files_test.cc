@@ -1,4 +1,4 @@
-#include "ledger/tree_files.h"
+#include "proofs/node/ledger/tree_files.h"
 
 #include <doctest/doctest.h>
 
@@ -9,24 +9,24 @@
 #include <utility>
 #include <vector>
 
+#include "merkle/blake3.h"
 #include "port/clock.h"
-#include "proof/blake3.h"
 #include "sim/world.h"
 
 namespace dlog::ledger {
 namespace {
 
+using merkle::Frontier;
+using merkle::Hash;
+using merkle::Hashing;
 using port::Task;
-using proof::Frontier;
-using proof::Hash;
-using proof::Hashing;
 
 constexpr char kTreeDirectory[] = "data";
 
 std::vector<Hash> leaves_of(std::uint64_t from, std::uint64_t to) {
     std::vector<Hash> leaves;
     for (std::uint64_t i = from; i < to; ++i) {
-        leaves.push_back(proof::blake3(as_bytes(std::to_string(i))));
+        leaves.push_back(merkle::blake3(as_bytes(std::to_string(i))));
     }
     return leaves;
 }
@@ -70,7 +70,7 @@ Task<void> make_dir(port::Disk* disk) {
 Task<void> grow_tree(TreeProgram& program, TreeNotes& notes, std::uint64_t size) {
     Frontier grown = notes.tree;
     std::vector<Hash> leaves = leaves_of(grown.size(), size);
-    std::vector<proof::NewNode> nodes;
+    std::vector<merkle::NewNode> nodes;
     grown.append(leaves, &nodes);
     const auto written =
         co_await program.files.append(notes.tree.size(), std::move(leaves), std::move(nodes));

@@ -1,13 +1,13 @@
-#include "ledger/witness_key.h"
+#include "proofs/node/ledger/witness_key.h"
 
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "ledger/key_file.h"
-#include "ledger/ledgers.h"
 #include "node/core.h"
 #include "node/cross_core.h"
+#include "proofs/node/ledger/key_file.h"
+#include "proofs/node/ledger/ledgers.h"
 
 namespace dlog::ledger {
 
@@ -29,7 +29,7 @@ Task<Result<std::shared_ptr<const Signer>>> WitnessKey::get() {
         co_await node::on(&core_, &core_.other(node::kControllerCore),
                           [](node::Core& home) { return home.part<Ledgers>().witness().text(); });
     if (!text) co_return unexpected(text.error());
-    auto key = proof::SignerKey::parse(*text);
+    auto key = merkle::SignerKey::parse(*text);
     if (!key) co_return unexpected("the file witness.key is corrupt: " + key.error().reason);
     if (key->verifier().name() != witness_name(core_, core_.config.node_id)) {
         co_return unexpected("the file witness.key belongs to " + key->verifier().name());
@@ -54,7 +54,7 @@ Task<Result<std::string>> WitnessKey::text() {
 
 Task<Result<std::string>> WitnessKey::read_or_make() {
     DLOG_CO_TRY_ASSIGN(
-        const proof::SignerKey key,
+        const merkle::SignerKey key,
         co_await load_or_create_key(&core_.ports, core_.config.data_dir + "/witness.key",
                                     witness_name(core_, core_.config.node_id)));
     co_return key.text();

@@ -6,10 +6,10 @@
 #include <string>
 
 #include "base/ids.h"
-#include "ledger/signed_head.h"
-#include "ledger/signer.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "proofs/node/ledger/signed_head.h"
+#include "proofs/node/ledger/signer.h"
 
 namespace dlog::node {
 struct Core;

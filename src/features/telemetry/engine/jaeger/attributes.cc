@@ -1,8 +1,8 @@
-#include "jaeger/attributes.h"
+#include "telemetry/engine/jaeger/attributes.h"
 
-#include "api/times.h"
 #include "base/parse_number.h"
 #include "builtins/json_parts.h"
+#include "wire/api/times.h"
 
 namespace dlog::jaeger {
 

@@ -1,4 +1,4 @@
-#include "jaeger/http_api.h"
+#include "telemetry/engine/jaeger/http_api.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -10,8 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "api/failure.h"
-#include "api/times.h"
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/json.h"
@@ -19,10 +17,12 @@
 #include "base/result.h"
 #include "base/trim.h"
 #include "builtins/json_parts.h"
-#include "jaeger/attributes.h"
-#include "jaeger/otlp_json.h"
-#include "jaeger/traces.h"
-#include "jaeger/ui_json.h"
+#include "telemetry/engine/jaeger/attributes.h"
+#include "telemetry/engine/jaeger/otlp_json.h"
+#include "telemetry/engine/jaeger/traces.h"
+#include "telemetry/engine/jaeger/ui_json.h"
+#include "wire/api/failure.h"
+#include "wire/api/times.h"
 
 namespace dlog::jaeger {
 

@@ -1,7 +1,7 @@
 /// The endpoints of Jaeger's query service: the API that its UI calls, and `/api/v3`.
 #pragma once
 
-#include "api/api.h"
+#include "wire/api/api.h"
 
 namespace dlog::jaeger {
 

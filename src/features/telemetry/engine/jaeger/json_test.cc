@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "jaeger/otlp_json.h"
-#include "jaeger/ui_json.h"
+#include "telemetry/engine/jaeger/otlp_json.h"
+#include "telemetry/engine/jaeger/ui_json.h"
 
 namespace dlog::jaeger {
 namespace {

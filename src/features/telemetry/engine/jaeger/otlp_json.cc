@@ -1,4 +1,4 @@
-#include "jaeger/otlp_json.h"
+#include "telemetry/engine/jaeger/otlp_json.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "builtins/json_parts.h"
-#include "jaeger/attributes.h"
+#include "telemetry/engine/jaeger/attributes.h"
 
 namespace dlog::jaeger {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "jaeger/traces.h"
+#include "telemetry/engine/jaeger/traces.h"
 
 namespace dlog::jaeger {
 

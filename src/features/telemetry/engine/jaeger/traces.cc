@@ -1,4 +1,4 @@
-#include "jaeger/traces.h"
+#include "telemetry/engine/jaeger/traces.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,11 +8,11 @@
 #include <tuple>
 #include <utility>
 
-#include "api/sql_text.h"
 #include "base/assert.h"
 #include "base/decimal.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "wire/api/sql_text.h"
 
 namespace dlog::jaeger {
 

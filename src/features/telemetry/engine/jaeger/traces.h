@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "api/api.h"
 #include "base/time.h"
+#include "wire/api/api.h"
 
 namespace dlog::jaeger {
 

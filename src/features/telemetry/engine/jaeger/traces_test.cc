@@ -1,4 +1,4 @@
-#include "jaeger/traces.h"
+#include "telemetry/engine/jaeger/traces.h"
 
 #include <doctest/doctest.h>
 
@@ -7,8 +7,8 @@
 #include <array>
 
 #include "base/result.h"
-#include "jaeger/otlp_json.h"
-#include "jaeger/ui_json.h"
+#include "telemetry/engine/jaeger/otlp_json.h"
+#include "telemetry/engine/jaeger/ui_json.h"
 
 namespace dlog::jaeger {
 namespace {

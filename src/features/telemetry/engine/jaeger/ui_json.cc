@@ -1,4 +1,4 @@
-#include "jaeger/ui_json.h"
+#include "telemetry/engine/jaeger/ui_json.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -14,7 +14,7 @@
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "builtins/json_parts.h"
-#include "jaeger/attributes.h"
+#include "telemetry/engine/jaeger/attributes.h"
 
 namespace dlog::jaeger {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "jaeger/traces.h"
+#include "telemetry/engine/jaeger/traces.h"
 
 namespace dlog::jaeger {
 

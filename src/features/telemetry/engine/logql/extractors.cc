@@ -1,4 +1,4 @@
-#include "logql/extractors.h"
+#include "telemetry/engine/logql/extractors.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "logql/http_api.h"
+#include "telemetry/engine/logql/http_api.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -12,17 +12,17 @@
 #include <variant>
 #include <vector>
 
-#include "api/failure.h"
-#include "api/times.h"
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/split.h"
-#include "logql/lines.h"
-#include "logql/metrics.h"
-#include "logql/parser.h"
-#include "promql/text.h"
+#include "telemetry/engine/logql/lines.h"
+#include "telemetry/engine/logql/metrics.h"
+#include "telemetry/engine/logql/parser.h"
+#include "telemetry/promql/text.h"
+#include "wire/api/failure.h"
+#include "wire/api/times.h"
 
 namespace dlog::logql {
 

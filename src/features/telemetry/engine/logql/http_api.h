@@ -2,7 +2,7 @@
 /// (https://grafana.com/docs/loki/latest/reference/loki-http-api/).
 #pragma once
 
-#include "api/api.h"
+#include "wire/api/api.h"
 
 namespace dlog::logql {
 

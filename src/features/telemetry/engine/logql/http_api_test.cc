@@ -1,4 +1,4 @@
-#include "logql/http_api.h"
+#include "telemetry/engine/logql/http_api.h"
 
 #include <doctest/doctest.h>
 
@@ -13,7 +13,7 @@
 #include "base/split.h"
 #include "base/testing_files.h"
 #include "base/trim.h"
-#include "logql/testing_table.h"
+#include "telemetry/engine/logql/testing_table.h"
 
 namespace dlog::logql::testing {
 namespace {
@@ -60,7 +60,7 @@ Table::Row row_of(std::string_view text) {
 }
 
 TEST_CASE("the queries of testdata/queries.txt have their answers") {
-    std::ifstream file(source_path("src/observability/logql/testdata/queries.txt"));
+    std::ifstream file(source_path("src/features/telemetry/engine/logql/testdata/queries.txt"));
     Table table;
     int count = 0;
     for (std::string line; std::getline(file, line);) {

@@ -1,13 +1,13 @@
-#include "logql/indexed_words.h"
+#include "telemetry/engine/logql/indexed_words.h"
 
 #include <algorithm>
 #include <cstddef>
 #include <string_view>
 #include <variant>
 
-#include "api/sql_text.h"
 #include "base/ascii.h"
 #include "base/joined.h"
+#include "wire/api/sql_text.h"
 
 namespace dlog::logql {
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "api/api.h"
-#include "logql/tree.h"
+#include "telemetry/engine/logql/tree.h"
+#include "wire/api/api.h"
 
 namespace dlog::logql {
 

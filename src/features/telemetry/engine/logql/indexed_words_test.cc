@@ -1,13 +1,13 @@
-#include "logql/indexed_words.h"
+#include "telemetry/engine/logql/indexed_words.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <variant>
 
-#include "logql/lines.h"
-#include "logql/parser.h"
-#include "logql/testing_table.h"
+#include "telemetry/engine/logql/lines.h"
+#include "telemetry/engine/logql/parser.h"
+#include "telemetry/engine/logql/testing_table.h"
 
 namespace dlog::logql {
 

@@ -1,4 +1,4 @@
-#include "logql/line.h"
+#include "telemetry/engine/logql/line.h"
 
 #include <algorithm>
 #include <utility>

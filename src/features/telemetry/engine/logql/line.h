@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "template/template.h"
+#include "telemetry/promql/template/template.h"
 
 namespace dlog::logql {
 

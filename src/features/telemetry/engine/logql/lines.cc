@@ -1,4 +1,4 @@
-#include "logql/lines.h"
+#include "telemetry/engine/logql/lines.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -11,8 +11,6 @@
 #include <utility>
 #include <variant>
 
-#include "api/failure.h"
-#include "api/sql_text.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/joined.h"
@@ -20,9 +18,11 @@
 #include "base/sqlstate.h"
 #include "base/text.h"
 #include "builtins/json_parts.h"
-#include "logql/extractors.h"
-#include "logql/indexed_words.h"
-#include "logql/pipeline.h"
+#include "telemetry/engine/logql/extractors.h"
+#include "telemetry/engine/logql/indexed_words.h"
+#include "telemetry/engine/logql/pipeline.h"
+#include "wire/api/failure.h"
+#include "wire/api/sql_text.h"
 
 namespace dlog::logql {
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "api/api.h"
-#include "logql/line.h"
-#include "logql/tree.h"
+#include "telemetry/engine/logql/line.h"
+#include "telemetry/engine/logql/tree.h"
+#include "wire/api/api.h"
 
 namespace dlog::logql {
 

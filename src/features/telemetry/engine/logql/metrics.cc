@@ -1,4 +1,4 @@
-#include "logql/metrics.h"
+#include "telemetry/engine/logql/metrics.h"
 
 #include <algorithm>
 #include <cmath>
@@ -7,11 +7,11 @@
 #include <utility>
 #include <variant>
 
-#include "api/failure.h"
 #include "base/assert.h"
 #include "base/result.h"
-#include "logql/lines.h"
-#include "logql/values.h"
+#include "telemetry/engine/logql/lines.h"
+#include "telemetry/engine/logql/values.h"
+#include "wire/api/failure.h"
 
 namespace dlog::logql {
 

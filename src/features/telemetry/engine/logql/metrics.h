@@ -7,10 +7,10 @@
 #include <optional>
 #include <vector>
 
-#include "api/api.h"
 #include "base/time.h"
-#include "logql/line.h"
-#include "logql/tree.h"
+#include "telemetry/engine/logql/line.h"
+#include "telemetry/engine/logql/tree.h"
+#include "wire/api/api.h"
 
 namespace dlog::logql {
 

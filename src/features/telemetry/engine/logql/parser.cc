@@ -1,4 +1,4 @@
-#include "logql/parser.h"
+#include "telemetry/engine/logql/parser.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -8,13 +8,13 @@
 #include <string>
 #include <utility>
 
-#include "api/failure.h"
-#include "api/times.h"
 #include "base/parse_number.h"
 #include "base/result.h"
-#include "logql/scanner.h"
-#include "logql/values.h"
-#include "promql/matcher.h"
+#include "telemetry/engine/logql/scanner.h"
+#include "telemetry/engine/logql/values.h"
+#include "telemetry/promql/matcher.h"
+#include "wire/api/failure.h"
+#include "wire/api/times.h"
 
 namespace dlog::logql {
 

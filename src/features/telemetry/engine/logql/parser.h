@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "logql/tree.h"
+#include "telemetry/engine/logql/tree.h"
 
 namespace dlog::logql {
 

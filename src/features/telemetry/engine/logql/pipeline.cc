@@ -1,11 +1,11 @@
-#include "logql/pipeline.h"
+#include "telemetry/engine/logql/pipeline.h"
 
 #include <algorithm>
 #include <string>
 #include <variant>
 
-#include "logql/extractors.h"
-#include "logql/values.h"
+#include "telemetry/engine/logql/extractors.h"
+#include "telemetry/engine/logql/values.h"
 
 namespace dlog::logql {
 

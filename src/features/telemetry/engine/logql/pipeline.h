@@ -4,8 +4,8 @@
 #include <string_view>
 #include <vector>
 
-#include "logql/line.h"
-#include "logql/tree.h"
+#include "telemetry/engine/logql/line.h"
+#include "telemetry/engine/logql/tree.h"
 
 namespace dlog::logql {
 

@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "base/text.h"
-#include "logql/http_api.h"
-#include "logql/testing_table.h"
+#include "telemetry/engine/logql/http_api.h"
+#include "telemetry/engine/logql/testing_table.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog;

@@ -1,14 +1,14 @@
-#include "logql/scanner.h"
+#include "telemetry/engine/logql/scanner.h"
 
 #include <algorithm>
 #include <cstdint>
 
-#include "api/failure.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/utf8.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
+#include "wire/api/failure.h"
 
 namespace dlog::logql {
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "api/api.h"
 #include "base/result.h"
+#include "wire/api/api.h"
 
 namespace dlog::logql::testing {
 

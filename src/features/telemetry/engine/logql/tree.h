@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "pattern/search.h"
-#include "template/template.h"
+#include "strings/pattern/search.h"
+#include "telemetry/promql/template/template.h"
 
 namespace dlog::logql {
 

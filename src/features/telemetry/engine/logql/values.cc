@@ -1,12 +1,12 @@
-#include "logql/values.h"
+#include "telemetry/engine/logql/values.h"
 
 #include <cmath>
 #include <cstddef>
 
-#include "api/times.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/trim.h"
+#include "wire/api/times.h"
 
 namespace dlog::logql {
 

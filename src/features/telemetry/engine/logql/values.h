@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "logql/tree.h"
+#include "telemetry/engine/logql/tree.h"
 
 namespace dlog::logql {
 

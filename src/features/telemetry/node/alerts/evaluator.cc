@@ -1,11 +1,9 @@
-#include "alerts/evaluator.h"
+#include "telemetry/node/alerts/evaluator.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
-#include "alerting/messages.h"
-#include "alerting/query_response.h"
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
@@ -13,6 +11,8 @@
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "telemetry/node/api_route.h"
+#include "telemetry/promql/alerting/messages.h"
+#include "telemetry/promql/alerting/query_response.h"
 #include "telemetry/rows.h"
 
 namespace dlog::alerts {

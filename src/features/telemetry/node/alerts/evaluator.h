@@ -8,19 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "alerting/rule_file.h"
-#include "alerting/rule_set.h"
-#include "alerts/sender.h"
-#include "alerts/settings.h"
 #include "base/time.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
-#include "otlp/store.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/service.h"
+#include "telemetry/node/alerts/sender.h"
+#include "telemetry/node/alerts/settings.h"
+#include "telemetry/node/otlp/store.h"
+#include "telemetry/promql/alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_set.h"
 
 namespace dlog::alerts {
 

@@ -1,4 +1,4 @@
-#include "alerts/sender.h"
+#include "telemetry/node/alerts/sender.h"
 
 #include <optional>
 

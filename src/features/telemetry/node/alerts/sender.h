@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "alerting/messages.h"
-#include "alerting/outbox.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "telemetry/promql/alerting/messages.h"
+#include "telemetry/promql/alerting/outbox.h"
 #include "web/receiver.h"
 
 namespace dlog::alerts {

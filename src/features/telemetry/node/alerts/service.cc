@@ -1,11 +1,8 @@
-#include "alerts/service.h"
+#include "telemetry/node/alerts/service.h"
 
 #include <string_view>
 #include <utility>
 
-#include "alerting/rule_file.h"
-#include "alerting/yaml_tree.h"
-#include "api/failure.h"
 #include "base/bytes.h"
 #include "base/joined.h"
 #include "base/log.h"
@@ -19,10 +16,13 @@
 #include "port/clock.h"
 #include "port/disk.h"
 #include "replicas/call_kinds.h"
+#include "telemetry/promql/alerting/rule_file.h"
+#include "telemetry/promql/alerting/yaml_tree.h"
+#include "telemetry/promql/template/functions.h"
 #include "telemetry/tables.h"
-#include "template/functions.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
+#include "wire/api/failure.h"
 
 namespace dlog::alerts {
 

@@ -6,18 +6,18 @@
 #include <string>
 #include <vector>
 
-#include "alerting/listing.h"
-#include "alerts/evaluator.h"
-#include "alerts/settings.h"
 #include "base/ids.h"
 #include "http/response.h"
 #include "http/server.h"
 #include "node/core.h"
-#include "otlp/store.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/service.h"
+#include "telemetry/node/alerts/evaluator.h"
+#include "telemetry/node/alerts/settings.h"
+#include "telemetry/node/otlp/store.h"
+#include "telemetry/promql/alerting/listing.h"
 #include "web/route.h"
 
 namespace dlog::alerts {

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "alerting/rule_state.h"
+#include "telemetry/promql/alerting/rule_state.h"
 #include "web/receiver.h"
 
 namespace dlog::alerts {

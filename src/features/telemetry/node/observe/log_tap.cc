@@ -1,7 +1,7 @@
-#include "observe/log_tap.h"
+#include "telemetry/node/observe/log_tap.h"
 
 #include "base/json.h"
-#include "observe/origin.h"
+#include "telemetry/node/observe/origin.h"
 
 namespace dlog::observe {
 

@@ -4,11 +4,11 @@
 #include <string>
 #include <vector>
 
+#include "console/monitor/testing_snapshots.h"
 #include "console/topic_metrics.h"
-#include "monitor/testing_snapshots.h"
-#include "observe/log_tap.h"
-#include "observe/scraper.h"
-#include "observe/testing_rows.h"
+#include "telemetry/node/observe/log_tap.h"
+#include "telemetry/node/observe/scraper.h"
+#include "telemetry/node/observe/testing_rows.h"
 
 namespace dlog::observe {
 namespace {

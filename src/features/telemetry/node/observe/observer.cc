@@ -1,4 +1,4 @@
-#include "observe/observer.h"
+#include "telemetry/node/observe/observer.h"
 
 #include <algorithm>
 #include <iterator>
@@ -9,9 +9,9 @@
 #include "kafka/tracer.h"
 #include "node/core.h"
 #include "node/cross_core.h"
-#include "observe/origin.h"
-#include "observe/request_spans.h"
 #include "port/entropy.h"
+#include "telemetry/node/observe/origin.h"
+#include "telemetry/node/observe/request_spans.h"
 
 namespace dlog::observe {
 

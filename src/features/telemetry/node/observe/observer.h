@@ -12,11 +12,11 @@
 #include "base/random.h"
 #include "base/time.h"
 #include "client/error.h"
-#include "observe/log_tap.h"
-#include "observe/scraper.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "telemetry/node/observe/log_tap.h"
+#include "telemetry/node/observe/scraper.h"
 #include "telemetry/tables.h"
 
 namespace dlog::node {

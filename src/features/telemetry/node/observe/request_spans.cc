@@ -1,12 +1,12 @@
-#include "observe/request_spans.h"
+#include "telemetry/node/observe/request_spans.h"
 
 #include <string>
 
 #include "base/assert.h"
 #include "kafka/api_table.h"
-#include "observe/origin.h"
 #include "telemetry/id_bytes.h"
 #include "telemetry/json_values.h"
+#include "telemetry/node/observe/origin.h"
 
 namespace dlog::observe {
 

@@ -1,4 +1,4 @@
-#include "observe/scraper.h"
+#include "telemetry/node/observe/scraper.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/split.h"
-#include "observe/origin.h"
+#include "telemetry/node/observe/origin.h"
 
 namespace dlog::observe {
 

@@ -1,4 +1,4 @@
-#include "otlp/counts.h"
+#include "telemetry/node/otlp/counts.h"
 
 #include <string_view>
 

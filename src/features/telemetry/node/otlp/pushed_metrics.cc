@@ -1,4 +1,4 @@
-#include "otlp/pushed_metrics.h"
+#include "telemetry/node/otlp/pushed_metrics.h"
 
 #include <algorithm>
 #include <utility>

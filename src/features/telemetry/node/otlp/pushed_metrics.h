@@ -11,9 +11,9 @@
 #include "base/time.h"
 #include "guard/memory_budget.h"
 #include "kafka/client_metrics.h"
-#include "otlp/counts.h"
-#include "otlp/receiver.h"
-#include "otlp/store.h"
+#include "telemetry/node/otlp/counts.h"
+#include "telemetry/node/otlp/receiver.h"
+#include "telemetry/node/otlp/store.h"
 #include "telemetry/series_limit.h"
 
 namespace dlog::otlp {

@@ -1,4 +1,4 @@
-#include "otlp/receiver.h"
+#include "telemetry/node/otlp/receiver.h"
 
 #include <algorithm>
 #include <functional>

@@ -1,4 +1,4 @@
-#include "otlp/requests.h"
+#include "telemetry/node/otlp/requests.h"
 
 #include <string>
 #include <string_view>

@@ -1,4 +1,4 @@
-#include "otlp/sampler.h"
+#include "telemetry/node/otlp/sampler.h"
 
 #include <algorithm>
 #include <string>

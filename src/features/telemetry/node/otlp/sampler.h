@@ -13,9 +13,9 @@
 #include "client/consumer/fetcher.h"
 #include "client/error.h"
 #include "node/core.h"
-#include "otlp/counts.h"
-#include "otlp/store.h"
 #include "port/task.h"
+#include "telemetry/node/otlp/counts.h"
+#include "telemetry/node/otlp/store.h"
 #include "telemetry/sampling.h"
 
 namespace dlog::otlp {

@@ -1,4 +1,4 @@
-#include "otlp/service.h"
+#include "telemetry/node/otlp/service.h"
 
 #include <algorithm>
 #include <iterator>

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "node/core.h"
-#include "otlp/counts.h"
-#include "otlp/pushed_metrics.h"
-#include "otlp/receiver.h"
-#include "otlp/sampler.h"
-#include "otlp/store.h"
 #include "port/task.h"
+#include "telemetry/node/otlp/counts.h"
+#include "telemetry/node/otlp/pushed_metrics.h"
+#include "telemetry/node/otlp/receiver.h"
+#include "telemetry/node/otlp/sampler.h"
+#include "telemetry/node/otlp/store.h"
 #include "web/gateway.h"
 #include "web/route.h"
 

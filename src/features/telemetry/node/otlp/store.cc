@@ -1,4 +1,4 @@
-#include "otlp/store.h"
+#include "telemetry/node/otlp/store.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "packer/pack_builder.h"
+#include "telemetry/node/packer/pack_builder.h"
 
 #include <charconv>
 #include <cmath>
@@ -7,10 +7,10 @@
 #include "base/json_children.h"
 #include "base/parse_number.h"
 #include "codec/compression.h"
-#include "histograms/json.h"
-#include "packs/unpacker.h"
-#include "promql/sample_table.h"
+#include "telemetry/histograms/json.h"
 #include "telemetry/json_values.h"
+#include "telemetry/promql/packs/unpacker.h"
+#include "telemetry/promql/sample_table.h"
 
 namespace dlog::packer {
 namespace {

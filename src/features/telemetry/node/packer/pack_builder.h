@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "contract/log.h"
-#include "packs/pack.h"
-#include "tsblock/block_writer.h"
+#include "telemetry/promql/packs/pack.h"
+#include "telemetry/tsblock/block_writer.h"
 
 namespace dlog::packer {
 

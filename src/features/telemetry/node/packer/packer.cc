@@ -1,4 +1,4 @@
-#include "packer/packer.h"
+#include "telemetry/node/packer/packer.h"
 
 #include <algorithm>
 #include <numeric>
@@ -14,11 +14,11 @@
 #include "metadata/copy_origin.h"
 #include "node/part.h"
 #include "node/singleton_leader.h"
-#include "packer/pack_builder.h"
-#include "packer/policy.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "schema/metric_packs.h"
+#include "telemetry/node/packer/pack_builder.h"
+#include "telemetry/node/packer/policy.h"
 #include "web/user_client.h"
 
 namespace dlog::packer {

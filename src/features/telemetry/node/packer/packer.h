@@ -12,8 +12,8 @@
 #include "node/core.h"
 #include "node/metadata_snapshot.h"
 #include "node/metric_sums.h"
-#include "packs/pack.h"
 #include "port/task.h"
+#include "telemetry/promql/packs/pack.h"
 
 namespace dlog::packer {
 

@@ -1,4 +1,4 @@
-#include "packer/policy.h"
+#include "telemetry/node/packer/policy.h"
 
 #include <algorithm>
 #include <string_view>
@@ -9,11 +9,11 @@
 #include "base/trim.h"
 #include "metadata/copy_origin.h"
 #include "metadata/settings/tiering.h"
-#include "packs/pack.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
+#include "telemetry/promql/packs/pack.h"
 #include "telemetry/tables.h"
 
 namespace dlog::packer {

@@ -1,4 +1,4 @@
-#include "alerting/labels.h"
+#include "telemetry/promql/alerting/labels.h"
 
 #include <cstdint>
 #include <utility>

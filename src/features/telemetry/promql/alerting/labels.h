@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "template/value.h"
+#include "telemetry/promql/template/value.h"
 
 namespace dlog::alerting {
 

@@ -1,14 +1,14 @@
-#include "alerting/listing.h"
+#include "telemetry/promql/alerting/listing.h"
 
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 
-#include "alerting/messages.h"
 #include "base/ascii.h"
 #include "base/json.h"
 #include "base/result.h"
-#include "promql/text.h"
+#include "telemetry/promql/alerting/messages.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::alerting {
 

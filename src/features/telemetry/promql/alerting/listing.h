@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "alerting/labels.h"
-#include "alerting/rule_set.h"
+#include "telemetry/promql/alerting/labels.h"
+#include "telemetry/promql/alerting/rule_set.h"
 
 namespace dlog::alerting {
 

@@ -1,4 +1,4 @@
-#include "alerting/messages.h"
+#include "telemetry/promql/alerting/messages.h"
 
 #include <algorithm>
 #include <span>
@@ -7,7 +7,7 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
-#include "template/functions.h"
+#include "telemetry/promql/template/functions.h"
 
 namespace dlog::alerting {
 

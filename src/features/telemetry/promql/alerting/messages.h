@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "alerting/rule_state.h"
 #include "base/time.h"
+#include "telemetry/promql/alerting/rule_state.h"
 
 namespace dlog::alerting {
 

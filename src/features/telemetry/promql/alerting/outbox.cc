@@ -1,4 +1,4 @@
-#include "alerting/outbox.h"
+#include "telemetry/promql/alerting/outbox.h"
 
 #include <algorithm>
 #include <string>

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "alerting/messages.h"
 #include "base/time.h"
+#include "telemetry/promql/alerting/messages.h"
 
 namespace dlog::alerting {
 

@@ -1,4 +1,4 @@
-#include "alerting/outbox.h"
+#include "telemetry/promql/alerting/outbox.h"
 
 #include <doctest/doctest.h>
 
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "alerting/testing_rules.h"
+#include "telemetry/promql/alerting/testing_rules.h"
 
 namespace dlog::alerting {
 namespace {

@@ -1,4 +1,4 @@
-#include "alerting/query_response.h"
+#include "telemetry/promql/alerting/query_response.h"
 
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::alerting {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "alerting/labels.h"
+#include "telemetry/promql/alerting/labels.h"
 
 namespace dlog::alerting {
 

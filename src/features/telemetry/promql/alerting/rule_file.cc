@@ -1,17 +1,17 @@
-#include "alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 #include <algorithm>
 #include <charconv>
 #include <set>
 #include <utility>
 
-#include "alerting/yaml_tree.h"
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "promql/parser.h"
-#include "promql/text.h"
+#include "telemetry/promql/alerting/yaml_tree.h"
+#include "telemetry/promql/parser.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::alerting {
 

@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
-#include "alerting/labels.h"
 #include "base/time.h"
-#include "template/template.h"
+#include "telemetry/promql/alerting/labels.h"
+#include "telemetry/promql/template/template.h"
 
 namespace dlog::alerting {
 

@@ -6,10 +6,10 @@
 #include <memory>
 #include <string_view>
 
-#include "alerting/listing.h"
-#include "alerting/messages.h"
-#include "alerting/rule_file.h"
-#include "alerting/rule_set.h"
+#include "telemetry/promql/alerting/listing.h"
+#include "telemetry/promql/alerting/messages.h"
+#include "telemetry/promql/alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_set.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::alerting;

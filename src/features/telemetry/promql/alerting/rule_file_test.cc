@@ -1,11 +1,11 @@
-#include "alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <utility>
 
-#include "alerting/testing_rules.h"
+#include "telemetry/promql/alerting/testing_rules.h"
 
 namespace dlog::alerting {
 namespace {

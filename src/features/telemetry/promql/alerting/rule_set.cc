@@ -1,4 +1,4 @@
-#include "alerting/rule_set.h"
+#include "telemetry/promql/alerting/rule_set.h"
 
 #include <algorithm>
 #include <cmath>

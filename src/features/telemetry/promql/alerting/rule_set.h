@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
-#include "alerting/query_response.h"
-#include "alerting/rule_file.h"
-#include "alerting/rule_state.h"
 #include "base/time.h"
+#include "telemetry/promql/alerting/query_response.h"
+#include "telemetry/promql/alerting/rule_file.h"
+#include "telemetry/promql/alerting/rule_state.h"
 
 namespace dlog::alerting {
 

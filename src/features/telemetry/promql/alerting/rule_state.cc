@@ -1,4 +1,4 @@
-#include "alerting/rule_state.h"
+#include "telemetry/promql/alerting/rule_state.h"
 
 #include <algorithm>
 #include <limits>

@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
-#include "alerting/labels.h"
-#include "alerting/query_response.h"
-#include "alerting/rule_file.h"
 #include "base/time.h"
+#include "telemetry/promql/alerting/labels.h"
+#include "telemetry/promql/alerting/query_response.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 namespace dlog::alerting {
 

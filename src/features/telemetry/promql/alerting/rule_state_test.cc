@@ -1,4 +1,4 @@
-#include "alerting/rule_state.h"
+#include "telemetry/promql/alerting/rule_state.h"
 
 #include <doctest/doctest.h>
 
@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "alerting/rule_set.h"
-#include "alerting/testing_rules.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "telemetry/promql/alerting/rule_set.h"
+#include "telemetry/promql/alerting/testing_rules.h"
 
 namespace dlog::alerting {
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "alerting/rule_file.h"
 #include "base/time.h"
+#include "telemetry/promql/alerting/rule_file.h"
 
 namespace dlog::alerting::testing {
 

@@ -1,4 +1,4 @@
-#include "alerting/yaml_tree.h"
+#include "telemetry/promql/alerting/yaml_tree.h"
 
 #include <yaml.h>
 

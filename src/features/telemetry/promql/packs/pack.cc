@@ -1,7 +1,7 @@
-#include "packs/pack.h"
+#include "telemetry/promql/packs/pack.h"
 
 #include "base/sqlstate.h"
-#include "histograms/json.h"
+#include "telemetry/histograms/json.h"
 #include "telemetry/json_values.h"
 
 namespace dlog::packs {

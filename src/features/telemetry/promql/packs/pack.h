@@ -12,8 +12,8 @@
 
 #include "base/bytes.h"
 #include "contract/log.h"
-#include "tsblock/block.h"
-#include "tsblock/block_writer.h"
+#include "telemetry/tsblock/block.h"
+#include "telemetry/tsblock/block_writer.h"
 
 namespace dlog::packs {
 

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "codec/compression.h"
-#include "packs/unpacker.h"
+#include "telemetry/promql/packs/unpacker.h"
 
 using namespace dlog;
 using namespace dlog::packs;

@@ -7,7 +7,7 @@
 // 3. If no pack ends there, retention or a user has deleted records that were not packed. It takes
 //    the nearest pack before them.
 // 4. If that pack was read from another topic than the records after it, then a copy lacks packs.
-#include "packs/pack_index.h"
+#include "telemetry/promql/packs/pack_index.h"
 
 #include <algorithm>
 

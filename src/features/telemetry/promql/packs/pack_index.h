@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "contract/log.h"
-#include "packs/pack.h"
-#include "packs/unpacker.h"
+#include "telemetry/promql/packs/pack.h"
+#include "telemetry/promql/packs/unpacker.h"
 
 namespace dlog::packs {
 

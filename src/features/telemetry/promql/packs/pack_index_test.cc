@@ -1,4 +1,4 @@
-#include "packs/pack_index.h"
+#include "telemetry/promql/packs/pack_index.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "packs/unpacker.h"
+#include "telemetry/promql/packs/unpacker.h"
 
 #include <algorithm>
 #include <deque>

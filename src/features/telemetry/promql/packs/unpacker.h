@@ -9,7 +9,7 @@
 #include <string>
 
 #include "contract/log.h"
-#include "packs/pack.h"
+#include "telemetry/promql/packs/pack.h"
 
 namespace dlog::packs {
 

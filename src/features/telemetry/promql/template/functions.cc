@@ -1,4 +1,4 @@
-#include "template/functions.h"
+#include "telemetry/promql/template/functions.h"
 
 #include <algorithm>
 #include <array>
@@ -12,9 +12,9 @@
 #include "base/result.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
-#include "pattern/search.h"
-#include "promql/text.h"
-#include "unicode/text.h"
+#include "strings/pattern/search.h"
+#include "strings/unicode/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::gotemplate {
 

@@ -1,11 +1,11 @@
-#include "template/template.h"
+#include "telemetry/promql/template/template.h"
 
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "template/tree.h"
+#include "telemetry/promql/template/tree.h"
 
 namespace dlog::gotemplate {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "template/value.h"
+#include "telemetry/promql/template/value.h"
 
 namespace dlog::gotemplate {
 

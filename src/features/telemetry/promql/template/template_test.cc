@@ -1,4 +1,4 @@
-#include "template/template.h"
+#include "telemetry/promql/template/template.h"
 
 #include <doctest/doctest.h>
 
@@ -29,7 +29,8 @@ std::string repeated(const std::string& text, int count) {
 }
 
 TEST_CASE("templates make the texts that Prometheus makes") {
-    std::ifstream file(source_path("src/observability/template/testdata/templates.txt"));
+    std::ifstream file(
+        source_path("src/features/telemetry/promql/template/testdata/templates.txt"));
     int count = 0;
     for (std::string line; std::getline(file, line);) {
         if (line.starts_with('#')) continue;

@@ -1,5 +1,5 @@
 // The grammar is that of pkg.go.dev/text/template.
-#include "template/tree.h"
+#include "telemetry/promql/template/tree.h"
 
 #include <algorithm>
 #include <charconv>
@@ -7,7 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::gotemplate {
 

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "template/functions.h"
-#include "template/template.h"
-#include "template/value.h"
+#include "telemetry/promql/template/functions.h"
+#include "telemetry/promql/template/template.h"
+#include "telemetry/promql/template/value.h"
 
 namespace dlog::gotemplate {
 

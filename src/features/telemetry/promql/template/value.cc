@@ -1,4 +1,4 @@
-#include "template/value.h"
+#include "telemetry/promql/template/value.h"
 
 #include <algorithm>
 #include <charconv>
@@ -10,7 +10,7 @@
 #include "base/joined.h"
 #include "base/result.h"
 #include "base/utf8.h"
-#include "promql/text.h"
+#include "telemetry/promql/text.h"
 
 namespace dlog::gotemplate {
 

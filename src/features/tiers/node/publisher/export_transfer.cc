@@ -1,12 +1,12 @@
-#include "publisher/export_transfer.h"
+#include "tiers/node/publisher/export_transfer.h"
 
 #include <utility>
 
 #include "base/result.h"
 #include "base/text.h"
 #include "codec/crc32c.h"
-#include "publisher/table_location.h"
-#include "tiermanager/tier_store.h"
+#include "tiers/node/publisher/table_location.h"
+#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::publisher {
 

@@ -6,12 +6,12 @@
 #include <string>
 
 #include "base/buffer.h"
-#include "columnar/export_request.h"
+#include "iceberg/columnar/export_request.h"
 #include "iceberg/manifest.h"
 #include "objects/store.h"
 #include "port/task.h"
-#include "publisher/context.h"
 #include "supervisor/table_copies.h"
+#include "tiers/node/publisher/context.h"
 
 namespace dlog::publisher {
 

@@ -1,4 +1,4 @@
-#include "publisher/publisher.h"
+#include "tiers/node/publisher/publisher.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "node/metric_sums.h"
 #include "node/singleton_leader.h"
 #include "node/tier_settings.h"
-#include "publisher/table_publisher.h"
+#include "tiers/node/publisher/table_publisher.h"
 
 namespace dlog::publisher {
 

@@ -9,8 +9,8 @@
 
 #include "node/part.h"
 #include "port/sync.h"
-#include "publisher/context.h"
 #include "supervisor/service.h"
+#include "tiers/node/publisher/context.h"
 
 namespace dlog::publisher {
 

@@ -1,4 +1,4 @@
-#include "publisher/table_location.h"
+#include "tiers/node/publisher/table_location.h"
 
 #include <filesystem>
 #include <system_error>
@@ -13,7 +13,7 @@
 #include "objects/location.h"
 #include "objects/open.h"
 #include "objects/s3_settings.h"
-#include "tiermanager/tier_store.h"
+#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::publisher {
 namespace {
@@ -50,7 +50,7 @@ std::string client_config(const objects::Location& at) {
 }  // namespace
 
 std::string prefix_of(const node::Core& core, TopicId topic) {
-    return tier::table_prefix(core.view->state().cluster_id(), topic);
+    return tiers::table_prefix(core.view->state().cluster_id(), topic);
 }
 
 std::string location_of(const node::Core& core, TopicId topic) {
@@ -81,7 +81,7 @@ port::Task<Result<Buffer>> read_verified(node::Core* core, TopicId topic,
     auto bytes = co_await store.get(name, kMetadataObjectBytesMax);
     if (!bytes && bytes.error().fault != objects::Fault::kNotFound)
         co_return from_store(std::move(bytes));
-    if (bytes && proof::blake3(bytes->view()) == reference.hash) co_return *std::move(bytes);
+    if (bytes && merkle::blake3(bytes->view()) == reference.hash) co_return *std::move(bytes);
     co_return unexpected(damage_text(store, name, bytes ? "corrupt" : "missing"));
 }
 

@@ -10,9 +10,9 @@
 #include "node/core.h"
 #include "objects/store.h"
 #include "port/task.h"
-#include "publication/history.h"
-#include "publisher/context.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/publisher/context.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/publication/history.h"
 
 namespace dlog::publisher {
 

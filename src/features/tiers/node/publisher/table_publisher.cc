@@ -1,4 +1,4 @@
-#include "publisher/table_publisher.h"
+#include "tiers/node/publisher/table_publisher.h"
 
 #include <algorithm>
 #include <optional>
@@ -12,15 +12,15 @@
 #include "node/cross_core.h"
 #include "node/engine_directories.h"
 #include "node/singleton_leader.h"
+#include "node/subjects/topic_subjects.h"
 #include "node/tier_settings.h"
 #include "port/entropy.h"
-#include "publisher/export_transfer.h"
-#include "publisher/table_location.h"
-#include "subjects/topic_subjects.h"
 #include "supervisor/column_policy.h"
-#include "tiercoordinator/cluster_objects.h"
-#include "tiermanager/tier_manager.h"
-#include "tiermanager/tier_store.h"
+#include "tiers/node/publisher/export_transfer.h"
+#include "tiers/node/publisher/table_location.h"
+#include "tiers/node/tiercoordinator/cluster_objects.h"
+#include "tiers/node/tiermanager/tier_manager.h"
+#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::publisher {
 
@@ -129,15 +129,15 @@ Task<bool> TablePublisher::visit() {
 TablePublisher::Outcome TablePublisher::run() {
     const Instant began = context_.now();
     name_ = context_.core.view->find(topic_)->topic->name;
-    std::optional<tier::LeaderTerm> term;
+    std::optional<tiers::LeaderTerm> term;
     co_await with_first_partition([&](node::Core& core, const partition::Partition& log) {
         term = tiermanager::leader_term(core, log);
     });
     const auto found = co_await lists().get({topic_, PartitionId(0)});
     if (!found) co_return unexpected(found.error().text);
-    const tier::SegmentList& list = **found;
+    const tiers::SegmentList& list = **found;
     // The tier manager claims the list, and reports it if that fails.
-    has_more_ = list.state != tier::ListState::kActive || list.leader != term;
+    has_more_ = list.state != tiers::ListState::kActive || list.leader != term;
     if (has_more_ || (list.table.version == 0 && !is_wanted())) co_return Result<void>();
     if (list.claim != claim_ && list.table.version > 0) {
         // The last publisher may have known of settings or partitions that this node does not.
@@ -188,7 +188,7 @@ TablePublisher::Outcome TablePublisher::load(std::string pointer) {
 }
 
 TablePublisher::Outcome TablePublisher::set_pointer(std::string pointer) {
-    tier::TablePointer next{pointer_.version + 1, std::move(pointer)};
+    tiers::TablePointer next{pointer_.version + 1, std::move(pointer)};
     const auto set = co_await lists().set_table({{topic_, PartitionId(0)}, claim_}, next);
     if (!set) co_return unexpected(set.error().text);
     pointer_ = std::move(next);

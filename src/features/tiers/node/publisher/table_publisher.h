@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "client/ranges.h"
-#include "columnar/export_request.h"
+#include "iceberg/columnar/export_request.h"
 #include "port/task.h"
-#include "publication/history.h"
-#include "publisher/context.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/publisher/context.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/publication/history.h"
 
 namespace dlog::publisher {
 
@@ -74,8 +74,8 @@ class TablePublisher {
     std::int64_t definitions_version_ = -1;  ///< As of the last request for the schema.
     Duration retry_pause_ = {};
 
-    tier::ClaimId claim_;
-    tier::TablePointer pointer_;
+    tiers::ClaimId claim_;
+    tiers::TablePointer pointer_;
     publication::State state_;  ///< The state that `pointer_` names.
 
     // The members below belong to the current visit.

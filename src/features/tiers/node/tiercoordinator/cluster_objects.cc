@@ -1,4 +1,4 @@
-#include "tiercoordinator/cluster_objects.h"
+#include "tiers/node/tiercoordinator/cluster_objects.h"
 
 #include <algorithm>
 #include <map>
@@ -12,8 +12,8 @@
 #include "metadata/settings/tiering.h"
 #include "node/core.h"
 #include "port/entropy.h"
-#include "tiercoordinator/list_objects.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 namespace dlog::tiercoordinator {
 
@@ -42,16 +42,16 @@ std::string_view folder_of(std::string_view name) {
 
 /// True for a segment, page or manifest from before the purge. The time protects the objects of a
 /// list that `__tiers` has lost, whose claims begin again.
-bool precedes_purge(const std::string& name, const tier::ManifestVersion& purge) {
-    if (const auto id = tier::parse_object_name(name))
+bool precedes_purge(const std::string& name, const tiers::ManifestVersion& purge) {
+    if (const auto id = tiers::parse_object_name(name))
         return id->claim <= purge.claim && id->created.ms <= purge.sequence;
-    const auto version = tier::parse_manifest_name(folder_of(name), name);
+    const auto version = tiers::parse_manifest_name(folder_of(name), name);
     return version && version->claim <= purge.claim && version->sequence <= purge.sequence;
 }
 
 /// True for a segment that was created after the purge.
-bool follows_purge(const std::string& name, const tier::ManifestVersion& purge) {
-    const auto id = tier::parse_object_name(name);
+bool follows_purge(const std::string& name, const tiers::ManifestVersion& purge) {
+    const auto id = tiers::parse_object_name(name);
     return id && id->created.ms > purge.sequence;
 }
 
@@ -119,19 +119,19 @@ Task<objects::Result<void>> check_no_conflict(objects::Store* store, std::string
 }
 
 Task<objects::Result<std::string>> register_node(node::Core* core, objects::Store* store,
-                                                 std::optional<tier::ManifestVersion>* own) {
+                                                 std::optional<tiers::ManifestVersion>* own) {
     const std::string cluster_id = core->view->state().cluster_id();
     const std::string node = std::to_string(core->config.node_id.value);
     const std::string prefix = nodes_prefix(cluster_id) + node + '/';
     DLOG_CO_TRY_ASSIGN(const auto entries, co_await store->list(nodes_prefix(cluster_id)));
     bool has_conflict = false;
-    std::vector<tier::ManifestVersion> versions;
+    std::vector<tiers::ManifestVersion> versions;
     for (const objects::Entry& entry : entries) {
         has_conflict = has_conflict || entry.name == conflict_name(cluster_id);
-        if (const auto one = tier::parse_manifest_name(prefix, entry.name))
+        if (const auto one = tiers::parse_manifest_name(prefix, entry.name))
             versions.push_back(*one);
     }
-    const auto newest = versions.empty() ? tier::ManifestVersion() : std::ranges::max(versions);
+    const auto newest = versions.empty() ? tiers::ManifestVersion() : std::ranges::max(versions);
     if (*own && newest > **own) {
         DLOG_CO_TRY(co_await write_conflict(store, cluster_id,
                                             "Two processes were running as node " + node + '.'));
@@ -144,22 +144,22 @@ Task<objects::Result<std::string>> register_node(node::Core* core, objects::Stor
         *own = {{}, std::max(next, core->shard.wall_now().ms), core->ports.entropy.next()};
     }
     if (std::erase(versions, **own) == 0) {
-        DLOG_CO_TRY(co_await store->put(tier::manifest_name(prefix, **own), Buffer()));
+        DLOG_CO_TRY(co_await store->put(tiers::manifest_name(prefix, **own), Buffer()));
         (void)co_await store->remove_unfinished(prefix);
     }
-    for (const tier::ManifestVersion& older : versions) {
-        DLOG_CO_TRY(co_await store->remove(tier::manifest_name(prefix, older)));
+    for (const tiers::ManifestVersion& older : versions) {
+        DLOG_CO_TRY(co_await store->remove(tiers::manifest_name(prefix, older)));
     }
     co_return has_conflict ? conflict_text(*store, conflict_name(cluster_id)) : std::string();
 }
 
-Task<objects::Result<void>> note_purge(objects::Store* store, tier::Owner owner,
-                                       tier::ClaimId claim, Timestamp now) {
+Task<objects::Result<void>> note_purge(objects::Store* store, tiers::Owner owner,
+                                       tiers::ClaimId claim, Timestamp now) {
     const std::string prefix = purges_prefix(owner.cluster_id) +
-                               tier::object_prefix(owner).substr(owner.cluster_id.size() + 1);
+                               tiers::object_prefix(owner).substr(owner.cluster_id.size() + 1);
     // An earlier attempt may have been interrupted.
     (void)co_await store->remove_unfinished(prefix);
-    co_return co_await store->put(tier::manifest_name(prefix, {claim, now.ms, 0}), Buffer());
+    co_return co_await store->put(tiers::manifest_name(prefix, {claim, now.ms, 0}), Buffer());
 }
 
 Task<Result<void>> SegmentLists::sweep() {
@@ -171,7 +171,7 @@ Task<Result<void>> SegmentLists::sweep() {
     const std::int64_t newest_ms = core_.shard.expiry_now().ms - settings().orphan_age.ms();
     for (const objects::Entry& note : purges) {
         const std::string_view folder = folder_of(note.name);
-        const auto purge = tier::parse_manifest_name(folder, note.name);
+        const auto purge = tiers::parse_manifest_name(folder, note.name);
         if (!purge || purge->sequence > newest_ms) continue;
         const std::string partition = cluster_id + '/' + std::string(folder.substr(prefix.size()));
         DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(partition)));

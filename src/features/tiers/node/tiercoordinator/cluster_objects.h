@@ -8,7 +8,7 @@
 
 #include "objects/store.h"
 #include "port/task.h"
-#include "tier/manifest.h"
+#include "tiers/manifest.h"
 
 namespace dlog::node {
 struct Core;
@@ -30,10 +30,11 @@ namespace dlog::tiercoordinator {
 /// last call, two nodes are running with one identity, and it records a conflict. Returns the error
 /// message if there is a conflict, or an empty string. `own` is unset at the first call.
 [[nodiscard]] port::Task<objects::Result<std::string>> register_node(
-    node::Core* core, objects::Store* store, std::optional<tier::ManifestVersion>* own);
+    node::Core* core, objects::Store* store, std::optional<tiers::ManifestVersion>* own);
 
 /// Tells `SegmentLists::sweep` that no object of the claims up to `claim` is needed any more.
-[[nodiscard]] port::Task<objects::Result<void>> note_purge(objects::Store* store, tier::Owner owner,
-                                                           tier::ClaimId claim, Timestamp now);
+[[nodiscard]] port::Task<objects::Result<void>> note_purge(objects::Store* store,
+                                                           tiers::Owner owner, tiers::ClaimId claim,
+                                                           Timestamp now);
 
 }  // namespace dlog::tiercoordinator

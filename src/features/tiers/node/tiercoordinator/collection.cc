@@ -10,26 +10,26 @@
 #include "node/core.h"
 #include "port/entropy.h"
 #include "port/run_all.h"
-#include "tiercoordinator/cluster_objects.h"
-#include "tiercoordinator/coordinators.h"
-#include "tiercoordinator/list_objects.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/tiercoordinator/cluster_objects.h"
+#include "tiers/node/tiercoordinator/coordinators.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 namespace dlog::tiercoordinator {
 
 using port::Task;
-using tier::ListFault;
-using tier::ListOperation;
+using tiers::ListFault;
+using tiers::ListOperation;
 
 namespace {
 
 constexpr Duration kMetadataTimeout = seconds(3);
 constexpr std::size_t kConcurrentRemovals = 16;
 
-tier::TopicManifest describe_topic(const node::MetadataSnapshot& view,
-                                   const metadata::TopicState& topic) {
+tiers::TopicManifest describe_topic(const node::MetadataSnapshot& view,
+                                    const metadata::TopicState& topic) {
     const metadata::Definition& definition = topic.catalog.current;
-    tier::TopicManifest manifest{
+    tiers::TopicManifest manifest{
         .id = topic.id,
         .name = topic.catalog.is_hidden() ? definition.name : topic.name,
         .first_name = topic.catalog.first_name,
@@ -56,18 +56,19 @@ Task<void> remove_object(objects::Store* store, std::string name, Result<void>* 
 }
 
 /// Returns the pages that an orphan search must keep.
-std::set<std::string> pages_in_use(const tier::Owner& owner, const tier::SegmentList& list) {
+std::set<std::string> pages_in_use(const tiers::Owner& owner, const tiers::SegmentList& list) {
     std::set<std::string> names;
-    for (const tier::ListPage& page : list.pages) names.insert(tier::page_object_name(owner, page));
-    for (const tier::Unlisted& unlisted : list.unlisted) {
-        if (unlisted.page) names.insert(tier::page_object_name(owner, *unlisted.page));
+    for (const tiers::ListPage& page : list.pages)
+        names.insert(tiers::page_object_name(owner, page));
+    for (const tiers::Unlisted& unlisted : list.unlisted) {
+        if (unlisted.page) names.insert(tiers::page_object_name(owner, *unlisted.page));
     }
     return names;
 }
 
 /// True if the segment may be unlisted and waiting for its delay, which `collect` observes.
-bool may_await_deletion(const tier::SegmentList& list, const tier::SegmentId& id) {
-    return std::ranges::any_of(list.unlisted, [&](const tier::Unlisted& one) {
+bool may_await_deletion(const tiers::SegmentList& list, const tiers::SegmentId& id) {
+    return std::ranges::any_of(list.unlisted, [&](const tiers::Unlisted& one) {
         return one.segment ? one.segment->id == id
                            : id.start >= one.page->extent.start && id.start < one.page->extent.end;
     });
@@ -79,17 +80,17 @@ Error clone_error(const objects::Store& store, const std::string& name) {
 
 /// Fails if the store has a manifest that no earlier state of `list` can have had. Segments that
 /// were unlisted since the last recorded manifest are still in `unlisted`, so none is unknown.
-Task<Result<void>> check_same_history(SegmentLists* lists, objects::Store* store, tier::Owner owner,
-                                      ListPtr list) {
+Task<Result<void>> check_same_history(SegmentLists* lists, objects::Store* store,
+                                      tiers::Owner owner, ListPtr list) {
     DLOG_CO_TRY_ASSIGN(const auto newest,
                        from_store(co_await read_partition_manifest(store, owner)));
     if (!newest.manifest || newest.version.sequence <= list->manifest_sequence ||
         newest.version.sequence > list->sequence || newest.manifest->list.recent.empty())
         co_return {};
-    const tier::SegmentId last = newest.manifest->list.recent.back().id;
+    const tiers::SegmentId last = newest.manifest->list.recent.back().id;
     bool is_known = last.owner != owner || may_await_deletion(*list, last);
     if (!is_known) {
-        const Visitor find = [&](const tier::Extent&, const tier::RemoteSegment* segment) {
+        const Visitor find = [&](const tiers::Extent&, const tiers::RemoteSegment* segment) {
             if (segment == nullptr) return Visit::kOpen;
             is_known = segment->id == last;
             return Visit::kStop;
@@ -104,23 +105,23 @@ Task<Result<void>> check_same_history(SegmentLists* lists, objects::Store* store
 
 /// The names belong to one partition. Pinned segments stay, and become orphans.
 Task<Result<void>> SegmentLists::remove(std::vector<std::string> names) {
-    std::optional<tier::SegmentId> segment;
+    std::optional<tiers::SegmentId> segment;
     for (std::size_t i = 0; i < names.size() && !segment; ++i) {
-        segment = tier::parse_object_name(names[i]);
+        segment = tiers::parse_object_name(names[i]);
     }
     if (segment) {
         DLOG_CO_TRY(check_store());
         DLOG_CO_TRY_ASSIGN(const Offset pinned,
                            from_store(co_await read_pinned_end(store_, segment->owner)));
         const std::size_t kept = std::erase_if(names, [pinned](const std::string& name) {
-            const auto id = tier::parse_object_name(name);
+            const auto id = tiers::parse_object_name(name);
             return id && id->start < pinned;
         });
         if (kept > 0) {
             core_.ports.log.warn(
                 "kept expired objects that dlog tier recover has pinned; delete the pin if the "
                 "recovered cluster no longer exists",
-                {{"pin", std::string(kPinsPrefix) + tier::object_prefix(segment->owner)},
+                {{"pin", std::string(kPinsPrefix) + tiers::object_prefix(segment->owner)},
                  {"objects", kept}});
         }
     }
@@ -137,14 +138,14 @@ Task<Result<void>> SegmentLists::remove(std::vector<std::string> names) {
 }
 
 /// `listed` was read before the write, so two writers never remove each other's manifests.
-Task<Result<void>> SegmentLists::supersede(std::string prefix, tier::ManifestVersion version,
+Task<Result<void>> SegmentLists::supersede(std::string prefix, tiers::ManifestVersion version,
                                            std::string contents, Versions listed) {
-    DLOG_CO_TRY(from_store(co_await store_->put(tier::manifest_name(prefix, version),
+    DLOG_CO_TRY(from_store(co_await store_->put(tiers::manifest_name(prefix, version),
                                                 Buffer::copy_of(as_bytes(contents)))));
     std::vector<std::string> older;
-    for (const tier::ManifestVersion& one : listed) {
+    for (const tiers::ManifestVersion& one : listed) {
         if (std::tie(one.claim, one.sequence) <= std::tie(version.claim, version.sequence)) {
-            older.push_back(tier::manifest_name(prefix, one));
+            older.push_back(tiers::manifest_name(prefix, one));
         }
     }
     co_return co_await remove(std::move(older));
@@ -152,13 +153,13 @@ Task<Result<void>> SegmentLists::supersede(std::string prefix, tier::ManifestVer
 
 Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start) {
     DLOG_CO_TRY(check_store());
-    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
+    const std::string prefix = tiers::partition_manifest_prefix(owner_of(list->key));
     DLOG_CO_TRY_ASSIGN(Versions versions, from_store(co_await list_versions(store_, prefix)));
     co_return co_await check_history(std::move(list), start, std::move(versions));
 }
 
 Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start, Versions versions) {
-    const tier::Owner owner = owner_of(list->key);
+    const tiers::Owner owner = owner_of(list->key);
     if (!newer_manifest_error(*store_, owner, *list, versions).empty()) {
         // The list may have changed since it was read.
         DLOG_CO_TRY_ASSIGN(list, co_await get(list->key));
@@ -171,19 +172,19 @@ Task<Result<bool>> SegmentLists::check_history(ListPtr list, Offset start, Versi
         checked = co_await check_same_history(this, store_, owner, list);
     }
     if (!checked && checked.error().fault == ListFault::kConflict &&
-        list->state == tier::ListState::kActive) {
+        list->state == tiers::ListState::kActive) {
         // The conflict is reported anyway, and the next attempt repeats this write.
         (void)co_await write_conflict(store_, owner.cluster_id, checked.error().text);
     }
     DLOG_CO_TRY(checked);
-    if (std::ranges::any_of(versions, [&](const tier::ManifestVersion& version) {
+    if (std::ranges::any_of(versions, [&](const tiers::ManifestVersion& version) {
             return version.sequence >= list->manifest_sequence;
         })) {
         co_return true;
     }
     if (list->is_empty() || list->end <= start) co_return false;
     DLOG_CO_TRY_ASSIGN(const Entries last, co_await entries_of(list, list->end - 1, list->end));
-    const auto index = co_await store_->read(tier::index_object_name(last.at(0).id), 0, 1);
+    const auto index = co_await store_->read(tiers::index_object_name(last.at(0).id), 0, 1);
     if (index) co_return false;
     co_return unexpected(Error{
         ListFault::kStore,
@@ -204,14 +205,14 @@ Task<Result<void>> SegmentLists::check_may_delete(ListPtr list) {
 Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
     if (!list->needs_manifest()) co_return list;
     DLOG_CO_TRY(check_store());
-    const std::string prefix = tier::partition_manifest_prefix(owner_of(list->key));
+    const std::string prefix = tiers::partition_manifest_prefix(owner_of(list->key));
     DLOG_CO_TRY_ASSIGN(const Versions listed, from_store(co_await list_versions(store_, prefix)));
     DLOG_CO_TRY(co_await check_history(list, list->start, listed));
-    tier::PartitionManifest manifest{.written = core_.shard.wall_now(), .list = *list};
+    tiers::PartitionManifest manifest{.written = core_.shard.wall_now(), .list = *list};
     manifest.list.unlisted.clear();
     manifest.list.table = {};
-    const tier::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
-    std::string contents = tier::encode_manifest(tier::manifest_name(prefix, version), manifest);
+    const tiers::ManifestVersion version{list->claim, list->sequence, core_.ports.entropy.next()};
+    std::string contents = tiers::encode_manifest(tiers::manifest_name(prefix, version), manifest);
     DLOG_CO_TRY(co_await supersede(prefix, version, std::move(contents), listed));
     co_return co_await send({.operation = ListOperation::kManifestWritten,
                              .key = list->key,
@@ -220,7 +221,7 @@ Task<Result<ListPtr>> SegmentLists::write_manifest(ListPtr list) {
 
 Task<Result<ListPtr>> SegmentLists::publish(Claim claim) {
     DLOG_CO_TRY_ASSIGN(ListPtr list, co_await get(claim.key));
-    if (list->claim != claim.id || list->state != tier::ListState::kActive) {
+    if (list->claim != claim.id || list->state != tiers::ListState::kActive) {
         co_return unexpected(Error{ListFault::kFenced, "the claim is no longer valid"});
     }
     // A full list shrinks only after its manifest is written.
@@ -229,18 +230,18 @@ Task<Result<ListPtr>> SegmentLists::publish(Claim claim) {
     co_return co_await write_manifest(moved.value_or(list));
 }
 
-Task<Result<void>> SegmentLists::write_topic_manifest(TopicId topic, tier::ClaimId claim,
-                                                      std::optional<tier::TopicManifest> manifest) {
+Task<Result<void>> SegmentLists::write_topic_manifest(
+    TopicId topic, tiers::ClaimId claim, std::optional<tiers::TopicManifest> manifest) {
     DLOG_CO_TRY(check_store());
     const std::string cluster_id = core_.view->state().cluster_id();
-    const std::string prefix = tier::topic_manifest_prefix(cluster_id, topic);
+    const std::string prefix = tiers::topic_manifest_prefix(cluster_id, topic);
     DLOG_CO_TRY_ASSIGN(const auto newest,
                        from_store(co_await read_topic_manifest(store_, cluster_id, topic)));
     const Versions& listed = newest.listed;
     if (!manifest) {
         if (!newest.manifest) co_return {};
         manifest = newest.manifest;
-        manifest->visibility = tier::TopicManifest::kDeleted;
+        manifest->visibility = tiers::TopicManifest::kDeleted;
     }
     if (newest.manifest && newest.version.claim == claim && listed.size() == 1) {
         manifest->written = newest.manifest->written;
@@ -249,10 +250,10 @@ Task<Result<void>> SegmentLists::write_topic_manifest(TopicId topic, tier::Claim
     manifest->written = core_.shard.wall_now();
     // The time also puts this version after an earlier write that failed and may still arrive.
     const std::int64_t last = listed.empty() ? 0 : std::min(listed.front().sequence, INT64_MAX - 1);
-    const tier::ManifestVersion version{claim, std::max(last + 1, manifest->written.ms),
-                                        core_.ports.entropy.next()};
-    std::string contents = tier::encode_manifest(tier::manifest_name(prefix, version), *manifest);
-    if (contents.size() > tier::kManifestBytesMax) {
+    const tiers::ManifestVersion version{claim, std::max(last + 1, manifest->written.ms),
+                                         core_.ports.entropy.next()};
+    std::string contents = tiers::encode_manifest(tiers::manifest_name(prefix, version), *manifest);
+    if (contents.size() > tiers::kManifestBytesMax) {
         co_return unexpected(Error{ListFault::kFull, "the topic's settings exceed 16 MiB"});
     }
     co_return co_await supersede(prefix, version, std::move(contents), listed);
@@ -265,7 +266,7 @@ Task<Result<void>> SegmentLists::publish_topic(Claim claim) {
                                             describe_topic(*core_.view, *topic->topic));
 }
 
-Task<Result<Deleted>> SegmentLists::remove_unlisted(tier::Owner owner, tier::Unlisted unlisted) {
+Task<Result<Deleted>> SegmentLists::remove_unlisted(tiers::Owner owner, tiers::Unlisted unlisted) {
     DLOG_CO_TRY(check_store());
     Entries segments;
     if (unlisted.segment) segments.push_back(*unlisted.segment);
@@ -277,33 +278,33 @@ Task<Result<Deleted>> SegmentLists::remove_unlisted(tier::Owner owner, tier::Unl
                      read.error().fault != objects::Fault::kInvalid)) {
             DLOG_CO_TRY_ASSIGN(segments, from_store(std::move(read)));
         }
-        std::erase_if(segments, [&](const tier::RemoteSegment& segment) {
+        std::erase_if(segments, [&](const tiers::RemoteSegment& segment) {
             return segment.end <= unlisted.from || segment.start() >= unlisted.to;
         });
     }
     std::vector<std::string> names;
     Deleted count;
-    for (const tier::RemoteSegment& segment : segments) {
+    for (const tiers::RemoteSegment& segment : segments) {
         if (segment.id.owner != owner) continue;
         count += {1, segment.log_bytes + segment.meta_bytes};
-        names.push_back(tier::log_object_name(segment.id));
-        names.push_back(tier::index_object_name(segment.id));
+        names.push_back(tiers::log_object_name(segment.id));
+        names.push_back(tiers::index_object_name(segment.id));
     }
     DLOG_CO_TRY(co_await remove(std::move(names)));
     if (unlisted.page && !unlisted.keeps_page) {
-        DLOG_CO_TRY(co_await remove({tier::page_object_name(owner, *unlisted.page)}));
+        DLOG_CO_TRY(co_await remove({tiers::page_object_name(owner, *unlisted.page)}));
     }
     co_return count;
 }
 
 Task<Result<void>> SegmentLists::purge(ListPtr list) {
-    const tier::Owner owner = owner_of(list->key);
-    std::vector<std::string> prefixes{tier::object_prefix(owner)};
+    const tiers::Owner owner = owner_of(list->key);
+    std::vector<std::string> prefixes{tiers::object_prefix(owner)};
     if (owner.partition == PartitionId(0)) {
-        prefixes.push_back(tier::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
+        prefixes.push_back(tiers::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
         // The publisher changes the pointer before it writes its first object.
         if (list->table.version > 0)
-            prefixes.push_back(tier::table_prefix(owner.cluster_id, owner.topic_id));
+            prefixes.push_back(tiers::table_prefix(owner.cluster_id, owner.topic_id));
     }
     std::vector<std::string> names;
     for (const std::string& prefix : prefixes) {
@@ -317,7 +318,7 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     DLOG_CO_TRY(co_await remove(std::move(names)));
     DLOG_CO_TRY(
         from_store(co_await note_purge(store_, owner, list->claim, core_.shard.wall_now())));
-    if (list->state == tier::ListState::kDeleted) {
+    if (list->state == tiers::ListState::kDeleted) {
         for (const std::string& prefix : prefixes) {
             DLOG_CO_TRY(from_store(co_await store_->remove_unfinished(prefix)));
         }
@@ -330,7 +331,7 @@ Task<Result<void>> SegmentLists::purge(ListPtr list) {
     co_return {};
 }
 
-Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is_deleted) {
+Task<Result<Deleted>> SegmentLists::collect_list(tiers::PartitionKey key, bool is_deleted) {
     const ListOperation operation = is_deleted ? ListOperation::kDelete : ListOperation::kGet;
     DLOG_CO_TRY_ASSIGN(ListPtr list, co_await send({.operation = operation, .key = key}));
     if (is_deleted && list->sequence == 0) {
@@ -338,12 +339,12 @@ Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is
             "kept the objects of a topic that an unclean recovery of the controllers may have "
             "lost; "
             "restore it with dlog tier recover, or delete them",
-            {{"prefix", tier::object_prefix(owner_of(key))}});
+            {{"prefix", tiers::object_prefix(owner_of(key))}});
     }
     if (list->sequence == 0) co_return Deleted();
     DLOG_CO_TRY(co_await check_may_delete(list));
     if (list->is_retired() && list->needs_manifest()) {
-        if (list->state == tier::ListState::kDeleted && key.partition == PartitionId(0)) {
+        if (list->state == tiers::ListState::kDeleted && key.partition == PartitionId(0)) {
             DLOG_CO_TRY(co_await write_topic_manifest(key.topic, list->claim + 1, std::nullopt));
         }
         DLOG_CO_TRY_ASSIGN(list, co_await write_manifest(list));
@@ -353,7 +354,7 @@ Task<Result<Deleted>> SegmentLists::collect_list(tier::PartitionKey key, bool is
     Deleted count;
     std::int64_t collected = 0;
     // The order matters: a page is deleted after the segments that earlier trims took from it.
-    for (const tier::Unlisted& unlisted : list->unlisted) {
+    for (const tiers::Unlisted& unlisted : list->unlisted) {
         if (!is_due(unlisted.deletable_at)) break;
         DLOG_CO_TRY_ASSIGN(const auto removed, co_await remove_unlisted(owner_of(key), unlisted));
         count += removed;
@@ -391,21 +392,21 @@ Task<Result<Deleted>> SegmentLists::collect() {
     co_return count;
 }
 
-Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key) {
+Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tiers::PartitionKey key) {
     DLOG_CO_TRY(check_store());
-    const tier::Owner owner = owner_of(key);
-    const std::string prefix = tier::object_prefix(owner);
+    const tiers::Owner owner = owner_of(key);
+    const std::string prefix = tiers::object_prefix(owner);
     // An object of an older claim that this list lacks can never be listed later.
     DLOG_CO_TRY_ASSIGN(const ListPtr list, co_await get(key));
-    if (list->state != tier::ListState::kActive || list->needs_manifest()) co_return 0;
+    if (list->state != tiers::ListState::kActive || list->needs_manifest()) co_return 0;
     DLOG_CO_TRY_ASSIGN(auto entries, from_store(co_await store_->list(prefix)));
     const std::int64_t newest_ms = core_.shard.expiry_now().ms - settings().orphan_age.ms();
     const std::set<std::string> pages = pages_in_use(owner, *list);
     std::vector<std::string> orphans;
-    std::optional<tier::SegmentId> of_later_claim;
+    std::optional<tiers::SegmentId> of_later_claim;
     for (objects::Entry& entry : entries) {
         bool is_orphan = false;
-        if (const auto id = tier::parse_object_name(entry.name)) {
+        if (const auto id = tiers::parse_object_name(entry.name)) {
             if (id->claim > (of_later_claim ? of_later_claim->claim : list->claim))
                 of_later_claim = id;
             // Beyond the list's end, an object may be the only copy of its records.
@@ -418,7 +419,7 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
                                co_await entries_of(list, id->start, id->start + 1));
             is_orphan = listed.empty() || listed.front().id != *id;
             co_await port::yield(core_.ports.spawn);
-        } else if (const auto page = tier::parse_manifest_name(prefix + "pages/", entry.name)) {
+        } else if (const auto page = tiers::parse_manifest_name(prefix + "pages/", entry.name)) {
             is_orphan = page->claim < list->claim && page->sequence <= newest_ms &&
                         !pages.contains(entry.name);
         }
@@ -429,7 +430,7 @@ Task<Result<std::uint64_t>> SegmentLists::remove_orphans(tier::PartitionKey key)
         // A new leader may have claimed the list during the listing.
         DLOG_CO_TRY_ASSIGN(const ListPtr current, co_await get(key));
         if (of_later_claim->claim > current->claim)
-            co_return unexpected(clone_error(*store_, tier::log_object_name(*of_later_claim)));
+            co_return unexpected(clone_error(*store_, tiers::log_object_name(*of_later_claim)));
     }
     const std::uint64_t count = orphans.size();
     DLOG_CO_TRY(co_await remove(std::move(orphans)));

@@ -1,4 +1,4 @@
-#include "tiercoordinator/coordinators.h"
+#include "tiers/node/tiercoordinator/coordinators.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,7 +12,7 @@
 #include "node/cross_core.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 template class dlog::coordinators::CoordinatorShard<dlog::tiercoordinator::ListCoordinator>;
 template class dlog::coordinators::CoreShards<dlog::tiercoordinator::ListCoordinator>;
@@ -26,7 +26,7 @@ constexpr std::int32_t kTiersSegmentBytes = 8 << 20;
 constexpr Duration kCoordinatorTimeout = seconds(3);
 constexpr Duration kFirstCoordinatorBackoff = milliseconds(10);
 
-Buffer record_key(tier::PartitionKey key) {
+Buffer record_key(tiers::PartitionKey key) {
     Buffer bytes = Buffer::allocate(20);
     store_big_endian(bytes.mutable_data(), key.topic.high);
     store_big_endian(bytes.mutable_data() + 8, key.topic.low);
@@ -34,14 +34,14 @@ Buffer record_key(tier::PartitionKey key) {
     return bytes;
 }
 
-Buffer encoded_list(const tier::SegmentList& list) {
+Buffer encoded_list(const tiers::SegmentList& list) {
     std::string out;
-    tier::put_list(out, list);
+    tiers::put_list(out, list);
     return Buffer::copy_of(as_bytes(out));
 }
 
-storage::Result<tier::SegmentList> decoded_list(ByteView bytes) {
-    auto list = tier::take_list(bytes);
+storage::Result<tiers::SegmentList> decoded_list(ByteView bytes) {
+    auto list = tiers::take_list(bytes);
     if (list && !bytes.empty()) return unexpected(storage::Error::kBadLength);
     return list;
 }
@@ -53,7 +53,7 @@ PartitionId coordinator_partition(const node::TopicView& tiers, TopicId topic) {
 }
 
 /// Returns nullopt if this node is not the coordinator, or is still loading.
-port::Task<std::optional<ListResponse>> call_on_node(node::Core* home, tier::ListRequest request) {
+port::Task<std::optional<ListResponse>> call_on_node(node::Core* home, tiers::ListRequest request) {
     const node::TopicView* const tiers = home->view->find(ListCoordinator::kTopicName);
     if (tiers == nullptr) co_return std::nullopt;
     const PartitionId partition = coordinator_partition(*tiers, request.key.topic);
@@ -66,7 +66,7 @@ port::Task<std::optional<ListResponse>> call_on_node(node::Core* home, tier::Lis
     co_return std::move(reply->response);
 }
 
-port::Task<std::optional<ListResponse>> call_once(node::Core* home, tier::ListRequest request,
+port::Task<std::optional<ListResponse>> call_once(node::Core* home, tiers::ListRequest request,
                                                   Instant deadline) {
     const node::TopicView* const tiers = home->view->find(ListCoordinator::kTopicName);
     if (tiers == nullptr) co_return std::nullopt;
@@ -77,27 +77,28 @@ port::Task<std::optional<ListResponse>> call_once(node::Core* home, tier::ListRe
     if (*leaders[0] == home->config.node_id) {
         co_return co_await call_on_node(home, std::move(request));
     }
-    const auto body = co_await home->shared.cluster->at(home->id())
-                          .links()
-                          .call(*leaders[0], replicas::kTierListCall,
-                                Buffer::copy_of(as_bytes(tier::encode_request(request))), deadline);
+    const auto body =
+        co_await home->shared.cluster->at(home->id())
+            .links()
+            .call(*leaders[0], replicas::kTierListCall,
+                  Buffer::copy_of(as_bytes(tiers::encode_request(request))), deadline);
     if (!body || body->empty()) co_return std::nullopt;
     const std::uint8_t fault = body->data()[0];
     if (fault == 0) co_return body->slice(1, body->size() - 1);
-    if (fault >= std::to_underlying(tier::ListFault::kUnavailable)) co_return std::nullopt;
-    co_return ListResponse(std::unexpect, static_cast<tier::ListFault>(fault));
+    if (fault >= std::to_underlying(tiers::ListFault::kUnavailable)) co_return std::nullopt;
+    co_return ListResponse(std::unexpect, static_cast<tiers::ListFault>(fault));
 }
 
 }  // namespace
 
-void ListCoordinator::store(const tier::SegmentList& list, Buffer encoded) {
+void ListCoordinator::store(const tiers::SegmentList& list, Buffer encoded) {
     if (list.sequence == 0) {
         lists_.erase(list.key);
         return;
     }
     lists_[list.key] = {.list = std::move(encoded),
-                        .next_collection = tier::next_collection(list),
-                        .is_deleted = list.state == tier::ListState::kDeleted};
+                        .next_collection = tiers::next_collection(list),
+                        .is_deleted = list.state == tiers::ListState::kDeleted};
 }
 
 std::expected<void, std::string> ListCoordinator::replay(const record::BatchHeader& batch,
@@ -105,9 +106,9 @@ std::expected<void, std::string> ListCoordinator::replay(const record::BatchHead
     if (batch.is_control()) return {};
     const ByteView bytes = one.key.value_or(ByteView{});
     if (bytes.size() != 20) return unexpected("its key is not that of a remote segment list");
-    const tier::PartitionKey key{{load_big_endian<std::uint64_t>(bytes.data()),
-                                  load_big_endian<std::uint64_t>(bytes.data() + 8)},
-                                 PartitionId(load_big_endian<std::int32_t>(bytes.data() + 16))};
+    const tiers::PartitionKey key{{load_big_endian<std::uint64_t>(bytes.data()),
+                                   load_big_endian<std::uint64_t>(bytes.data() + 8)},
+                                  PartitionId(load_big_endian<std::int32_t>(bytes.data() + 16))};
     if (!one.value) {
         lists_.erase(key);
         return {};
@@ -116,7 +117,7 @@ std::expected<void, std::string> ListCoordinator::replay(const record::BatchHead
     if (!list || list->key != key) {
         // Each record has a whole list, so the other lists are intact, and a later record heals it.
         core_.ports.log.error("a record of __tiers is unreadable, so its list is unavailable",
-                              {{"prefix", tier::object_prefix({"", key.topic, key.partition})},
+                              {{"prefix", tiers::object_prefix({"", key.topic, key.partition})},
                                {"offset", one.offset}});
         lists_[key] = {.list = {}, .next_collection = {}, .is_deleted = true};
         return {};
@@ -129,13 +130,13 @@ ListCoordinator::Effects ListCoordinator::step(const Input& input) {
     const auto& [ticket, request] = std::get<Call>(input);
     const auto found = lists_.find(request->key);
     if (found != lists_.end() && found->second.list.empty()) {
-        return {.replies = {{ticket, unexpected(tier::ListFault::kUnavailable)}}};
+        return {.replies = {{ticket, unexpected(tiers::ListFault::kUnavailable)}}};
     }
     const Buffer before =
         found == lists_.end() ? encoded_list({.key = request->key}) : found->second.list;
-    if (request->operation == tier::ListOperation::kGet) return {.replies = {{ticket, before}}};
+    if (request->operation == tiers::ListOperation::kGet) return {.replies = {{ticket, before}}};
     const auto& settings = core_.config.tier;
-    const auto list = tier::apply(
+    const auto list = tiers::apply(
         decoded_list(before.view()).value(), *request,
         {.cluster_id = core_.view->state().cluster_id(),
          .now = core_.shard.wall_now(),
@@ -145,7 +146,7 @@ ListCoordinator::Effects ListCoordinator::step(const Input& input) {
     const Buffer after = encoded_list(*list);
     // A record that fails validation would make every later replay fail.
     if (!decoded_list(after.view())) {
-        return {.replies = {{ticket, unexpected(tier::ListFault::kConflict)}}};
+        return {.replies = {{ticket, unexpected(tiers::ListFault::kConflict)}}};
     }
     Effects effects{.replies = {{ticket, after}}};
     if (as_text(after.view()) == as_text(before.view())) return effects;
@@ -171,9 +172,9 @@ std::vector<Coordinators::Due> Coordinators::due(const node::Core& core) const {
     return all_due;
 }
 
-port::Task<ListResponse> call_coordinator(node::Core* home, tier::ListRequest request,
+port::Task<ListResponse> call_coordinator(node::Core* home, tiers::ListRequest request,
                                           port::StopSignal* stopping) {
-    const auto unavailable = unexpected(tier::ListFault::kUnavailable);
+    const auto unavailable = unexpected(tiers::ListFault::kUnavailable);
     if (stopping->is_raised()) co_return unavailable;
     if (home->view->find(ListCoordinator::kTopicName) == nullptr) {
         const protocol::ErrorCode code = co_await coordinators::ensure_state_topic(
@@ -195,7 +196,7 @@ port::Task<ListResponse> call_coordinator(node::Core* home, tier::ListRequest re
 }
 
 port::Task<std::optional<Buffer>> serve_list_call(node::Core& core, Buffer body) {
-    auto request = tier::decode_request(body.view());
+    auto request = tiers::decode_request(body.view());
     if (!request || core.view == nullptr) co_return std::nullopt;
     const auto response = co_await call_on_node(&core, *std::move(request));
     if (!response) co_return std::nullopt;

@@ -12,19 +12,19 @@
 #include "coordinators/core_shards.h"
 #include "port/stop_signal.h"
 #include "record/reader.h"
-#include "tier/list_machine.h"
+#include "tiers/list_machine.h"
 
 namespace dlog::tiercoordinator {
 
 /// An encoded list, or the reason for a rejection.
-using ListResponse = std::expected<Buffer, tier::ListFault>;
+using ListResponse = std::expected<Buffer, tiers::ListFault>;
 
 /// Adapts the list machine to CoordinatorShard. It holds the lists of one partition of `__tiers`.
 class ListCoordinator {
   public:
     struct Call {
         coordination::Ticket ticket = 0;
-        const tier::ListRequest* request = nullptr;
+        const tiers::ListRequest* request = nullptr;
     };
     using Input = std::variant<Call>;
     struct Reply {
@@ -60,19 +60,19 @@ class ListCoordinator {
         return {};
     }
     [[nodiscard]] Counts counts() const { return {}; }
-    [[nodiscard]] const std::map<tier::PartitionKey, Stored>& lists() const { return lists_; }
+    [[nodiscard]] const std::map<tiers::PartitionKey, Stored>& lists() const { return lists_; }
 
   private:
-    void store(const tier::SegmentList& list, Buffer encoded);
+    void store(const tiers::SegmentList& list, Buffer encoded);
 
     node::Core& core_;
-    std::map<tier::PartitionKey, Stored> lists_;
+    std::map<tiers::PartitionKey, Stored> lists_;
 };
 
 class Coordinators : public coordinators::CoreShards<ListCoordinator> {
   public:
     struct Due {
-        tier::PartitionKey key;
+        tiers::PartitionKey key;
         bool lacks_topic = false;  ///< The metadata, which may be stale, does not have the topic.
     };
     using CoreShards::CoreShards;
@@ -84,7 +84,8 @@ class Coordinators : public coordinators::CoreShards<ListCoordinator> {
 
 /// Sends the request to the list's coordinator, and creates `__tiers` first if necessary. Retries
 /// until a coordinator responds, `stopping` is raised, or a few seconds have passed.
-[[nodiscard]] port::Task<ListResponse> call_coordinator(node::Core* home, tier::ListRequest request,
+[[nodiscard]] port::Task<ListResponse> call_coordinator(node::Core* home,
+                                                        tiers::ListRequest request,
                                                         port::StopSignal* stopping);
 /// The handler of kTierListCall. Returns nullopt unless this node is the list's coordinator.
 [[nodiscard]] port::Task<std::optional<Buffer>> serve_list_call(node::Core& core, Buffer body);

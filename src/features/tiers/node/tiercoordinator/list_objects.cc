@@ -1,4 +1,4 @@
-#include "tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
 
 #include <algorithm>
 #include <functional>
@@ -41,10 +41,10 @@ port::Task<objects::Result<Newest<Manifest>>> read_listed(objects::Store* store,
                                                           Decode<Manifest> decode) {
     Newest<Manifest> newest;
     DLOG_CO_TRY_ASSIGN(newest.listed, co_await list_versions(store, prefix));
-    for (const tier::ManifestVersion& version : newest.listed) {
+    for (const tiers::ManifestVersion& version : newest.listed) {
         if (newest.skipped.size() == kSkippedManifestsMax) break;
-        const std::string name = tier::manifest_name(prefix, version);
-        const auto bytes = co_await store->get(name, tier::kManifestBytesMax);
+        const std::string name = tiers::manifest_name(prefix, version);
+        const auto bytes = co_await store->get(name, tiers::kManifestBytesMax);
         if (!bytes && bytes.error().fault != objects::Fault::kTooLarge && !is_torn(bytes.error())) {
             co_return unexpected(bytes.error());
         }
@@ -77,49 +77,48 @@ port::Task<objects::Result<Newest<Manifest>>> read_newest(objects::Store* store,
 
 }  // namespace
 
-port::Task<objects::Result<std::vector<tier::ManifestVersion>>> list_versions(objects::Store* store,
-                                                                              std::string prefix) {
+port::Task<objects::Result<std::vector<tiers::ManifestVersion>>> list_versions(
+    objects::Store* store, std::string prefix) {
     DLOG_CO_TRY_ASSIGN(const auto entries, co_await store->list(prefix));
-    std::vector<tier::ManifestVersion> versions;
+    std::vector<tiers::ManifestVersion> versions;
     for (const objects::Entry& entry : entries) {
-        if (const auto one = tier::parse_manifest_name(prefix, entry.name))
+        if (const auto one = tiers::parse_manifest_name(prefix, entry.name))
             versions.push_back(*one);
     }
     std::ranges::sort(versions, std::greater());
     co_return versions;
 }
 
-port::Task<objects::Result<Newest<tier::PartitionManifest>>> read_partition_manifest(
-    objects::Store* store, tier::Owner owner) {
-    return read_newest(store, tier::partition_manifest_prefix(owner),
-                       &tier::decode_partition_manifest);
+port::Task<objects::Result<Newest<tiers::PartitionManifest>>> read_partition_manifest(
+    objects::Store* store, tiers::Owner owner) {
+    return read_newest(store, tiers::partition_manifest_prefix(owner),
+                       &tiers::decode_partition_manifest);
 }
 
-port::Task<objects::Result<Newest<tier::TopicManifest>>> read_topic_manifest(objects::Store* store,
-                                                                             std::string cluster_id,
-                                                                             TopicId topic) {
-    return read_newest(store, tier::topic_manifest_prefix(cluster_id, topic),
-                       &tier::decode_topic_manifest);
+port::Task<objects::Result<Newest<tiers::TopicManifest>>> read_topic_manifest(
+    objects::Store* store, std::string cluster_id, TopicId topic) {
+    return read_newest(store, tiers::topic_manifest_prefix(cluster_id, topic),
+                       &tiers::decode_topic_manifest);
 }
 
-port::Task<objects::Result<std::vector<tier::RemoteSegment>>> read_page(objects::Store* store,
-                                                                        tier::Owner owner,
-                                                                        tier::ListPage page) {
-    const std::string name = tier::page_object_name(owner, page);
+port::Task<objects::Result<std::vector<tiers::RemoteSegment>>> read_page(objects::Store* store,
+                                                                         tiers::Owner owner,
+                                                                         tiers::ListPage page) {
+    const std::string name = tiers::page_object_name(owner, page);
     DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await store->read(name, 0, page.size_bytes + 1));
-    auto segments = tier::decode_page(page, bytes.view());
+    auto segments = tiers::decode_page(page, bytes.view());
     if (!segments) co_return unexpected(invalid_object(*store, name, segments.error()));
     co_return *std::move(segments);
 }
 
-std::string newer_manifest_error(const objects::Store& store, const tier::Owner& owner,
-                                 const tier::SegmentList& list,
-                                 const std::vector<tier::ManifestVersion>& versions) {
-    const auto newer = std::ranges::find_if(versions, [&](const tier::ManifestVersion& version) {
+std::string newer_manifest_error(const objects::Store& store, const tiers::Owner& owner,
+                                 const tiers::SegmentList& list,
+                                 const std::vector<tiers::ManifestVersion>& versions) {
+    const auto newer = std::ranges::find_if(versions, [&](const tiers::ManifestVersion& version) {
         return version.claim > list.claim || version.sequence > list.sequence;
     });
     if (newer == versions.end()) return {};
-    return tier::manifest_name(tier::partition_manifest_prefix(owner), *newer) + " in " +
+    return tiers::manifest_name(tiers::partition_manifest_prefix(owner), *newer) + " in " +
            store.location() +
            " is newer than the remote segment list: __tiers has lost records, or a copy of this "
            "cluster uses the same store; nothing is uploaded or deleted; run dlog tier recover on "
@@ -127,16 +126,16 @@ std::string newer_manifest_error(const objects::Store& store, const tier::Owner&
            "delete that object to keep the current list";
 }
 
-port::Task<objects::Result<void>> write_pin(objects::Store* store, tier::Owner owner, Offset end,
+port::Task<objects::Result<void>> write_pin(objects::Store* store, tiers::Owner owner, Offset end,
                                             std::string holder) {
     const std::string text = "The cluster " + holder + " has recovered these remote segments.\n";
-    co_return co_await store->put(std::string(kPinsPrefix) + tier::object_prefix(owner) +
+    co_return co_await store->put(std::string(kPinsPrefix) + tiers::object_prefix(owner) +
                                       std::to_string(end.value) + '.' + holder,
                                   Buffer::copy_of(as_bytes(text)));
 }
 
-port::Task<objects::Result<Offset>> read_pinned_end(objects::Store* store, tier::Owner owner) {
-    const std::string prefix = std::string(kPinsPrefix) + tier::object_prefix(owner);
+port::Task<objects::Result<Offset>> read_pinned_end(objects::Store* store, tiers::Owner owner) {
+    const std::string prefix = std::string(kPinsPrefix) + tiers::object_prefix(owner);
     DLOG_CO_TRY_ASSIGN(const auto pins, co_await store->list(prefix));
     Offset highest;
     for (const objects::Entry& pin : pins) {

@@ -1,4 +1,4 @@
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 #include <algorithm>
 #include <span>
@@ -7,14 +7,14 @@
 #include "base/result.h"
 #include "node/core.h"
 #include "port/entropy.h"
-#include "tiercoordinator/coordinators.h"
-#include "tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/coordinators.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
 
 namespace dlog::tiercoordinator {
 
 using port::Task;
-using tier::ListFault;
-using tier::ListOperation;
+using tiers::ListFault;
+using tiers::ListOperation;
 
 namespace {
 
@@ -23,7 +23,7 @@ namespace {
 constexpr std::size_t kRecentEntriesMax = 16;
 /// Some changes fail if the list has changed since it was read, for example by a trim.
 constexpr int kChangeAttemptsMax = 3;
-constexpr std::size_t kCachedEntryBytes = sizeof(tier::RemoteSegment) + 48;
+constexpr std::size_t kCachedEntryBytes = sizeof(tiers::RemoteSegment) + 48;
 
 /// The capacity of each of a core's two caches.
 std::size_t list_cache_bytes(const node::Core& core) {
@@ -78,7 +78,7 @@ std::vector<node::Call> SegmentLists::calls() {
     return {{replicas::kTierListCall, serve_list_call}};
 }
 
-tier::Owner SegmentLists::owner_of(tier::PartitionKey key) const {
+tiers::Owner SegmentLists::owner_of(tiers::PartitionKey key) const {
     return {core_.view->state().cluster_id(), key.topic, key.partition};
 }
 
@@ -96,17 +96,17 @@ Result<void> SegmentLists::check_store() const {
         Error{ListFault::kStore, "this node has no object store; start it with --tier URL"});
 }
 
-ListPtr SegmentLists::cached(tier::PartitionKey key) {
-    const ListPtr* const found = lists_.find(tier::object_prefix(owner_of(key)));
+ListPtr SegmentLists::cached(tiers::PartitionKey key) {
+    const ListPtr* const found = lists_.find(tiers::object_prefix(owner_of(key)));
     return found == nullptr ? nullptr : *found;
 }
 
-void SegmentLists::invalidate(tier::PartitionKey key) {
-    lists_.erase(tier::object_prefix(owner_of(key)));
+void SegmentLists::invalidate(tiers::PartitionKey key) {
+    lists_.erase(tiers::object_prefix(owner_of(key)));
 }
 
-Task<Result<ListPtr>> SegmentLists::send(tier::ListRequest request) {
-    const tier::PartitionKey key = request.key;
+Task<Result<ListPtr>> SegmentLists::send(tiers::ListRequest request) {
+    const tiers::PartitionKey key = request.key;
     const bool is_change = request.operation != ListOperation::kGet;
     const ListResponse response = co_await call_coordinator(&core_, std::move(request), &stopping_);
     if (!response) {
@@ -115,30 +115,30 @@ Task<Result<ListPtr>> SegmentLists::send(tier::ListRequest request) {
         co_return unexpected(list_error(response.error()));
     }
     ByteView bytes = response->view();
-    auto decoded = tier::take_list(bytes);
+    auto decoded = tiers::take_list(bytes);
     if (!decoded || decoded->key != key) co_return unexpected(list_error(ListFault::kUnavailable));
-    const auto list = std::make_shared<const tier::SegmentList>(*std::move(decoded));
+    const auto list = std::make_shared<const tiers::SegmentList>(*std::move(decoded));
     // Responses can overtake each other.
     if (const ListPtr known = cached(key); known == nullptr || known->sequence <= list->sequence) {
         const std::size_t items = 2 + list->pages.size() + list->recent.size();
-        lists_.put(tier::object_prefix(owner_of(key)), list,
+        lists_.put(tiers::object_prefix(owner_of(key)), list,
                    (items + 2 * list->unlisted.size()) * kCachedEntryBytes);
     }
     co_return list;
 }
 
-Task<Result<ListPtr>> SegmentLists::get(tier::PartitionKey key) {
+Task<Result<ListPtr>> SegmentLists::get(tiers::PartitionKey key) {
     return send({.key = key});
 }
 
-Task<Result<ListPtr>> SegmentLists::cached_or_current(tier::PartitionKey key) {
+Task<Result<ListPtr>> SegmentLists::cached_or_current(tiers::PartitionKey key) {
     if (ListPtr list = cached(key)) co_return list;
     co_return co_await get(key);
 }
 
-Task<Result<SegmentLists::EntriesPtr>> SegmentLists::load_page(tier::PartitionKey key,
-                                                               tier::ListPage page) {
-    const std::string name = tier::page_object_name(owner_of(key), page);
+Task<Result<SegmentLists::EntriesPtr>> SegmentLists::load_page(tiers::PartitionKey key,
+                                                               tiers::ListPage page) {
+    const std::string name = tiers::page_object_name(owner_of(key), page);
     // A cached page may have more entries than `page` refers to, but must not have fewer.
     const EntriesPtr* const found = pages_.find(name);
     if (found != nullptr && (*found)->front().start() <= page.extent.start &&
@@ -154,14 +154,14 @@ Task<Result<SegmentLists::EntriesPtr>> SegmentLists::load_page(tier::PartitionKe
 
 Task<Result<void>> SegmentLists::visit(ListPtr list, Offset from, Visitor visitor) {
     const auto visit_all = [&](const Entries& entries, Offset start, Offset end) {
-        const auto first = std::ranges::upper_bound(entries, start, {}, &tier::RemoteSegment::end);
+        const auto first = std::ranges::upper_bound(entries, start, {}, &tiers::RemoteSegment::end);
         const auto last =
-            std::ranges::upper_bound(first, entries.end(), end, {}, &tier::RemoteSegment::end);
-        return std::all_of(first, last, [&](const tier::RemoteSegment& segment) {
-            return visitor(tier::extent_of(segment), &segment) != Visit::kStop;
+            std::ranges::upper_bound(first, entries.end(), end, {}, &tiers::RemoteSegment::end);
+        return std::all_of(first, last, [&](const tiers::RemoteSegment& segment) {
+            return visitor(tiers::extent_of(segment), &segment) != Visit::kStop;
         });
     };
-    for (const tier::ListPage& page : list->pages) {
+    for (const tiers::ListPage& page : list->pages) {
         if (page.extent.end <= from) continue;
         const Visit decision = visitor(page.extent, nullptr);
         if (decision == Visit::kStop) co_return {};
@@ -177,7 +177,7 @@ Task<Result<SegmentLists::Entries>> SegmentLists::entries_of(ListPtr list, Offse
                                                              Offset until, std::size_t limit,
                                                              Matcher matches) {
     Entries found;
-    const Visitor take = [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
+    const Visitor take = [&](const tiers::Extent& extent, const tiers::RemoteSegment* segment) {
         if (extent.start >= until) return Visit::kStop;
         if (matches != nullptr && !matches(extent)) return Visit::kNext;
         if (segment != nullptr) found.push_back(*segment);
@@ -187,7 +187,7 @@ Task<Result<SegmentLists::Entries>> SegmentLists::entries_of(ListPtr list, Offse
     co_return found;
 }
 
-Task<Result<SegmentLists::Entries>> SegmentLists::search(tier::PartitionKey key, Offset from,
+Task<Result<SegmentLists::Entries>> SegmentLists::search(tiers::PartitionKey key, Offset from,
                                                          Offset until, std::size_t limit,
                                                          Matcher matches) {
     Result<Entries> found;
@@ -203,20 +203,20 @@ Task<Result<SegmentLists::Entries>> SegmentLists::search(tier::PartitionKey key,
     co_return co_await entries_of(list, from, until, limit, matches);
 }
 
-Task<Result<std::optional<tier::RemoteSegment>>> SegmentLists::find(tier::PartitionKey key,
-                                                                    Offset offset) {
+Task<Result<std::optional<tiers::RemoteSegment>>> SegmentLists::find(tiers::PartitionKey key,
+                                                                     Offset offset) {
     DLOG_CO_TRY_ASSIGN(Entries found, co_await search(key, offset, offset + 1, 1));
     if (found.empty()) co_return std::nullopt;
     co_return std::move(found.front());
 }
 
-Task<Result<bool>> SegmentLists::is_listed(ListPtr list, tier::RemoteSegment segment) {
+Task<Result<bool>> SegmentLists::is_listed(ListPtr list, tiers::RemoteSegment segment) {
     DLOG_CO_TRY_ASSIGN(const Entries entries,
                        co_await entries_of(list, segment.end - 1, segment.end));
     co_return !entries.empty() && entries.front() == segment;
 }
 
-Task<Result<ListPtr>> SegmentLists::claim(tier::PartitionKey key, tier::LeaderTerm leader) {
+Task<Result<ListPtr>> SegmentLists::claim(tiers::PartitionKey key, tiers::LeaderTerm leader) {
     return send({.operation = ListOperation::kClaim, .key = key, .leader = leader});
 }
 
@@ -224,24 +224,24 @@ Task<Result<ListPtr>> SegmentLists::disable(Claim claim) {
     return send({.operation = ListOperation::kDisable, .key = claim.key, .claim = claim.id});
 }
 
-Task<Result<ListPtr>> SegmentLists::set_table(Claim claim, tier::TablePointer table) {
+Task<Result<ListPtr>> SegmentLists::set_table(Claim claim, tiers::TablePointer table) {
     return send({.operation = ListOperation::kSetTable,
                  .key = claim.key,
                  .claim = claim.id,
                  .table = std::move(table)});
 }
 
-Task<Result<ListPtr>> SegmentLists::write_pages(tier::ListRequest request, Entries entries) {
-    const std::size_t page_entries = std::min(settings().page_entries, tier::kPageEntriesMax);
-    for (std::span<const tier::RemoteSegment> left = entries; !left.empty();) {
+Task<Result<ListPtr>> SegmentLists::write_pages(tiers::ListRequest request, Entries entries) {
+    const std::size_t page_entries = std::min(settings().page_entries, tiers::kPageEntriesMax);
+    for (std::span<const tiers::RemoteSegment> left = entries; !left.empty();) {
         DLOG_CO_TRY(check_store());
         const auto share = left.first(std::min(left.size(), page_entries));
         left = left.subspan(share.size());
-        tier::ListPage page{.claim = request.claim,
-                            .created = core_.shard.wall_now(),
-                            .random = core_.ports.entropy.next()};
-        const Buffer contents = Buffer::copy_of(as_bytes(tier::encode_page(share, page)));
-        const std::string name = tier::page_object_name(owner_of(request.key), page);
+        tiers::ListPage page{.claim = request.claim,
+                             .created = core_.shard.wall_now(),
+                             .random = core_.ports.entropy.next()};
+        const Buffer contents = Buffer::copy_of(as_bytes(tiers::encode_page(share, page)));
+        const std::string name = tiers::page_object_name(owner_of(request.key), page);
         DLOG_CO_TRY(from_store(co_await store_->put(name, contents)));
         pages_.put(name, std::make_shared<const Entries>(share.begin(), share.end()),
                    share.size() * kCachedEntryBytes);
@@ -251,7 +251,7 @@ Task<Result<ListPtr>> SegmentLists::write_pages(tier::ListRequest request, Entri
 }
 
 Task<Result<ListPtr>> SegmentLists::page_recent(Claim claim, ListPtr list, Entries added) {
-    const std::size_t page_entries = std::min(settings().page_entries, tier::kPageEntriesMax);
+    const std::size_t page_entries = std::min(settings().page_entries, tiers::kPageEntriesMax);
     Entries entries = list->recent;
     if (!list->pages.empty() &&
         std::cmp_less(list->pages.back().extent.segment_count, page_entries)) {
@@ -260,7 +260,7 @@ Task<Result<ListPtr>> SegmentLists::page_recent(Claim claim, ListPtr list, Entri
         if (all) entries = *std::move(all);
     }
     entries.insert(entries.end(), added.begin(), added.end());
-    if (!tier::are_consecutive(entries)) co_return unexpected(list_error(ListFault::kConflict));
+    if (!tiers::are_consecutive(entries)) co_return unexpected(list_error(ListFault::kConflict));
     co_return co_await write_pages({.operation = ListOperation::kMoveToPages,
                                     .key = claim.key,
                                     .claim = claim.id,
@@ -270,7 +270,7 @@ Task<Result<ListPtr>> SegmentLists::page_recent(Claim claim, ListPtr list, Entri
 }
 
 Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
-    const std::size_t page_entries = std::min(settings().page_entries, tier::kPageEntriesMax);
+    const std::size_t page_entries = std::min(settings().page_entries, tiers::kPageEntriesMax);
     const std::size_t recent_max = std::min(kRecentEntriesMax, page_entries);
     for (int attempt = 1; list->recent.size() >= recent_max; ++attempt) {
         DLOG_CO_TRY_ASSIGN(list, co_await get(claim.key));
@@ -283,8 +283,8 @@ Task<Result<ListPtr>> SegmentLists::move_to_page(Claim claim, ListPtr list) {
     co_return list;
 }
 
-Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tier::RemoteSegment> segments) {
-    DLOG_ASSERT(!segments.empty() && segments.size() <= tier::kPageEntriesMax, segments.size());
+Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tiers::RemoteSegment> segments) {
+    DLOG_ASSERT(!segments.empty() && segments.size() <= tiers::kPageEntriesMax, segments.size());
     DLOG_CO_TRY_ASSIGN(const ListPtr known, co_await cached_or_current(claim.key));
     if (segments.size() >= kRecentEntriesMax) {
         // A recovery's large batches would otherwise stay in memory until the list's next change.
@@ -292,7 +292,7 @@ Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tier::RemoteSeg
         if (auto paged = co_await page_recent(claim, known, segments)) co_return paged;
     }
     DLOG_CO_TRY(co_await move_to_page(claim, known));
-    const tier::RemoteSegment last = segments.back();
+    const tiers::RemoteSegment last = segments.back();
     const auto added = co_await send({.operation = ListOperation::kAdd,
                                       .key = claim.key,
                                       .claim = claim.id,
@@ -306,8 +306,8 @@ Task<Result<ListPtr>> SegmentLists::add(Claim claim, std::vector<tier::RemoteSeg
 }
 
 Task<Result<ListPtr>> SegmentLists::replace_tail(Claim claim, Offset from,
-                                                 std::vector<tier::RemoteSegment> segments) {
-    DLOG_ASSERT(segments.size() <= tier::kPageEntriesMax, segments.size());
+                                                 std::vector<tiers::RemoteSegment> segments) {
+    DLOG_ASSERT(segments.size() <= tiers::kPageEntriesMax, segments.size());
     for (int attempt = 0;; ++attempt) {
         DLOG_CO_TRY_ASSIGN(const ListPtr list, co_await get(claim.key));
         if (list->claim != claim.id) co_return unexpected(list_error(ListFault::kFenced));
@@ -317,18 +317,18 @@ Task<Result<ListPtr>> SegmentLists::replace_tail(Claim claim, Offset from,
             if (is_repeated) co_return list;
         }
         if (attempt == kChangeAttemptsMax) co_return unexpected(list_error(ListFault::kConflict));
-        tier::ListRequest request{.operation = ListOperation::kReplaceTail,
-                                  .key = claim.key,
-                                  .claim = claim.id,
-                                  .sequence = list->sequence,
-                                  .from = from,
-                                  .segments = segments};
-        for (tier::ListPage page : list->pages) {
+        tiers::ListRequest request{.operation = ListOperation::kReplaceTail,
+                                   .key = claim.key,
+                                   .claim = claim.id,
+                                   .sequence = list->sequence,
+                                   .from = from,
+                                   .segments = segments};
+        for (tiers::ListPage page : list->pages) {
             if (from <= std::max(list->start, page.extent.start) || from >= page.extent.end)
                 continue;
             DLOG_CO_TRY_ASSIGN(const Entries kept,
                                co_await entries_of(list, page.extent.start, from));
-            page.extent = tier::extent_of(kept);
+            page.extent = tiers::extent_of(kept);
             request.pages.push_back(page);
         }
         const auto replaced = co_await send(std::move(request));
@@ -342,10 +342,10 @@ Task<Result<ListPtr>> SegmentLists::trim(Claim claim, Offset start) {
                                                           .claim = claim.id,
                                                           .from = start}));
     if (list->pages.empty() || list->pages.front().extent.start >= list->start) co_return list;
-    tier::ListPage first = list->pages.front();
+    tiers::ListPage first = list->pages.front();
     const auto kept = co_await entries_of(list, list->start, first.extent.end);
     if (!kept || kept->front().start() == first.extent.start) co_return list;
-    first.extent = tier::extent_of(*kept);
+    first.extent = tiers::extent_of(*kept);
     co_return co_await send({.operation = ListOperation::kTrim,
                              .key = claim.key,
                              .claim = claim.id,

@@ -17,13 +17,13 @@
 #include "objects/store.h"
 #include "port/stop_signal.h"
 #include "port/task.h"
-#include "tier/list_machine.h"
-#include "tier/manifest.h"
+#include "tiers/list_machine.h"
+#include "tiers/manifest.h"
 
 namespace dlog::tiercoordinator {
 
 struct Error {
-    tier::ListFault fault = tier::ListFault::kUnavailable;
+    tiers::ListFault fault = tiers::ListFault::kUnavailable;
     std::string text;  ///< What failed, with the object's name and the next step.
 };
 template <class T>
@@ -35,14 +35,14 @@ using Result = std::expected<T, Error>;
 /// Converts the failure of a call to the store.
 template <class T>
 [[nodiscard]] Result<T> from_store(objects::Result<T> result) {
-    if (!result) return std::unexpected(Error{tier::ListFault::kStore, text_of(result.error())});
+    if (!result) return std::unexpected(Error{tiers::ListFault::kStore, text_of(result.error())});
     if constexpr (std::is_void_v<T>) {
         return {};
     } else {
         return *std::move(result);
     }
 }
-using ListPtr = std::shared_ptr<const tier::SegmentList>;
+using ListPtr = std::shared_ptr<const tiers::SegmentList>;
 
 /// The remote segments that a call has deleted, and the size of their objects.
 struct Deleted {
@@ -56,18 +56,18 @@ struct Deleted {
 
 /// A leader's right to change one list.
 struct Claim {
-    tier::PartitionKey key;
-    tier::ClaimId id;
+    tiers::PartitionKey key;
+    tiers::ClaimId id;
 };
 
 /// A visitor's decision about a page or a segment. For a segment, kOpen equals kNext.
 enum class Visit : std::uint8_t { kNext, kOpen, kStop };
 /// `segment` is null for a page, whose entries are read and visited only after kOpen.
 using Visitor =
-    std::function<Visit(const tier::Extent& extent, const tier::RemoteSegment* segment)>;
+    std::function<Visit(const tiers::Extent& extent, const tiers::RemoteSegment* segment)>;
 /// Must hold for a page if it holds for one of its entries, as `max_timestamp >= t` and
 /// `latest_commit > t` do. Null matches all.
-using Matcher = std::function<bool(const tier::Extent&)>;
+using Matcher = std::function<bool(const tiers::Extent&)>;
 
 class Coordinators;
 
@@ -85,46 +85,46 @@ class SegmentLists final : public node::Part {
     /// Makes calls in progress end soon, and later ones fail. For a caller's own shutdown.
     void interrupt() { stopping_.raise(); }
 
-    [[nodiscard]] tier::Owner owner_of(tier::PartitionKey key) const;
+    [[nodiscard]] tiers::Owner owner_of(tiers::PartitionKey key) const;
 
     /// Returns the current list, with one request to its coordinator. A list that was never claimed
     /// is empty. Use this, not `cached`, to decide on dropping or deleting anything.
-    [[nodiscard]] port::Task<Result<ListPtr>> get(tier::PartitionKey key);
+    [[nodiscard]] port::Task<Result<ListPtr>> get(tiers::PartitionKey key);
     /// Returns the list that this core saw last, which may be stale, or null. It never waits.
-    [[nodiscard]] ListPtr cached(tier::PartitionKey key);
+    [[nodiscard]] ListPtr cached(tiers::PartitionKey key);
     /// Makes the next search read the current list. Call it when a listed object is missing.
-    void invalidate(tier::PartitionKey key);
+    void invalidate(tiers::PartitionKey key);
 
     /// Calls `visitor` in order for the pages and segments that end after `from`. The first page's
     /// extent may include entries below `from`. Opened pages are cached. If one cannot be read, the
     /// call fails after the earlier visits.
     [[nodiscard]] port::Task<Result<void>> visit(ListPtr list, Offset from, Visitor visitor);
     /// Returns the first `limit` segments of `list` that overlap [from, until) and match.
-    [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> entries_of(
+    [[nodiscard]] port::Task<Result<std::vector<tiers::RemoteSegment>>> entries_of(
         ListPtr list, Offset from, Offset until, std::size_t limit = SIZE_MAX,
         Matcher matches = nullptr);
     /// Calls `entries_of` with the cached list, and reads the current one before it reports too few
     /// segments for offsets beyond that list's end.
-    [[nodiscard]] port::Task<Result<std::vector<tier::RemoteSegment>>> search(
-        tier::PartitionKey key, Offset from, Offset until, std::size_t limit,
+    [[nodiscard]] port::Task<Result<std::vector<tiers::RemoteSegment>>> search(
+        tiers::PartitionKey key, Offset from, Offset until, std::size_t limit,
         Matcher matches = nullptr);
     /// Returns the segment that holds `offset`, or nullopt if the current list has none.
-    [[nodiscard]] port::Task<Result<std::optional<tier::RemoteSegment>>> find(
-        tier::PartitionKey key, Offset offset);
+    [[nodiscard]] port::Task<Result<std::optional<tiers::RemoteSegment>>> find(
+        tiers::PartitionKey key, Offset offset);
 
     /// Fences earlier leaders. A repeated call returns the existing claim. It needs no store.
-    [[nodiscard]] port::Task<Result<ListPtr>> claim(tier::PartitionKey key,
-                                                    tier::LeaderTerm leader);
+    [[nodiscard]] port::Task<Result<ListPtr>> claim(tiers::PartitionKey key,
+                                                    tiers::LeaderTerm leader);
     /// Appends 1 to kPageEntriesMax consecutive segments. The first begins at the list's end; in an
     /// empty list it holds the list's start, so `trim` first. A segment has this claim, or another
     /// owner, in which case its objects are never deleted.
     [[nodiscard]] port::Task<Result<ListPtr>> add(Claim claim,
-                                                  std::vector<tier::RemoteSegment> segments);
+                                                  std::vector<tiers::RemoteSegment> segments);
     /// Atomically unlists the entries that end after `from`, and appends 0 to kPageEntriesMax
     /// segments as `add` does. `from` is the start of an entry or the list's end; if it is at most
     /// the list's start, all entries are unlisted, and it becomes the start.
     [[nodiscard]] port::Task<Result<ListPtr>> replace_tail(
-        Claim claim, Offset from, std::vector<tier::RemoteSegment> segments);
+        Claim claim, Offset from, std::vector<tiers::RemoteSegment> segments);
     /// Moves the list's start to the committed log start offset, also beyond the list's end, and
     /// unlists the entries below. If the page that holds `start` cannot be read, that page's
     /// expired entries stay until a later call.
@@ -133,7 +133,7 @@ class SegmentLists final : public node::Part {
     /// the rest. Until then `claim` fails with kRetired.
     [[nodiscard]] port::Task<Result<ListPtr>> disable(Claim claim);
     /// Fails with kConflict unless `table` directly follows the list's current table pointer.
-    [[nodiscard]] port::Task<Result<ListPtr>> set_table(Claim claim, tier::TablePointer table);
+    [[nodiscard]] port::Task<Result<ListPtr>> set_table(Claim claim, tiers::TablePointer table);
 
     /// Moves recent entries to a page if there are many, writes the manifest, and removes older
     /// ones. Call it whenever `needs_manifest()`: unlisted objects are not deleted before.
@@ -149,7 +149,7 @@ class SegmentLists final : public node::Part {
     /// Deletes the segments and pages of older claims that were never listed and are older than
     /// `tier.orphan.age.ms`. It lists all of the partition's objects, so call it rarely. Returns
     /// the number of deleted objects.
-    [[nodiscard]] port::Task<Result<std::uint64_t>> remove_orphans(tier::PartitionKey key);
+    [[nodiscard]] port::Task<Result<std::uint64_t>> remove_orphans(tiers::PartitionKey key);
     /// Deletes the late uploads and formerly pinned objects of purged lists, and the pins that this
     /// cluster no longer needs. Call it rarely, on one core.
     [[nodiscard]] port::Task<Result<void>> sweep();
@@ -167,23 +167,23 @@ class SegmentLists final : public node::Part {
     [[nodiscard]] Coordinators& coordinators() { return *coordinators_; }
 
   private:
-    using Entries = std::vector<tier::RemoteSegment>;
+    using Entries = std::vector<tiers::RemoteSegment>;
     using EntriesPtr = std::shared_ptr<const Entries>;
-    using Versions = std::vector<tier::ManifestVersion>;
+    using Versions = std::vector<tiers::ManifestVersion>;
 
     [[nodiscard]] Result<void> check_store() const;
     [[nodiscard]] const node::TierSettings& settings() const;
-    [[nodiscard]] port::Task<Result<ListPtr>> send(tier::ListRequest request);
-    [[nodiscard]] port::Task<Result<ListPtr>> cached_or_current(tier::PartitionKey key);
-    [[nodiscard]] port::Task<Result<EntriesPtr>> load_page(tier::PartitionKey key,
-                                                           tier::ListPage page);
+    [[nodiscard]] port::Task<Result<ListPtr>> send(tiers::ListRequest request);
+    [[nodiscard]] port::Task<Result<ListPtr>> cached_or_current(tiers::PartitionKey key);
+    [[nodiscard]] port::Task<Result<EntriesPtr>> load_page(tiers::PartitionKey key,
+                                                           tiers::ListPage page);
     /// Writes the entries to new pages, and sends the request with them.
-    [[nodiscard]] port::Task<Result<ListPtr>> write_pages(tier::ListRequest request,
+    [[nodiscard]] port::Task<Result<ListPtr>> write_pages(tiers::ListRequest request,
                                                           Entries entries);
     /// Moves the recent entries, followed by `added`, to pages. Fails if `list` has changed.
     [[nodiscard]] port::Task<Result<ListPtr>> page_recent(Claim claim, ListPtr list, Entries added);
     [[nodiscard]] port::Task<Result<ListPtr>> move_to_page(Claim claim, ListPtr list);
-    [[nodiscard]] port::Task<Result<bool>> is_listed(ListPtr list, tier::RemoteSegment segment);
+    [[nodiscard]] port::Task<Result<bool>> is_listed(ListPtr list, tiers::RemoteSegment segment);
     /// `versions` are the partition's manifests, which were listed after `list` was read.
     [[nodiscard]] port::Task<Result<bool>> check_history(ListPtr list, Offset start,
                                                          Versions versions);
@@ -191,15 +191,16 @@ class SegmentLists final : public node::Part {
     [[nodiscard]] port::Task<Result<void>> check_may_delete(ListPtr list);
     /// Writes a manifest, and then removes the `listed` ones that are not newer.
     [[nodiscard]] port::Task<Result<void>> supersede(std::string prefix,
-                                                     tier::ManifestVersion version,
+                                                     tiers::ManifestVersion version,
                                                      std::string contents, Versions listed);
     [[nodiscard]] port::Task<Result<ListPtr>> write_manifest(ListPtr list);
     /// Without a `manifest`, it marks the newest one as deleted.
     [[nodiscard]] port::Task<Result<void>> write_topic_manifest(
-        TopicId topic, tier::ClaimId claim, std::optional<tier::TopicManifest> manifest);
-    [[nodiscard]] port::Task<Result<Deleted>> collect_list(tier::PartitionKey key, bool is_deleted);
-    [[nodiscard]] port::Task<Result<Deleted>> remove_unlisted(tier::Owner owner,
-                                                              tier::Unlisted unlisted);
+        TopicId topic, tiers::ClaimId claim, std::optional<tiers::TopicManifest> manifest);
+    [[nodiscard]] port::Task<Result<Deleted>> collect_list(tiers::PartitionKey key,
+                                                           bool is_deleted);
+    [[nodiscard]] port::Task<Result<Deleted>> remove_unlisted(tiers::Owner owner,
+                                                              tiers::Unlisted unlisted);
     [[nodiscard]] port::Task<Result<void>> remove(std::vector<std::string> names);
     [[nodiscard]] port::Task<Result<void>> purge(ListPtr list);
 
@@ -209,7 +210,7 @@ class SegmentLists final : public node::Part {
     Lru<ListPtr> lists_;
     Lru<EntriesPtr> pages_;
     /// `collect` continues after this list, so that one that fails does not starve the others.
-    tier::PartitionKey collected_last_;
+    tiers::PartitionKey collected_last_;
     port::StopSignal stopping_;
 };
 

@@ -1,6 +1,6 @@
 /// Tests the lists on complete nodes in the simulator. The nodes have no `tier.url`, so nothing
 /// else changes the lists.
-#include "tiercoordinator/segment_lists.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
 
 #include <doctest/doctest.h>
 
@@ -11,15 +11,15 @@
 #include "node/core.h"
 #include "protocol/messages/delete_topics.h"
 #include "record/builder.h"
-#include "tiercoordinator/coordinators.h"
-#include "tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/coordinators.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
 
 namespace dlog::tiercoordinator {
 namespace {
 
 using namespace broker::testing;
-using tier::ListFault;
-using Segments = std::vector<tier::RemoteSegment>;
+using tiers::ListFault;
+using Segments = std::vector<tiers::RemoteSegment>;
 
 template <class T>
 Task<void> store_outcome(Task<T> task, std::optional<T>* outcome) {
@@ -74,8 +74,8 @@ struct ListNodes : MemoryStore, Nodes {
             segments.push_back({.id = {owner, Offset(start), claim.id, {1}, ++uploads},
                                 .end = Offset(start + 10),
                                 .max_timestamp = {start}});
-            objects[tier::log_object_name(segments.back().id)] = "batches";
-            objects[tier::index_object_name(segments.back().id)] = "index";
+            objects[tiers::log_object_name(segments.back().id)] = "batches";
+            objects[tiers::index_object_name(segments.back().id)] = "index";
         }
         return segments;
     }
@@ -98,7 +98,7 @@ struct ListNodes : MemoryStore, Nodes {
         const auto list =
             await(read_partition_manifest(store, owner)).value().manifest.value().list;
         Segments all;
-        for (const tier::ListPage& page : list.pages) {
+        for (const tiers::ListPage& page : list.pages) {
             std::ranges::copy(await(read_page(store, owner, page)).value(), back_inserter(all));
         }
         std::ranges::copy(list.recent, back_inserter(all));
@@ -109,8 +109,8 @@ struct ListNodes : MemoryStore, Nodes {
     }
 
     std::int32_t at = 1;  ///< The node that sends the requests.
-    tier::PartitionKey key;
-    tier::Owner owner;
+    tiers::PartitionKey key;
+    tiers::Owner owner;
     Claim claim;
     std::uint64_t uploads = 0;
     std::vector<objects::StorePtr> stores;
@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(ListNodes, "entries move to pages, and the store follows the l
     CHECK(list->recent.empty());
     CHECK(!list->needs_manifest());
     CHECK(in_store() == all);
-    const auto is_late = [](const tier::Extent& one) { return one.max_timestamp.ms >= 15'005; };
+    const auto is_late = [](const tiers::Extent& one) { return one.max_timestamp.ms >= 15'005; };
     CHECK(succeed(lists(1).search(key, Offset(0), list->end, 1, is_late), 1) ==
           Segments{all[1'501]});
 
@@ -154,7 +154,7 @@ TEST_CASE_FIXTURE(ListNodes, "entries move to pages, and the store follows the l
     CHECK(count("/pages/") == 1);
     CHECK(count("/manifests/") == 1);
     CHECK(in_store() == all);
-    for (const auto& one : all) CHECK(objects.contains(tier::log_object_name(one.id)));
+    for (const auto& one : all) CHECK(objects.contains(tiers::log_object_name(one.id)));
 }
 
 TEST_CASE_FIXTURE(ListNodes, "a reader ignores a half-written manifest and one that arrives late") {
@@ -164,8 +164,8 @@ TEST_CASE_FIXTURE(ListNodes, "a reader ignores a half-written manifest and one t
     succeed(lists().add(claim, added));
     const ListPtr list = succeed(lists().publish(claim));
     objects.insert(early.begin(), early.end());
-    const std::string prefix = tier::partition_manifest_prefix(owner);
-    objects[tier::manifest_name(prefix, {list->claim, list->sequence, UINT64_MAX})] = "DLTL";
+    const std::string prefix = tiers::partition_manifest_prefix(owner);
+    objects[tiers::manifest_name(prefix, {list->claim, list->sequence, UINT64_MAX})] = "DLTL";
     CHECK(in_store() == added);
     succeed(lists().trim(claim, Offset(1)));
     succeed(lists().publish(claim));
@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(ListNodes,
     upload(60, 70);  // It may still be listed.
     succeed(lists().publish(claim));
     const std::string ahead =
-        tier::manifest_name(tier::partition_manifest_prefix(owner), {claim.id, 1'000, 0});
+        tiers::manifest_name(tiers::partition_manifest_prefix(owner), {claim.id, 1'000, 0});
     objects[ahead] = "";
     CHECK(await(lists().remove_orphans(key)).error().text.starts_with(ahead));
     objects.erase(ahead);
@@ -192,7 +192,7 @@ TEST_CASE_FIXTURE(ListNodes,
     objects.erase(conflict);
     CHECK(succeed(lists().remove_orphans(key)) == 2);
     CHECK(count(".log") == 22);
-    for (const auto& one : added) CHECK(objects.contains(tier::log_object_name(one.id)));
+    for (const auto& one : added) CHECK(objects.contains(tiers::log_object_name(one.id)));
 }
 
 TEST_CASE_FIXTURE(ListNodes, "all objects of a deleted topic are deleted, also after a restart") {
@@ -212,7 +212,7 @@ TEST_CASE_FIXTURE(ListNodes, "all objects of a deleted topic are deleted, also a
     succeed(lists().get(key));
     collect();
     lists();
-    CHECK(topic().manifest.value().visibility == tier::TopicManifest::kDeleted);
+    CHECK(topic().manifest.value().visibility == tiers::TopicManifest::kDeleted);
     CHECK(count(".log") == 20);
     collect_after_delay();
     CHECK(count("/purged/") == std::ssize(objects));
@@ -223,15 +223,15 @@ TEST_CASE_FIXTURE(ListNodes, "nothing is deleted once the store has a foreign ma
     succeed(lists().add(claim, upload(0, 20)));
     succeed(lists().trim(claim, Offset(10)));
     const ListPtr list = succeed(lists().publish(claim));
-    const std::string prefix = tier::partition_manifest_prefix(owner);
-    objects[tier::manifest_name(prefix, {claim.id, list->sequence + 1, 0})] = "";
+    const std::string prefix = tiers::partition_manifest_prefix(owner);
+    objects[tiers::manifest_name(prefix, {claim.id, list->sequence + 1, 0})] = "";
     world.run_for(node::TierSettings().delete_delay);
     CHECK((!await(lists().collect()) || !await(lists(1).collect(), 1)));
     CHECK(count(".log") == 2);
 }
 
 TEST_CASE_FIXTURE(ListNodes, "an unreadable list does not stop the others of its coordinator") {
-    const tier::PartitionKey other{key.topic, PartitionId(1)};
+    const tiers::PartitionKey other{key.topic, PartitionId(1)};
     std::string record_key(20, '\0');
     auto* const bytes = reinterpret_cast<std::uint8_t*>(record_key.data());
     store_big_endian(bytes, key.topic.high);

@@ -1,4 +1,4 @@
-#include "tiermanager/context.h"
+#include "tiers/node/tiermanager/context.h"
 
 #include <algorithm>
 

@@ -11,9 +11,9 @@
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "record/copy.h"
-#include "tiermanager/reused_offsets.h"
-#include "tiermanager/tier_store.h"
-#include "tiermanager/tiered_partition.h"
+#include "tiers/node/tiermanager/reused_offsets.h"
+#include "tiers/node/tiermanager/tier_store.h"
+#include "tiers/node/tiermanager/tiered_partition.h"
 
 namespace dlog::tiermanager {
 
@@ -67,7 +67,7 @@ Task<bool> TieredPartition::run_retention_job() {
 Task<void> TieredPartition::read_age() {
     const Offset from = unlisted_from();
     const auto page = co_await log_->commit_times().read_index(from);
-    const tier::LocalLog log = local();
+    const tiers::LocalLog log = local();
     aged_offset_ = from;
     // The commit index may have lost the record's entry.
     aged_time_ = std::min(log.now, log.segment_with(from).last_append);
@@ -79,7 +79,7 @@ Task<void> TieredPartition::read_age() {
 TieredPartition::Step TieredPartition::acquire_claim() {
     if (!is_current()) co_return Result<void>();
     DLOG_CO_TRY(adopt(co_await context_.lists.claim(key(), leader_term(context_.core, *log_))));
-    const tier::ClaimId claim = list_->claim;
+    const tiers::ClaimId claim = list_->claim;
     if (is_writable()) DLOG_CO_TRY(co_await continue_behind_list());
     claim_ = claim;
     change_.reset();
@@ -130,7 +130,7 @@ TieredPartition::Step TieredPartition::continue_behind_list() {
 
 TieredPartition::Step TieredPartition::disable() {
     if (is_leader_) DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
-    const bool is_active = is_leader_ && list_->state == tier::ListState::kActive;
+    const bool is_active = is_leader_ && list_->state == tiers::ListState::kActive;
     if (is_active || log_->tier().has_remote_range()) {
         // A node with old metadata must not delete the objects of a topic that is tiered by now.
         const Instant deadline = context_.now() + kCommitWaitMax;
@@ -160,14 +160,14 @@ TieredPartition::Step TieredPartition::disable() {
 
 TieredPartition::Step TieredPartition::expire() {
     // Remote-only records cannot expire while the list is unknown, and so neither can later ones.
-    const tier::SegmentList none;
-    const tier::SegmentList& list = claim_ ? *list_ : none;
-    const tier::LocalLog log = local();
-    tier::RetentionScan scan(log, list, is_checked_);
-    const auto has_expired = [&](const tier::Extent& extent) { return scan.expire(extent); };
-    if (std::ranges::all_of(list.pages, has_expired, &tier::ListPage::extent)) {
-        for (const tier::RemoteSegment& segment : list.recent) {
-            if (!scan.expire(tier::extent_of(segment))) break;
+    const tiers::SegmentList none;
+    const tiers::SegmentList& list = claim_ ? *list_ : none;
+    const tiers::LocalLog log = local();
+    tiers::RetentionScan scan(log, list, is_checked_);
+    const auto has_expired = [&](const tiers::Extent& extent) { return scan.expire(extent); };
+    if (std::ranges::all_of(list.pages, has_expired, &tiers::ListPage::extent)) {
+        for (const tiers::RemoteSegment& segment : list.recent) {
+            if (!scan.expire(tiers::extent_of(segment))) break;
         }
     } else if (scan.may_expire_more()) {
         needs_page_ = true;
@@ -180,10 +180,10 @@ TieredPartition::Step TieredPartition::expire_in_pages() {
     using tiercoordinator::Visit;
     needs_page_ = false;
     const tiercoordinator::ListPtr list = list_;
-    tier::RetentionScan scan(local(), *list, is_checked_);
+    tiers::RetentionScan scan(local(), *list, is_checked_);
     const storage::LogConfig config = log_->config();
     const auto visited = co_await context_.lists.visit(
-        list, Offset{}, [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
+        list, Offset{}, [&](const tiers::Extent& extent, const tiers::RemoteSegment* segment) {
             if (scan.expire(extent)) return Visit::kNext;
             return segment == nullptr && scan.may_expire_more() ? Visit::kOpen : Visit::kStop;
         });

@@ -1,9 +1,9 @@
-#include "tiermanager/reused_offsets.h"
+#include "tiers/node/tiermanager/reused_offsets.h"
 
 #include <algorithm>
 
-#include "tier/policy.h"
-#include "tierreader/verified_download.h"
+#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/policy.h"
 
 namespace dlog::tiermanager {
 
@@ -25,7 +25,7 @@ port::Task<Result<bool>> has_reused_offsets(Context* context, partition::Partiti
     const auto index = co_await downloader.index(**listed);
     if (!index) co_return failure(index.error());
     // Epochs never decrease along one log, and each recovery begins a higher one.
-    co_return epoch > tier::epoch_at(index->epochs, offset);
+    co_return epoch > tiers::epoch_at(index->epochs, offset);
 }
 
 }  // namespace dlog::tiermanager

@@ -3,7 +3,7 @@
 
 #include "partition/partition.h"
 #include "port/task.h"
-#include "tiermanager/context.h"
+#include "tiers/node/tiermanager/context.h"
 
 namespace dlog::tiermanager {
 

@@ -1,4 +1,4 @@
-#include "tiermanager/segment_upload.h"
+#include "tiers/node/tiermanager/segment_upload.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "partition/commit_times.h"
 #include "port/spawn.h"
-#include "tier/segment_builder.h"
+#include "tiers/segment_builder.h"
 
 namespace dlog::tiermanager {
 
@@ -25,8 +25,8 @@ class SegmentUpload {
           request_(std::move(request)),
           builder_(request_.id, context.settings.chunk_bytes) {}
 
-    Task<Result<tier::RemoteSegment>> run() {
-        auto writer = co_await context_.store.create(tier::log_object_name(request_.id), {});
+    Task<Result<tiers::RemoteSegment>> run() {
+        auto writer = co_await context_.store.create(tiers::log_object_name(request_.id), {});
         if (!writer) co_return failure(writer.error());
         auto copied = co_await copy_batches(writer->get());
         if (copied) copied = co_await copy_commit_index();
@@ -38,7 +38,7 @@ class SegmentUpload {
         const Offset end = builder_.end();
         auto built = std::move(builder_).finish(end, std::move(request_.aborted), last_append_);
         if (!built) co_return rejected("its index is too large; lower tier.segment.bytes");
-        writer = co_await context_.store.create(tier::index_object_name(request_.id), {});
+        writer = co_await context_.store.create(tiers::index_object_name(request_.id), {});
         if (!writer) co_return failure(writer.error());
         auto done = co_await (*writer)->write(std::move(built->meta));
         if (done) done = co_await (*writer)->commit();
@@ -48,7 +48,7 @@ class SegmentUpload {
 
   private:
     [[nodiscard]] std::unexpected<std::string> rejected(const std::string& reason) const {
-        return unexpected("cannot upload " + tier::log_object_name(request_.id) + ": " + reason);
+        return unexpected("cannot upload " + tiers::log_object_name(request_.id) + ": " + reason);
     }
     [[nodiscard]] std::unexpected<std::string> unreadable(Offset offset,
                                                           std::string_view why) const {
@@ -106,14 +106,14 @@ class SegmentUpload {
     partition::Partition& log_;
     const LeaderEpoch epoch_;
     UploadRequest request_;
-    tier::SegmentBuilder builder_;
+    tiers::SegmentBuilder builder_;
     Timestamp last_append_ = kNoTimestamp;
 };
 
 }  // namespace
 
-Task<Result<tier::RemoteSegment>> upload_segment(Context* context, partition::PartitionPtr log,
-                                                 UploadRequest request) {
+Task<Result<tiers::RemoteSegment>> upload_segment(Context* context, partition::PartitionPtr log,
+                                                  UploadRequest request) {
     SegmentUpload upload(*context, *log, std::move(request));
     co_return co_await upload.run();
 }

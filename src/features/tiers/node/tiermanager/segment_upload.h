@@ -7,13 +7,13 @@
 #include "partition/partition.h"
 #include "port/task.h"
 #include "storage/aborted_transactions.h"
-#include "tier/remote_segment.h"
-#include "tiermanager/context.h"
+#include "tiers/node/tiermanager/context.h"
+#include "tiers/remote_segment.h"
 
 namespace dlog::tiermanager {
 
 struct UploadRequest {
-    tier::SegmentId id;
+    tiers::SegmentId id;
     Offset limit;  ///< A batch boundary after the start, and at most `uploadable_end`.
     /// The segment ends before `limit` once it has this size.
     std::uint64_t size_bytes = 0;
@@ -25,8 +25,8 @@ struct UploadRequest {
 /// Streams the batches with about 1 MiB of memory, within the node's bandwidth limit. It does not
 /// list the segment. It fails soon after the replica has lost its leadership or the node stops.
 /// Either object may exist after an error.
-[[nodiscard]] port::Task<Result<tier::RemoteSegment>> upload_segment(Context* context,
-                                                                     partition::PartitionPtr log,
-                                                                     UploadRequest request);
+[[nodiscard]] port::Task<Result<tiers::RemoteSegment>> upload_segment(Context* context,
+                                                                      partition::PartitionPtr log,
+                                                                      UploadRequest request);
 
 }  // namespace dlog::tiermanager

@@ -8,10 +8,10 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
-#include "tiermanager/reused_offsets.h"
-#include "tiermanager/segment_upload.h"
-#include "tiermanager/tiered_partition.h"
-#include "tierreader/verified_download.h"
+#include "tiers/node/tiermanager/reused_offsets.h"
+#include "tiers/node/tiermanager/segment_upload.h"
+#include "tiers/node/tiermanager/tiered_partition.h"
+#include "tiers/node/tierreader/verified_download.h"
 
 namespace dlog::tiermanager {
 
@@ -21,7 +21,7 @@ namespace {
 
 constexpr Duration kQuorumWaitMax = seconds(5);
 /// Further failed uploads are left to the search for orphans.
-constexpr std::size_t kAbandonedMax = 2 * tier::kPageEntriesMax;
+constexpr std::size_t kAbandonedMax = 2 * tiers::kPageEntriesMax;
 /// A search for orphans that has met a copy of the cluster is repeated after at most this time.
 constexpr Duration kConflictPauseMax = seconds(600);
 /// One job verifies about this much before a local drop, so that it does not delay uploads.
@@ -29,17 +29,17 @@ constexpr std::uint64_t kVerifiedBytesMax = 256 << 20;
 
 /// Checks the hashes of the parts of both objects that have offsets in [from, to).
 Task<objects::Result<void>> verify_range(tierreader::Downloader downloader,
-                                         tier::RemoteSegment segment, Offset from, Offset to) {
-    DLOG_CO_TRY_ASSIGN(const tier::SegmentIndex index, co_await downloader.index(segment));
+                                         tiers::RemoteSegment segment, Offset from, Offset to) {
+    DLOG_CO_TRY_ASSIGN(const tiers::SegmentIndex index, co_await downloader.index(segment));
     for (std::size_t at = index.find_chunk(from);
          at < index.chunks.size() && index.chunk_start(at) < to; ++at) {
-        DLOG_CO_TRY(co_await downloader.bytes_of(tier::log_object_name(segment.id),
+        DLOG_CO_TRY(co_await downloader.bytes_of(tiers::log_object_name(segment.id),
                                                  index.chunks[at].range));
     }
-    for (const tier::Section& section : index.sections) {
+    for (const tiers::Section& section : index.sections) {
         if (section.end <= from || section.start >= to) continue;
         DLOG_CO_TRY(
-            co_await downloader.bytes_of(tier::index_object_name(segment.id), section.range));
+            co_await downloader.bytes_of(tiers::index_object_name(segment.id), section.range));
     }
     co_return objects::Result<void>();
 }
@@ -47,7 +47,7 @@ Task<objects::Result<void>> verify_range(tierreader::Downloader downloader,
 /// Succeeds if a segment that could not be checked, for `reason`, is damaged and may be uploaded
 /// again. Otherwise it fails with that reason, and the next step if there is one.
 Task<Result<void>> check_replaceable(Context* context, partition::PartitionPtr log,
-                                     tiercoordinator::ListPtr list, tier::RemoteSegment segment,
+                                     tiercoordinator::ListPtr list, tiers::RemoteSegment segment,
                                      std::string reason) {
     if (!log->leadership().is_here || log->config().tier.is_copy_disabled)
         co_return unexpected(std::move(reason));
@@ -78,13 +78,13 @@ bool TieredPartition::needs_upload() const {
     const Offset from = unlisted_from();
     if (from < log_->local_log_start_offset()) return true;
     if (from >= log_->high_watermark()) return false;
-    const tier::LocalLog log = local();
-    return tier::is_upload_due(log,
-                               {.from = from,
-                                .to = std::min(log_->tier().uploadable_end(), log.copyable_end()),
-                                .first_appended = from == aged_offset_ ? aged_time_ : log.now,
-                                .segment_bytes = context_.settings.segment_bytes,
-                                .segment_age = context_.settings.segment_age});
+    const tiers::LocalLog log = local();
+    return tiers::is_upload_due(log,
+                                {.from = from,
+                                 .to = std::min(log_->tier().uploadable_end(), log.copyable_end()),
+                                 .first_appended = from == aged_offset_ ? aged_time_ : log.now,
+                                 .segment_bytes = context_.settings.segment_bytes,
+                                 .segment_age = context_.settings.segment_age});
 }
 
 bool TieredPartition::may_need_rewrite() const {
@@ -93,7 +93,7 @@ bool TieredPartition::may_need_rewrite() const {
     if (!config.compacts || config.tier.is_copy_disabled || list_->is_empty() ||
         cleaned <= std::max(rewritten_at_, list_->start) || log_->tier().has_remote_range())
         return false;
-    const tier::Extent listed = list_->total();
+    const tiers::Extent listed = list_->total();
     // A page does not record when its segments were uploaded, which was soon after their appends.
     const Timestamp copied = list_->pages.empty() ? list_->recent.front().id.created
                                                   : list_->pages.front().extent.last_append;
@@ -101,9 +101,9 @@ bool TieredPartition::may_need_rewrite() const {
     storage::LogConfig bounded = config;
     bounded.max_compaction_lag_ms =
         std::max(config.max_compaction_lag_ms, context_.settings.segment_age.ms());
-    const tier::LocalLog log = local();
-    return tier::is_rewrite_due({bounded, log.segments, log.log_start, log.local_start, log.now},
-                                listed, std::max(copied, rewrite_time_));
+    const tiers::LocalLog log = local();
+    return tiers::is_rewrite_due({bounded, log.segments, log.log_start, log.local_start, log.now},
+                                 listed, std::max(copied, rewrite_time_));
 }
 
 bool TieredPartition::has_leader_work() const {
@@ -115,7 +115,7 @@ bool TieredPartition::has_leader_work() const {
 
 /// A compacted log stays whole, but is compacted only below the limit.
 Offset TieredPartition::wanted_drop_limit() const {
-    const tier::LocalLog log = local();
+    const tiers::LocalLog log = local();
     if (log.config.compacts)
         return std::min(log.segments.back().base_offset, log_->high_watermark());
     return log.boundary_before(std::min(log.local_retention_end(), log_->high_watermark()));
@@ -175,24 +175,24 @@ TieredPartition::Step TieredPartition::lead() {
 }
 
 Task<Result<TieredPartition::Segments>> TieredPartition::entries(Offset from, Offset to) {
-    auto found = co_await context_.lists.entries_of(list_, from, to, tier::kPageEntriesMax);
+    auto found = co_await context_.lists.entries_of(list_, from, to, tiers::kPageEntriesMax);
     if (!found) co_return unexpected(std::move(found.error().text));
     co_return *std::move(found);
 }
 
-Task<Result<bool>> TieredPartition::matches_log(tier::RemoteSegment segment, Offset end) {
+Task<Result<bool>> TieredPartition::matches_log(tiers::RemoteSegment segment, Offset end) {
     const tierreader::Downloader downloader{&context_.store, &context_.core.ports.spawn};
     const auto index = co_await downloader.index(segment);
     if (!index) co_return failure(index.error());
     if (segment.log_bytes > 0) {
         const auto sized =
-            co_await downloader.check_end(tier::log_object_name(segment.id), segment.log_bytes);
+            co_await downloader.check_end(tiers::log_object_name(segment.id), segment.log_bytes);
         if (!sized) co_return failure(sized.error());
     }
     // The segments of a source cluster have its epochs, and are never local.
     if (segment.id.owner != context_.lists.owner_of(key())) co_return true;
     co_return end <= log_->high_watermark() &&
-        tier::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
+        tiers::epoch_at(index->epochs, end - 1) == log_->epoch_of(end - 1);
 }
 
 std::optional<Offset> TieredPartition::rescued_end() const {
@@ -240,7 +240,7 @@ TieredPartition::Step TieredPartition::check_list() {
     bool is_stale = list_->end > log_->high_watermark();
     if (list_->end > from) {
         DLOG_CO_TRY_ASSIGN(const Segments last, co_await entries(list_->end - 1, list_->end));
-        for (const tier::RemoteSegment& segment : last) {
+        for (const tiers::RemoteSegment& segment : last) {
             // After a failure, the search below finds the first damaged segment.
             const auto matches = co_await matches_log(segment, segment.end);
             if (matches.value_or(false)) from = segment.end;
@@ -270,11 +270,11 @@ TieredPartition::Step TieredPartition::check_list() {
     co_return adopt(list_);
 }
 
-TieredPartition::Step TieredPartition::cut_list(tier::RemoteSegment first_stale) {
-    DLOG_CO_TRY(check_may_cut(tier::log_object_name(first_stale.id)));
+TieredPartition::Step TieredPartition::cut_list(tiers::RemoteSegment first_stale) {
+    DLOG_CO_TRY(check_may_cut(tiers::log_object_name(first_stale.id)));
     context_.core.ports.log.warn(
         "unlisting remote segments whose records the log lost in an unclean recovery",
-        {{"first_object", tier::log_object_name(first_stale.id)}, {"end_offset", list_->end}});
+        {{"first_object", tiers::log_object_name(first_stale.id)}, {"end_offset", list_->end}});
     // Records below the log start cannot be read, so the replacement must be able to begin there.
     if (first_stale.start() < log_->log_start_offset()) DLOG_CO_TRY(co_await trim());
     const Offset local_start = log_->local_log_start_offset();
@@ -345,15 +345,16 @@ TieredPartition::Step TieredPartition::rewrite(Offset damaged) {
         start = std::max(start, damaged);
         if (start < log_->local_log_start_offset() || start >= list_->end) co_return Result<void>();
     }
-    const std::uint64_t size_bytes = std::max(
-        context_.settings.segment_bytes, 2 * log_->status().size_bytes / tier::kPageEntriesMax + 1);
+    const std::uint64_t size_bytes =
+        std::max(context_.settings.segment_bytes,
+                 2 * log_->status().size_bytes / tiers::kPageEntriesMax + 1);
     Segments segments;
     Result<void> outcome;
     // Compaction may have removed a record in favour of one after the list's end.
     const Offset end = std::min(list_->end, log_->high_watermark());
     for (Offset from = start; outcome &&
                               from < std::max(end, log_->commit_times().compacted_end()) &&
-                              segments.size() < tier::kPageEntriesMax;) {
+                              segments.size() < tiers::kPageEntriesMax;) {
         const Offset limit = log_->tier().uploadable_end();
         if (limit <= from) {
             outcome = unexpected("the replicas have not synced the records yet");
@@ -364,7 +365,7 @@ TieredPartition::Step TieredPartition::rewrite(Offset damaged) {
         if (outcome) from = segments.back().end;
     }
     if (!outcome) {
-        for (const tier::RemoteSegment& segment : segments) abandoned_.push_back(segment.id);
+        for (const tiers::RemoteSegment& segment : segments) abandoned_.push_back(segment.id);
         co_return outcome;
     }
     rewritten_at_ = cleaned;
@@ -377,11 +378,11 @@ TieredPartition::Step TieredPartition::upload_range(
     Offset from, Offset limit, std::uint64_t size_bytes,
     std::vector<storage::AbortedTransaction> aborted, Segments* segments) {
     const port::Ports& ports = context_.core.ports;
-    const tier::SegmentId id{.owner = context_.lists.owner_of(key()),
-                             .start = from,
-                             .claim = claim().id,
-                             .created = context_.core.shard.wall_now(),
-                             .random = ports.entropy.next()};
+    const tiers::SegmentId id{.owner = context_.lists.owner_of(key()),
+                              .start = from,
+                              .claim = claim().id,
+                              .created = context_.core.shard.wall_now(),
+                              .random = ports.entropy.next()};
     auto segment = co_await upload_segment(
         &context_, log_,
         {.id = id, .limit = limit, .size_bytes = size_bytes, .aborted = std::move(aborted)});
@@ -421,25 +422,25 @@ TieredPartition::Step TieredPartition::tidy() {
         }
     }
     while (!abandoned_.empty()) {
-        auto removed = co_await context_.store.remove(tier::log_object_name(abandoned_.back()));
+        auto removed = co_await context_.store.remove(tiers::log_object_name(abandoned_.back()));
         if (removed)
-            removed = co_await context_.store.remove(tier::index_object_name(abandoned_.back()));
+            removed = co_await context_.store.remove(tiers::index_object_name(abandoned_.back()));
         if (!removed) co_return failure(removed.error());
         abandoned_.pop_back();
     }
     if (context_.now() < orphans_at_) co_return Result<void>();
     const auto orphans = co_await context_.lists.remove_orphans(key());
     // This lasts until the operator acts, and a failure of every job would slow the uploads.
-    if (!orphans && orphans.error().fault == tier::ListFault::kConflict)
+    if (!orphans && orphans.error().fault == tiers::ListFault::kConflict)
         orphans_at_ = context_.now() + std::min(context_.settings.orphan_age, kConflictPauseMax);
     if (!orphans) co_return unexpected(orphans.error().text);
     // A deposed leader that is still working must not abort its successor's upload.
     if (log_->may_serve_reads() && is_current()) {
-        const tier::Owner owner = context_.lists.owner_of(key());
-        auto removed = co_await context_.store.remove_unfinished(tier::object_prefix(owner));
+        const tiers::Owner owner = context_.lists.owner_of(key());
+        auto removed = co_await context_.store.remove_unfinished(tiers::object_prefix(owner));
         if (removed && owner.partition == PartitionId(0)) {
             removed = co_await context_.store.remove_unfinished(
-                tier::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
+                tiers::topic_manifest_prefix(owner.cluster_id, owner.topic_id));
         }
         if (!removed) co_return failure(removed.error());
     }
@@ -454,7 +455,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
     DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
     const bool compacts = log_->config().compacts;
     const Offset local_start = log_->local_log_start_offset();
-    if (list_->state != tier::ListState::kActive || list_->start > local_start)
+    if (list_->state != tiers::ListState::kActive || list_->start > local_start)
         co_return Result<void>();
     Offset limit = std::min(wanted_drop_limit(), list_->end);
     if (!compacts) limit = local().boundary_before(limit);
@@ -463,7 +464,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
     DLOG_CO_TRY_ASSIGN(const Segments segments, co_await entries(from, limit));
     Offset checked;
     std::uint64_t verified_bytes = 0;
-    for (const tier::RemoteSegment& segment : segments) {
+    for (const tiers::RemoteSegment& segment : segments) {
         const Offset end = std::min(segment.end, limit);
         auto matches = co_await matches_log(segment, end);
         // Reading every upload back at once would double its cost, and find little.
@@ -485,7 +486,7 @@ TieredPartition::Step TieredPartition::allow_drop() {
         }
         // A follower waits until its leader has cut the list.
         if (!*matches && is_leader_) {
-            co_return unexpected("the leader epochs of " + tier::log_object_name(segment.id) +
+            co_return unexpected("the leader epochs of " + tiers::log_object_name(segment.id) +
                                  " differ from those of the log, so the local records are kept");
         }
         if (!*matches) break;

@@ -1,4 +1,4 @@
-#include "tiermanager/tier_manager.h"
+#include "tiers/node/tiermanager/tier_manager.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,8 +8,8 @@
 #include "node/metric_sums.h"
 #include "partition/tiered_log.h"
 #include "port/turn.h"
-#include "tiercoordinator/cluster_objects.h"
-#include "tiermanager/tier_store.h"
+#include "tiers/node/tiercoordinator/cluster_objects.h"
+#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::tiermanager {
 
@@ -30,22 +30,22 @@ bool has_lists(const node::Core& core) {
 /// Adds the topics that still have a list although their settings no longer show that they were
 /// tiered. `probed` has the partitions that need no further request.
 Task<void> find_leftovers(Context* context, std::set<TopicId>* topics,
-                          std::set<tier::PartitionKey>* probed) {
+                          std::set<tiers::PartitionKey>* probed) {
     node::Core& core = context->core;
     if (!has_lists(core)) co_return;
     std::erase_if(*probed, [&](const auto& key) { return core.view->find(key.topic) == nullptr; });
-    std::vector<tier::PartitionKey> unknown;
+    std::vector<tiers::PartitionKey> unknown;
     for (const partition::PartitionPtr& log : core.shard.partitions()) {
-        const tier::PartitionKey key{log->key().topic_id, log->key().partition};
+        const tiers::PartitionKey key{log->key().topic_id, log->key().partition};
         if (log->leadership().is_here && !topics->contains(key.topic) && !probed->contains(key))
             unknown.push_back(key);
     }
-    for (const tier::PartitionKey key : unknown) {
+    for (const tiers::PartitionKey key : unknown) {
         if (core.view->find(key.topic) == nullptr) continue;
         const auto list = co_await context->lists.get(key);
         if (!list) co_return;
         probed->insert(key);
-        if ((*list)->state == tier::ListState::kActive && core.view->find(key.topic) != nullptr)
+        if ((*list)->state == tiers::ListState::kActive && core.view->find(key.topic) != nullptr)
             topics->insert(key.topic);
         co_await port::yield_if_due(core.ports);
     }
@@ -125,7 +125,7 @@ void TierManager::leadership_changed(TopicId id) {
 void TierManager::track(const node::TopicView& topic) {
     for (std::int32_t i = 0; i < topic.partition_count(); ++i) {
         if (topic.owner(i) != core_.id()) continue;
-        const tier::PartitionKey key{topic.topic->id, PartitionId(i)};
+        const tiers::PartitionKey key{topic.topic->id, PartitionId(i)};
         auto log = core_.shard.find(key.topic, key.partition);
         if (log == nullptr || log->is_closed()) continue;
         PartitionPtr& partition = partitions_[key];
@@ -138,7 +138,7 @@ void TierManager::track(const node::TopicView& topic) {
     }
 }
 
-void TierManager::offer(Queue& queue, tier::PartitionKey key, const PartitionPtr& partition) {
+void TierManager::offer(Queue& queue, tiers::PartitionKey key, const PartitionPtr& partition) {
     if (!partition->is_current() || !((*partition).*queue.has_work)()) return;
     if (!queue.busy.insert(key).second) return;
     queue.waiting.emplace_back(key, partition);
@@ -180,7 +180,7 @@ Task<void> TierManager::run_collector(TierManager* self) {
     Context& context = *self->context_;
     const port::Gate::Hold hold = core.work.enter();
     Backoff backoff;
-    std::set<tier::PartitionKey> probed;
+    std::set<tiers::PartitionKey> probed;
     std::int64_t intervals = 0;
     const Duration sweep_pause = std::min(context.settings.orphan_age, kSweepPauseMax);
     Instant sweep_at = core.id() == node::kControllerCore ? context.now() + sweep_pause : kNever;
@@ -217,7 +217,7 @@ Task<void> TierManager::run_registration(TierManager* self) {
     Context& context = *self->context_;
     const port::Gate::Hold hold = core.work.enter();
     const node::TierSettings& settings = context.settings;
-    std::optional<tier::ManifestVersion> own;
+    std::optional<tiers::ManifestVersion> own;
     std::string logged;
     for (Duration pause = settings.interval;
          co_await context.stopping.pause_for(core.ports.clock, pause);) {
@@ -303,7 +303,7 @@ void report_table_error(const node::Core& core, const partition::Partition& part
 }
 
 void report_source_list(const node::Core& core, const partition::Partition& partition,
-                        std::shared_ptr<const tier::SegmentList> list) {
+                        std::shared_ptr<const tiers::SegmentList> list) {
     if (TieredPartition* const tiered = core.part<TierManager>().find(partition))
         tiered->set_source_list(std::move(list));
 }

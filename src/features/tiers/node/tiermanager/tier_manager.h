@@ -9,8 +9,8 @@
 #include <set>
 
 #include "node/tier_status.h"
-#include "tiermanager/context.h"
-#include "tiermanager/tiered_partition.h"
+#include "tiers/node/tiermanager/context.h"
+#include "tiers/node/tiermanager/tiered_partition.h"
 
 namespace dlog::tiermanager {
 
@@ -44,9 +44,9 @@ class TierManager final : public node::Tiering {
         port::Task<bool> (TieredPartition::*run)();
         std::size_t workers_max;
         std::size_t workers = 0;
-        std::deque<std::pair<tier::PartitionKey, PartitionPtr>> waiting = {};
+        std::deque<std::pair<tiers::PartitionKey, PartitionPtr>> waiting = {};
         /// The partitions that wait or run. A new role waits for the job of the previous one.
-        std::set<tier::PartitionKey> busy = {};
+        std::set<tiers::PartitionKey> busy = {};
     };
 
     static port::Task<void> run_checks(TierManager* self);
@@ -54,7 +54,7 @@ class TierManager final : public node::Tiering {
     static port::Task<void> run_registration(TierManager* self);
     static port::Task<void> run_worker(TierManager* self, Queue* queue);
     void track(const node::TopicView& topic);
-    void offer(Queue& queue, tier::PartitionKey key, const PartitionPtr& partition);
+    void offer(Queue& queue, tiers::PartitionKey key, const PartitionPtr& partition);
 
     node::Core& core_;
     partition::ByteRate upload_rate_;  ///< That of core 0 serves the whole node.
@@ -62,7 +62,7 @@ class TierManager final : public node::Tiering {
     node::MetadataPtr seen_;
     /// The topics that are tiered, or may have objects left from when they were.
     std::set<TopicId> topics_;
-    std::map<tier::PartitionKey, PartitionPtr> partitions_;
+    std::map<tiers::PartitionKey, PartitionPtr> partitions_;
     Queue retention_queue_;
     Queue store_queue_;
 };
@@ -75,6 +75,6 @@ void report_table_error(const node::Core& core, const partition::Partition& part
                         std::string text);
 /// Shows the remote segment list of a read-only topic, which the manager does not read itself.
 void report_source_list(const node::Core& core, const partition::Partition& partition,
-                        std::shared_ptr<const tier::SegmentList> list);
+                        std::shared_ptr<const tiers::SegmentList> list);
 
 }  // namespace dlog::tiermanager

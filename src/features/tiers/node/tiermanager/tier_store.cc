@@ -1,4 +1,4 @@
-#include "tiermanager/tier_store.h"
+#include "tiers/node/tiermanager/tier_store.h"
 
 #include "node/core.h"
 #include "node/tier_settings.h"
@@ -17,7 +17,7 @@ objects::Store* store_of(const node::Core& core) {
     return core.part<TierStore>().get();
 }
 
-tier::LeaderTerm leader_term(const node::Core& core, const partition::Partition& log) {
+tiers::LeaderTerm leader_term(const node::Core& core, const partition::Partition& log) {
     const node::TopicView* const topic = core.view->find(log.key().topic_id);
     if (topic == nullptr) return {.epoch = log.leader_epoch()};
     return {topic->partition(log.key().partition.value).rescue.term, log.leader_epoch()};

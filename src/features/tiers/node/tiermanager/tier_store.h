@@ -6,7 +6,7 @@
 #include "node/part.h"
 #include "objects/store.h"
 #include "partition/partition.h"
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
 namespace dlog::tiermanager {
 
@@ -28,6 +28,7 @@ class TierStore final : public node::Part {
 [[nodiscard]] objects::Store* store_of(const node::Core& core);
 
 /// Returns the term with which the partition's leader claims its list.
-[[nodiscard]] tier::LeaderTerm leader_term(const node::Core& core, const partition::Partition& log);
+[[nodiscard]] tiers::LeaderTerm leader_term(const node::Core& core,
+                                            const partition::Partition& log);
 
 }  // namespace dlog::tiermanager

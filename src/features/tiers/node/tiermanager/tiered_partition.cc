@@ -1,11 +1,11 @@
-#include "tiermanager/tiered_partition.h"
+#include "tiers/node/tiermanager/tiered_partition.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/log.h"
 #include "partition/tiered_log.h"
-#include "tierreader/tier_reader.h"
+#include "tiers/node/tierreader/tier_reader.h"
 
 namespace dlog::tiermanager {
 
@@ -55,7 +55,7 @@ void TieredPartition::topic_changed() {
 node::TierStatus TieredPartition::status() const {
     node::TierStatus status{.is_known = list_ != nullptr, .uploaded_end = {}, .lag_age = {}};
     if (list_ != nullptr) {
-        const tier::Extent total = list_->total();
+        const tiers::Extent total = list_->total();
         status.uploaded_end = list_->end;
         status.remote_bytes = total.log_bytes;
         status.remote_segments = static_cast<std::uint64_t>(total.segment_count);
@@ -63,7 +63,7 @@ node::TierStatus TieredPartition::status() const {
     const Offset from = unlisted_from();
     if (is_leader_ && is_writable() && from < log_->high_watermark() &&
         !log_->config().tier.is_copy_disabled) {
-        const tier::LocalLog log = local();
+        const tiers::LocalLog log = local();
         status.lag_bytes = log.estimate_bytes(from, log_->high_watermark());
         status.lag_age = log.upload_lag(
             from, from == aged_offset_ ? aged_time_ : log.segment_with(from).last_append);
@@ -78,7 +78,7 @@ node::TierStatus TieredPartition::status() const {
     return status;
 }
 
-tier::LocalLog TieredPartition::local() const {
+tiers::LocalLog TieredPartition::local() const {
     return {.config = log_->config(),
             .segments = log_->tier().segments(),
             .log_start = log_->log_start_offset(),
@@ -86,7 +86,7 @@ tier::LocalLog TieredPartition::local() const {
             .now = context_.core.shard.expiry_now()};
 }
 
-tier::PartitionKey TieredPartition::key() const {
+tiers::PartitionKey TieredPartition::key() const {
     return {log_->key().topic_id, log_->key().partition};
 }
 
@@ -118,8 +118,8 @@ Result<void> TieredPartition::adopt(tiercoordinator::Result<tiercoordinator::Lis
         if (is_checked_ && is_current()) log_->tier().set_listed_end(list_->end);
         return {};
     }
-    using enum tier::ListFault;
-    const tier::ListFault fault = list.error().fault;
+    using enum tiers::ListFault;
+    const tiers::ListFault fault = list.error().fault;
     if (fault == kFenced || fault == kConflict || fault == kRetired) {
         claim_.reset();
         change_.reset();

@@ -10,8 +10,8 @@
 #include "partition/partition.h"
 #include "partition/tiered_log.h"
 #include "port/task.h"
-#include "tier/policy.h"
-#include "tiermanager/context.h"
+#include "tiers/node/tiermanager/context.h"
+#include "tiers/policy.h"
 
 namespace dlog::tiermanager {
 
@@ -58,7 +58,7 @@ class TieredPartition {
 
   private:
     using Step = port::Task<Result<void>>;
-    using Segments = std::vector<tier::RemoteSegment>;
+    using Segments = std::vector<tiers::RemoteSegment>;
 
     struct Job {
         Backoff backoff = {};
@@ -70,10 +70,10 @@ class TieredPartition {
         std::optional<Offset> replaces_from = {};
     };
 
-    [[nodiscard]] tier::LocalLog local() const;
-    [[nodiscard]] tier::PartitionKey key() const;
+    [[nodiscard]] tiers::LocalLog local() const;
+    [[nodiscard]] tiers::PartitionKey key() const;
     [[nodiscard]] tiercoordinator::Claim claim() const {
-        return {key(), claim_.value_or(tier::ClaimId())};
+        return {key(), claim_.value_or(tiers::ClaimId())};
     }
     [[nodiscard]] bool is_writable() const { return log_->tier().is_writable(); }
     /// The first offset that is neither listed nor deleted.
@@ -105,7 +105,7 @@ class TieredPartition {
     [[nodiscard]] Step lead();
     [[nodiscard]] Step check_store();
     [[nodiscard]] Step check_list();
-    [[nodiscard]] Step cut_list(tier::RemoteSegment first_stale);
+    [[nodiscard]] Step cut_list(tiers::RemoteSegment first_stale);
     [[nodiscard]] Step trim();
     [[nodiscard]] Step upload();
     [[nodiscard]] Step rewrite(Offset damaged = {});
@@ -119,7 +119,7 @@ class TieredPartition {
     [[nodiscard]] port::Task<Result<Segments>> entries(Offset from, Offset to);
     /// True if the segment has this replica's records before `end`. Fails unless the store has both
     /// of its objects.
-    [[nodiscard]] port::Task<Result<bool>> matches_log(tier::RemoteSegment segment, Offset end);
+    [[nodiscard]] port::Task<Result<bool>> matches_log(tiers::RemoteSegment segment, Offset end);
 
     Context& context_;
     const partition::PartitionPtr log_;
@@ -136,7 +136,7 @@ class TieredPartition {
 
     // The members below are used only by a leader.
     const Instant awaited_until_;
-    std::optional<tier::ClaimId> claim_;
+    std::optional<tiers::ClaimId> claim_;
     bool is_checked_ = false;   ///< The list is known to match the log.
     bool is_disabled_ = false;  ///< The list is known to be retired or unused.
     bool needs_topic_manifest_ = true;
@@ -150,7 +150,7 @@ class TieredPartition {
     Offset rewritten_at_;
     Timestamp rewrite_time_ = kNoTimestamp;
     std::optional<Change> change_;
-    std::vector<tier::SegmentId> abandoned_;  ///< Uploads that will never be listed.
+    std::vector<tiers::SegmentId> abandoned_;  ///< Uploads that will never be listed.
 };
 
 }  // namespace dlog::tiermanager

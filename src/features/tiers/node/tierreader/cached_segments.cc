@@ -1,4 +1,4 @@
-#include "tierreader/cached_segments.h"
+#include "tiers/node/tierreader/cached_segments.h"
 
 #include <algorithm>
 #include <utility>
@@ -7,8 +7,8 @@
 #include "node/metric_sums.h"
 #include "record/builder.h"
 #include "storage/record_count.h"
-#include "tier/policy.h"
-#include "tier/segment_builder.h"
+#include "tiers/policy.h"
+#include "tiers/segment_builder.h"
 
 namespace dlog::tierreader {
 
@@ -21,7 +21,7 @@ constexpr Duration kDownloadPatience = seconds(30);
 constexpr std::size_t kReadAheadChunksMax = 16;
 constexpr std::size_t kIndexCacheShare = 8;
 
-CacheKey key_of(std::string object, const tier::ObjectRange& range) {
+CacheKey key_of(std::string object, const tiers::ObjectRange& range) {
     return {
         .object = std::move(object), .position = range.position, .size_bytes = range.size_bytes};
 }
@@ -32,23 +32,23 @@ Task<objects::Result<Contents>> as_contents(Task<objects::Result<T>> download) {
     co_return Contents(std::move(value));
 }
 
-DownloadCache::Loader index_loader(const Downloader& downloader, tier::RemoteSegment segment) {
+DownloadCache::Loader index_loader(const Downloader& downloader, tiers::RemoteSegment segment) {
     return [&downloader, segment = std::move(segment)] {
         return as_contents(downloader.index(segment));
     };
 }
 
-DownloadCache::Loader chunk_loader(const Downloader& downloader, tier::SegmentId id, IndexPtr index,
-                                   std::size_t number) {
+DownloadCache::Loader chunk_loader(const Downloader& downloader, tiers::SegmentId id,
+                                   IndexPtr index, std::size_t number) {
     return [&downloader, id = std::move(id), index = std::move(index), number] {
         return as_contents(downloader.chunk(id, index.get(), number));
     };
 }
 
-Buffer empty_batch_for(const tier::SegmentIndex& index, Offset from, Offset next) {
+Buffer empty_batch_for(const tiers::SegmentIndex& index, Offset from, Offset next) {
     return record::make_empty_batch(from,
                                     from + std::min<std::int64_t>(next.since(from), INT32_MAX),
-                                    tier::epoch_at(index.epochs, from));
+                                    tiers::epoch_at(index.epochs, from));
 }
 
 struct BatchSlice {
@@ -56,7 +56,7 @@ struct BatchSlice {
     Offset next;  ///< After the batches. If there are none, the base offset of the next batch.
 };
 
-/// `chunk` has passed `tier::check_batches`, and ends after `from`.
+/// `chunk` has passed `tiers::check_batches`, and ends after `from`.
 BatchSlice slice_batches(ByteView chunk, Offset from, Offset limit, std::size_t max_bytes) {
     BatchSlice slice{.bytes = {}, .next = from};
     for (record::BatchSplitter splitter(chunk); !splitter.rest().empty();) {
@@ -97,23 +97,23 @@ Task<objects::Result<ContentsPtr>> CachedSegments::get(DownloadCache* cache, Cac
                 "tier.cache.bytes."});
 }
 
-Task<objects::Result<IndexPtr>> CachedSegments::index(tier::RemoteSegment segment) {
-    CacheKey key = key_of(tier::index_object_name(segment.id), tier::index_range(segment));
+Task<objects::Result<IndexPtr>> CachedSegments::index(tiers::RemoteSegment segment) {
+    CacheKey key = key_of(tiers::index_object_name(segment.id), tiers::index_range(segment));
     DLOG_CO_TRY_ASSIGN(const ContentsPtr contents,
                        co_await get(&indexes_, std::move(key), index_loader(downloader_, segment)));
-    co_return IndexPtr(contents, &std::get<tier::SegmentIndex>(*contents));
+    co_return IndexPtr(contents, &std::get<tiers::SegmentIndex>(*contents));
 }
 
-Task<objects::Result<Buffer>> CachedSegments::chunk(tier::SegmentId id, IndexPtr index,
+Task<objects::Result<Buffer>> CachedSegments::chunk(tiers::SegmentId id, IndexPtr index,
                                                     std::size_t number) {
-    CacheKey key = key_of(tier::log_object_name(id), index->chunks[number].range);
+    CacheKey key = key_of(tiers::log_object_name(id), index->chunks[number].range);
     DLOG_CO_TRY_ASSIGN(
         const ContentsPtr contents,
         co_await get(&chunks_, std::move(key), chunk_loader(downloader_, id, index, number)));
     co_return std::get<Buffer>(*contents);
 }
 
-Task<objects::Result<SegmentRead>> CachedSegments::read(tier::RemoteSegment segment, Offset from,
+Task<objects::Result<SegmentRead>> CachedSegments::read(tiers::RemoteSegment segment, Offset from,
                                                         Offset limit, std::size_t max_bytes) {
     DLOG_CO_TRY_ASSIGN(const IndexPtr contents, co_await index(segment));
     const std::size_t number = contents->find_chunk(from);
@@ -131,30 +131,31 @@ Task<objects::Result<SegmentRead>> CachedSegments::read(tier::RemoteSegment segm
         .remote = {.batches = is_small ? Buffer::copy_of(slice.bytes) : whole.slice_of(slice.bytes),
                    .aborted = contents->aborted_in(from, slice.next)},
         .next = slice.next};
-    if (const tier::Chunk& entry = contents->chunks[number]; slice.next == entry.end) {
+    if (const tiers::Chunk& entry = contents->chunks[number]; slice.next == entry.end) {
         const std::size_t window =
-            chunks_.window_of(key_of(tier::log_object_name(segment.id), entry.range));
+            chunks_.window_of(key_of(tiers::log_object_name(segment.id), entry.range));
         result.window = std::min(2 * window + 2, kReadAheadChunksMax);
     }
     co_return result;
 }
 
-Task<void> CachedSegments::read_ahead(std::vector<tier::RemoteSegment> segments, Offset from,
+Task<void> CachedSegments::read_ahead(std::vector<tiers::RemoteSegment> segments, Offset from,
                                       Offset limit, std::size_t window) {
     // A window can span many small segments, whose indexes are then downloaded concurrently.
     std::size_t chunks = 0;
-    for (const tier::RemoteSegment& segment : segments) {
+    for (const tiers::RemoteSegment& segment : segments) {
         if (chunks >= window) break;
-        chunks += segment.log_bytes / tier::kChunkBytes + 1;
-        indexes_.read_ahead(key_of(tier::index_object_name(segment.id), tier::index_range(segment)),
-                            index_loader(downloader_, segment), 0);
+        chunks += segment.log_bytes / tiers::kChunkBytes + 1;
+        indexes_.read_ahead(
+            key_of(tiers::index_object_name(segment.id), tiers::index_range(segment)),
+            index_loader(downloader_, segment), 0);
     }
     std::size_t left = window;
-    for (const tier::RemoteSegment& segment : segments) {
+    for (const tiers::RemoteSegment& segment : segments) {
         const auto loaded = co_await index(segment);
         if (!loaded) co_return;
         const IndexPtr& contents = *loaded;
-        const std::string name = tier::log_object_name(segment.id);
+        const std::string name = tiers::log_object_name(segment.id);
         for (std::size_t at = contents->find_chunk(from); at < contents->chunks.size(); ++at) {
             if (contents->chunk_start(at) >= limit) co_return;
             const bool has_started =
@@ -165,13 +166,13 @@ Task<void> CachedSegments::read_ahead(std::vector<tier::RemoteSegment> segments,
     }
 }
 
-Task<objects::Result<storage::CommitPage>> CachedSegments::commit_page(tier::RemoteSegment segment,
+Task<objects::Result<storage::CommitPage>> CachedSegments::commit_page(tiers::RemoteSegment segment,
                                                                        Offset from) {
     DLOG_CO_TRY_ASSIGN(const IndexPtr contents, co_await index(segment));
-    const std::string name = tier::index_object_name(segment.id);
+    const std::string name = tiers::index_object_name(segment.id);
     Offset next = segment.end;
-    for (const tier::Section& section : contents->sections) {
-        if (section.kind != tier::SectionKind::kCommitPage) continue;
+    for (const tiers::Section& section : contents->sections) {
+        if (section.kind != tiers::SectionKind::kCommitPage) continue;
         if (from < section.start) next = std::min(next, section.start);
         if (from < section.start || from >= section.end) continue;
         DownloadCache::Loader loader = [this, id = segment.id, section] {
@@ -186,12 +187,12 @@ Task<objects::Result<storage::CommitPage>> CachedSegments::commit_page(tier::Rem
 }
 
 Task<objects::Result<std::optional<std::int64_t>>> CachedSegments::count(
-    tier::RemoteSegment segment, Offset from, Offset to) {
+    tiers::RemoteSegment segment, Offset from, Offset to) {
     DLOG_CO_TRY_ASSIGN(const IndexPtr contents, co_await index(segment));
     from = std::max(from, segment.start());
     std::int64_t total = 0;
     for (std::size_t at = contents->find_chunk(from); at < contents->chunks.size(); ++at) {
-        const tier::Chunk& entry = contents->chunks[at];
+        const tiers::Chunk& entry = contents->chunks[at];
         const Offset start = std::max(contents->chunk_start(at), segment.start());
         if (start >= to) break;
         if (from <= start && entry.end <= to && entry.record_count != storage::kNotCounted) {
@@ -206,7 +207,7 @@ Task<objects::Result<std::optional<std::int64_t>>> CachedSegments::count(
     co_return total;
 }
 
-Task<objects::Result<Timestamp>> CachedSegments::max_timestamp(tier::RemoteSegment segment,
+Task<objects::Result<Timestamp>> CachedSegments::max_timestamp(tiers::RemoteSegment segment,
                                                                Offset from, Timestamp floor) {
     if (from <= segment.start() || segment.max_timestamp <= floor) {
         co_return std::max(floor, segment.max_timestamp);

@@ -10,9 +10,9 @@
 #include "objects/store.h"
 #include "partition/remote_log.h"
 #include "port/ports.h"
-#include "tier/remote_segment.h"
-#include "tierreader/download_cache.h"
-#include "tierreader/verified_download.h"
+#include "tiers/node/tierreader/download_cache.h"
+#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/remote_segment.h"
 
 namespace dlog::node {
 class MetricSums;
@@ -20,7 +20,7 @@ class MetricSums;
 
 namespace dlog::tierreader {
 
-using IndexPtr = std::shared_ptr<const tier::SegmentIndex>;
+using IndexPtr = std::shared_ptr<const tiers::SegmentIndex>;
 
 struct SegmentRead {
     partition::RemoteBatches remote;
@@ -36,24 +36,24 @@ class CachedSegments {
   public:
     CachedSegments(const port::Ports& ports, objects::Store* store, std::size_t capacity_bytes);
 
-    [[nodiscard]] port::Task<objects::Result<IndexPtr>> index(tier::RemoteSegment segment);
+    [[nodiscard]] port::Task<objects::Result<IndexPtr>> index(tiers::RemoteSegment segment);
     /// Implements `RemoteLog::read` within one chunk, so the batches are not copied. Offsets whose
     /// batches compaction has removed are returned as an empty batch.
-    [[nodiscard]] port::Task<objects::Result<SegmentRead>> read(tier::RemoteSegment segment,
+    [[nodiscard]] port::Task<objects::Result<SegmentRead>> read(tiers::RemoteSegment segment,
                                                                 Offset from, Offset limit,
                                                                 std::size_t max_bytes);
     /// Starts the downloads of up to `window` chunks of consecutive segments, in [from, limit).
-    [[nodiscard]] port::Task<void> read_ahead(std::vector<tier::RemoteSegment> segments,
+    [[nodiscard]] port::Task<void> read_ahead(std::vector<tiers::RemoteSegment> segments,
                                               Offset from, Offset limit, std::size_t window);
     [[nodiscard]] port::Task<objects::Result<storage::CommitPage>> commit_page(
-        tier::RemoteSegment segment, Offset from);
+        tiers::RemoteSegment segment, Offset from);
     /// Counts the read_committed records in [from, to). It downloads only the chunks with a bound
     /// inside. Returns nullopt if the count needs decoded records.
     [[nodiscard]] port::Task<objects::Result<std::optional<std::int64_t>>> count(
-        tier::RemoteSegment segment, Offset from, Offset to);
+        tiers::RemoteSegment segment, Offset from, Offset to);
     /// Returns the largest timestamp of the batches that end after `from`, or `floor` if that is
     /// larger.
-    [[nodiscard]] port::Task<objects::Result<Timestamp>> max_timestamp(tier::RemoteSegment segment,
+    [[nodiscard]] port::Task<objects::Result<Timestamp>> max_timestamp(tiers::RemoteSegment segment,
                                                                        Offset from,
                                                                        Timestamp floor);
 
@@ -64,7 +64,7 @@ class CachedSegments {
   private:
     [[nodiscard]] port::Task<objects::Result<ContentsPtr>> get(DownloadCache* cache, CacheKey key,
                                                                DownloadCache::Loader loader);
-    [[nodiscard]] port::Task<objects::Result<Buffer>> chunk(tier::SegmentId id, IndexPtr index,
+    [[nodiscard]] port::Task<objects::Result<Buffer>> chunk(tiers::SegmentId id, IndexPtr index,
                                                             std::size_t number);
 
     const port::Ports& ports_;

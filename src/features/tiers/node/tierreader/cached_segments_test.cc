@@ -1,4 +1,4 @@
-#include "tierreader/cached_segments.h"
+#include "tiers/node/tierreader/cached_segments.h"
 
 #include <doctest/doctest.h>
 
@@ -10,7 +10,7 @@
 #include "broker/testing_tiers.h"
 #include "record/run.h"
 #include "sim/run_task.h"
-#include "tier/testing_segment.h"
+#include "tiers/testing_segment.h"
 
 namespace dlog::tierreader {
 namespace {
@@ -18,9 +18,9 @@ namespace {
 struct SegmentsFixture {
     ~SegmentsFixture() { CHECK(sim::run_task(world, ports, segments.stop())); }
 
-    void upload(const tier::testing::TestSegment& segment) {
-        memory.objects[tier::log_object_name(segment.entry.id)] = segment.log;
-        memory.objects[tier::index_object_name(segment.entry.id)] = segment.meta;
+    void upload(const tiers::testing::TestSegment& segment) {
+        memory.objects[tiers::log_object_name(segment.entry.id)] = segment.log;
+        memory.objects[tiers::index_object_name(segment.entry.id)] = segment.meta;
         listed.push_back(segment.entry);
     }
     template <class T>
@@ -47,11 +47,11 @@ struct SegmentsFixture {
     port::Ports& ports = host.ports();
     objects::StorePtr store = memory.open(world, host, ports.clock);
     CachedSegments segments{ports, store.get(), 1 << 20};
-    std::vector<tier::RemoteSegment> listed;
+    std::vector<tiers::RemoteSegment> listed;
 };
 
 TEST_CASE_FIXTURE(SegmentsFixture, "a read returns contiguous batches within its limits") {
-    tier::testing::TestSegment segment(Offset(10), 10'000);
+    tiers::testing::TestSegment segment(Offset(10), 10'000);
     for (int i = 0; i < 3; ++i) segment.add_records(2);
     segment.end = Offset(20);
     segment.add_records(2);
@@ -67,7 +67,7 @@ TEST_CASE_FIXTURE(SegmentsFixture, "a read returns contiguous batches within its
 }
 
 TEST_CASE_FIXTURE(SegmentsFixture, "counts and the largest timestamp are exact inside a segment") {
-    tier::testing::TestSegment segment(Offset(0));
+    tiers::testing::TestSegment segment(Offset(0));
     std::vector<bool> is_visible;
     for (int i = 0; i < 8; ++i) {
         segment.add_records(3, ProducerId(i % 2));
@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(SegmentsFixture, "counts and the largest timestamp are exact i
 
 TEST_CASE_FIXTURE(SegmentsFixture, "read-ahead hides the store's latency, across segments") {
     for (std::int64_t start = 0; start < 400; start += 40) {
-        tier::testing::TestSegment segment(Offset(start), 1);
+        tiers::testing::TestSegment segment(Offset(start), 1);
         for (int i = 0; i < 40; ++i) segment.add_records(1);
         segment.finish();
         upload(segment);

@@ -1,4 +1,4 @@
-#include "tierreader/download_cache.h"
+#include "tiers/node/tierreader/download_cache.h"
 
 #include <algorithm>
 #include <utility>
@@ -20,7 +20,7 @@ constexpr int kBackoffDoublingsMax = 4;
 
 std::size_t memory_of(const Contents& contents) {
     if (const auto* bytes = std::get_if<Buffer>(&contents)) return bytes->block_size();
-    if (const auto* index = std::get_if<tier::SegmentIndex>(&contents))
+    if (const auto* index = std::get_if<tiers::SegmentIndex>(&contents))
         return index->memory_bytes();
     const auto& page = std::get<storage::CommitPage>(contents);
     return std::span(page.entries).size_bytes() + std::span(page.transactions).size_bytes();

@@ -19,11 +19,11 @@
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "storage/timestamps/commit_page.h"
-#include "tier/segment_index.h"
+#include "tiers/segment_index.h"
 
 namespace dlog::tierreader {
 
-using Contents = std::variant<Buffer, tier::SegmentIndex, storage::CommitPage>;
+using Contents = std::variant<Buffer, tiers::SegmentIndex, storage::CommitPage>;
 using ContentsPtr = std::shared_ptr<const Contents>;
 
 /// Objects never change, so a range of an object identifies its contents.

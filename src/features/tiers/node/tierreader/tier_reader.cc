@@ -1,4 +1,4 @@
-#include "tierreader/tier_reader.h"
+#include "tiers/node/tierreader/tier_reader.h"
 
 #include <algorithm>
 #include <utility>
@@ -26,7 +26,7 @@ constexpr std::size_t kPartitionsKept = 16'384;
 constexpr std::size_t kCountingMax = 16;
 constexpr Duration kCountRetryPause = seconds(10);
 
-tier::PartitionKey list_key(const partition::PartitionKey& key) {
+tiers::PartitionKey list_key(const partition::PartitionKey& key) {
     return {.topic = key.topic_id, .partition = key.partition};
 }
 
@@ -34,7 +34,7 @@ tier::PartitionKey list_key(const partition::PartitionKey& key) {
 std::string partition_name(const node::Core& core, const partition::PartitionKey& key) {
     const node::TopicView* const topic = core.view->find(key.topic_id);
     const bool is_known = topic != nullptr && key.partition.value < topic->partition_count();
-    return tier::object_prefix({"", key.topic_id, key.partition}) +
+    return tiers::object_prefix({"", key.topic_id, key.partition}) +
            std::to_string(is_known ? topic->partition(key.partition.value).rescue.id.value : 0);
 }
 
@@ -45,7 +45,7 @@ std::size_t cache_bytes_of(const node::Core& core) {
 
 /// A page that cannot be read may have been replaced, like a missing segment.
 unexpected<objects::Error> list_failure(const tiercoordinator::Error& error) {
-    const bool is_page = error.fault == tier::ListFault::kStore;
+    const bool is_page = error.fault == tiers::ListFault::kStore;
     return unexpected(
         objects::Error{.fault = is_page ? objects::Fault::kNotFound : objects::Fault::kUnavailable,
                        .text = "cannot read the remote segment list: " + error.text});
@@ -59,7 +59,7 @@ unexpected<objects::Error> unlisted_offsets(Offset from, Offset to) {
                                      .hint = "Run `dlog tier status` for the topic."});
 }
 
-bool list_covers(const tier::SegmentList& list, Offset from, Offset to) {
+bool list_covers(const tiers::SegmentList& list, Offset from, Offset to) {
     if (list.is_empty() || list.end < to) return false;
     return from >=
            (list.pages.empty() ? list.recent.front().start() : list.pages.front().extent.start);
@@ -171,9 +171,9 @@ TierReader::Step<tiercoordinator::ListPtr> TierReader::list_covering(Key key, Of
     co_return list;
 }
 
-TierReader::Step<std::optional<tier::RemoteSegment>> TierReader::first_match(Key key, Offset from,
-                                                                             Offset to,
-                                                                             Matcher matches) {
+TierReader::Step<std::optional<tiers::RemoteSegment>> TierReader::first_match(Key key, Offset from,
+                                                                              Offset to,
+                                                                              Matcher matches) {
     if (from >= to) co_return std::nullopt;
     DLOG_CO_TRY_ASSIGN(const auto list, co_await list_covering(key, from, to));
     auto found = co_await lists_.entries_of(list, from, to, 1, std::move(matches));
@@ -182,7 +182,7 @@ TierReader::Step<std::optional<tier::RemoteSegment>> TierReader::first_match(Key
     co_return std::move(found->front());
 }
 
-TierReader::Step<tier::RemoteSegment> TierReader::segment_at(Key key, Offset offset) {
+TierReader::Step<tiers::RemoteSegment> TierReader::segment_at(Key key, Offset offset) {
     DLOG_CO_TRY_ASSIGN(auto found, co_await first_match(key, offset, offset + 1, nullptr));
     if (!found) co_return unlisted_offsets(offset, offset + 1);
     co_return *std::move(found);
@@ -193,7 +193,7 @@ TierReader::Step<TierReader::Overlap> TierReader::overlap(Key key, Offset from, 
     if (from >= to) co_return found;
     DLOG_CO_TRY_ASSIGN(const auto list, co_await list_covering(key, from, to));
     const auto visited = co_await lists_.visit(
-        list, from, [&](const tier::Extent& extent, const tier::RemoteSegment* segment) {
+        list, from, [&](const tiers::Extent& extent, const tiers::RemoteSegment* segment) {
             if (extent.start >= to) return tiercoordinator::Visit::kStop;
             if (from <= extent.start && extent.end <= to &&
                 extent.record_count != storage::kNotCounted) {
@@ -248,7 +248,7 @@ TierReader::Step<std::optional<partition::RemoteScan>> TierReader::find_time_onc
                                                                                   Timestamp time,
                                                                                   Offset from,
                                                                                   Offset to) {
-    const Matcher matches = [time](const tier::Extent& at) { return at.max_timestamp >= time; };
+    const Matcher matches = [time](const tiers::Extent& at) { return at.max_timestamp >= time; };
     while (true) {
         DLOG_CO_TRY_ASSIGN(const auto segment, co_await first_match(key, from, to, matches));
         if (!segment) co_return std::nullopt;
@@ -270,8 +270,9 @@ TierReader::Outcome<Timestamp> TierReader::max_timestamp(Key key, Offset from, O
 TierReader::Step<Timestamp> TierReader::max_timestamp_once(Key key, Offset from, Offset to) {
     DLOG_CO_TRY_ASSIGN(const Overlap found, co_await overlap(key, from, to));
     Timestamp latest = kNoTimestamp;
-    for (const tier::Extent& extent : found.inside) latest = std::max(latest, extent.max_timestamp);
-    for (const tier::RemoteSegment& segment : found.others) {
+    for (const tiers::Extent& extent : found.inside)
+        latest = std::max(latest, extent.max_timestamp);
+    for (const tiers::RemoteSegment& segment : found.others) {
         DLOG_CO_TRY_ASSIGN(latest, co_await segments_.max_timestamp(segment, from, latest));
     }
     co_return latest;
@@ -279,10 +280,10 @@ TierReader::Step<Timestamp> TierReader::max_timestamp_once(Key key, Offset from,
 
 TierReader::Outcome<Offset> TierReader::find_commit_time(Key key, HybridTime time, Offset from,
                                                          Offset to) {
-    const Matcher matches = [time](const tier::Extent& at) { return at.latest_commit > time; };
+    const Matcher matches = [time](const tiers::Extent& at) { return at.latest_commit > time; };
     const auto search = [&] { return first_match(key, from, to, matches); };
     DLOG_CO_TRY_ASSIGN(const auto segment,
-                       co_await attempt<std::optional<tier::RemoteSegment>>(key, from, search));
+                       co_await attempt<std::optional<tiers::RemoteSegment>>(key, from, search));
     co_return segment ? std::max(from, segment->start()) : to;
 }
 
@@ -293,7 +294,7 @@ TierReader::Outcome<storage::CommitPage> TierReader::read_index(Key key, Offset 
 
 TierReader::Step<storage::CommitPage> TierReader::read_index_once(Key key, Offset from) {
     DLOG_CO_TRY_ASSIGN(const auto segment, co_await segment_at(key, from));
-    const tier::Owner& owner = segment.id.owner;
+    const tiers::Owner& owner = segment.id.owner;
     if (owner.cluster_id == core_.shared.dir.meta.cluster_id && owner.topic_id == key.topic_id) {
         co_return co_await segments_.commit_page(segment, from);
     }
@@ -339,10 +340,10 @@ TierReader::Step<std::optional<std::int64_t>> TierReader::count_once(Key key, Of
     DLOG_CO_TRY_ASSIGN(const Overlap found, co_await overlap(key, from, to));
     // A source cluster's counts are untrusted, and there cannot be more records than offsets.
     std::int64_t left = to.since(from);
-    for (const tier::Extent& extent : found.inside) {
+    for (const tiers::Extent& extent : found.inside) {
         if ((left -= extent.record_count) < 0) co_return std::nullopt;
     }
-    for (const tier::RemoteSegment& segment : found.others) {
+    for (const tiers::RemoteSegment& segment : found.others) {
         DLOG_CO_TRY_ASSIGN(const auto records, co_await segments_.count(segment, from, to));
         if (!records || (left -= *records) < 0) co_return std::nullopt;
     }

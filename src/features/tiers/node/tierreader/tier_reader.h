@@ -15,8 +15,8 @@
 #include "objects/store.h"
 #include "partition/remote_log.h"
 #include "port/sync.h"
-#include "tiercoordinator/segment_lists.h"
-#include "tierreader/cached_segments.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/tierreader/cached_segments.h"
 
 namespace dlog::tierreader {
 
@@ -57,8 +57,8 @@ class TierReader final : public node::Part,
 
     /// The entries that overlap a range of offsets.
     struct Overlap {
-        std::vector<tier::Extent> inside;  ///< Pages and segments, all with a record count.
-        std::vector<tier::RemoteSegment> others;
+        std::vector<tiers::Extent> inside;  ///< Pages and segments, all with a record count.
+        std::vector<tiers::RemoteSegment> others;
     };
     struct Count {
         std::optional<std::int64_t> records;
@@ -79,9 +79,9 @@ class TierReader final : public node::Part,
     void report(const Key& key, Offset from, const objects::Error& error);
 
     Step<tiercoordinator::ListPtr> list_covering(Key key, Offset from, Offset to);
-    Step<std::optional<tier::RemoteSegment>> first_match(Key key, Offset from, Offset to,
-                                                         Matcher matches);
-    Step<tier::RemoteSegment> segment_at(Key key, Offset offset);
+    Step<std::optional<tiers::RemoteSegment>> first_match(Key key, Offset from, Offset to,
+                                                          Matcher matches);
+    Step<tiers::RemoteSegment> segment_at(Key key, Offset offset);
     Step<Overlap> overlap(Key key, Offset from, Offset to);
 
     Step<partition::RemoteBatches> read_once(Key key, Offset from, Offset limit,
@@ -104,7 +104,7 @@ class TierReader final : public node::Part,
     Lru<Count> counts_;
     std::size_t counting_ = 0;
     std::uint64_t failed_reads_ = 0;
-    std::map<tier::PartitionKey, FailedRead> last_failures_;
+    std::map<tiers::PartitionKey, FailedRead> last_failures_;
     /// The errors that were logged since `reported_since_`.
     std::set<std::string> reported_;
     Instant reported_since_;

@@ -1,10 +1,10 @@
-#include "tierreader/verified_download.h"
+#include "tiers/node/tierreader/verified_download.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/result.h"
-#include "proof/blake3.h"
+#include "merkle/blake3.h"
 
 namespace dlog::tierreader {
 
@@ -29,18 +29,18 @@ unexpected<objects::Error> unreadable_object(const std::string& name, objects::E
     return unexpected(std::move(error));
 }
 
-std::string range_text(const tier::ObjectRange& range) {
+std::string range_text(const tiers::ObjectRange& range) {
     return "bytes " + std::to_string(range.position) + " to " +
            std::to_string(range.position + range.size_bytes);
 }
 
-std::string malformed_text(const tier::ObjectRange& range, storage::Error error) {
+std::string malformed_text(const tiers::ObjectRange& range, storage::Error error) {
     return range_text(range) + " cannot be decoded: " + std::string(storage::error_text(error));
 }
 
-Task<proof::Hash> hash_in_pool(port::Spawn* spawn, Buffer bytes) {
-    if (bytes.size() < kHashStepBytes) co_return proof::blake3(bytes.view());
-    proof::Blake3 hasher;
+Task<merkle::Hash> hash_in_pool(port::Spawn* spawn, Buffer bytes) {
+    if (bytes.size() < kHashStepBytes) co_return merkle::blake3(bytes.view());
+    merkle::Blake3 hasher;
     ByteView rest = bytes.view();
     co_await spawn->offload_steps([&hasher, &rest] {
         const std::size_t step = std::min(rest.size(), kHashStepBytes);
@@ -54,7 +54,7 @@ Task<proof::Hash> hash_in_pool(port::Spawn* spawn, Buffer bytes) {
 }  // namespace
 
 Task<objects::Result<Buffer>> Downloader::bytes_of(std::string name,
-                                                   tier::ObjectRange range) const {
+                                                   tiers::ObjectRange range) const {
     objects::Result<Buffer> bytes = Buffer();
     if (range.size_bytes > 0) bytes = co_await store->read(name, range.position, range.size_bytes);
     if (!bytes) co_return unreadable_object(name, std::move(bytes.error()));
@@ -67,32 +67,33 @@ Task<objects::Result<Buffer>> Downloader::bytes_of(std::string name,
     co_return std::move(bytes);
 }
 
-Task<objects::Result<tier::SegmentIndex>> Downloader::index(tier::RemoteSegment segment) const {
-    const std::string name = tier::index_object_name(segment.id);
-    const tier::ObjectRange range = tier::index_range(segment);
+Task<objects::Result<tiers::SegmentIndex>> Downloader::index(tiers::RemoteSegment segment) const {
+    const std::string name = tiers::index_object_name(segment.id);
+    const tiers::ObjectRange range = tiers::index_range(segment);
     DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await bytes_of(name, range));
-    auto decoded = tier::decode_index(segment, bytes.view());
+    auto decoded = tiers::decode_index(segment, bytes.view());
     if (!decoded) co_return corrupt_object(*store, name, malformed_text(range, decoded.error()));
     co_return *std::move(decoded);
 }
 
-Task<objects::Result<Buffer>> Downloader::chunk(tier::SegmentId id, const tier::SegmentIndex* index,
+Task<objects::Result<Buffer>> Downloader::chunk(tiers::SegmentId id,
+                                                const tiers::SegmentIndex* index,
                                                 std::size_t number) const {
-    const std::string name = tier::log_object_name(id);
-    const tier::ObjectRange range = index->chunks[number].range;
+    const std::string name = tiers::log_object_name(id);
+    const tiers::ObjectRange range = index->chunks[number].range;
     DLOG_CO_TRY_ASSIGN(Buffer bytes, co_await bytes_of(name, range));
     // A segment of another cluster may have correct hashes of malformed batches.
-    if (const auto checked = tier::check_batches(*index, number, bytes.view()); !checked) {
+    if (const auto checked = tiers::check_batches(*index, number, bytes.view()); !checked) {
         co_return corrupt_object(*store, name, malformed_text(range, checked.error()));
     }
     co_return bytes;
 }
 
-Task<objects::Result<storage::CommitPage>> Downloader::commit_page(tier::SegmentId id,
-                                                                   tier::Section section) const {
-    const std::string name = tier::index_object_name(id);
+Task<objects::Result<storage::CommitPage>> Downloader::commit_page(tiers::SegmentId id,
+                                                                   tiers::Section section) const {
+    const std::string name = tiers::index_object_name(id);
     DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await bytes_of(name, section.range));
-    auto page = tier::decode_commit_page(section, bytes.view());
+    auto page = tiers::decode_commit_page(section, bytes.view());
     if (!page) co_return corrupt_object(*store, name, malformed_text(section.range, page.error()));
     co_return *std::move(page);
 }
@@ -107,20 +108,20 @@ Task<objects::Result<void>> Downloader::check_end(std::string name,
     co_return corrupt_object(*store, name, "its size is not " + std::to_string(size_bytes));
 }
 
-Task<objects::Result<void>> Downloader::verify(tier::RemoteSegment segment) const {
-    DLOG_CO_TRY_ASSIGN(const tier::SegmentIndex contents, co_await index(segment));
-    for (const tier::Section& section : contents.sections) {
-        if (section.kind == tier::SectionKind::kCommitPage) {
+Task<objects::Result<void>> Downloader::verify(tiers::RemoteSegment segment) const {
+    DLOG_CO_TRY_ASSIGN(const tiers::SegmentIndex contents, co_await index(segment));
+    for (const tiers::Section& section : contents.sections) {
+        if (section.kind == tiers::SectionKind::kCommitPage) {
             DLOG_CO_TRY(co_await commit_page(segment.id, section));
         } else {
-            DLOG_CO_TRY(co_await bytes_of(tier::index_object_name(segment.id), section.range));
+            DLOG_CO_TRY(co_await bytes_of(tiers::index_object_name(segment.id), section.range));
         }
     }
     for (std::size_t number = 0; number < contents.chunks.size(); ++number) {
         DLOG_CO_TRY(co_await chunk(segment.id, &contents, number));
     }
-    DLOG_CO_TRY(co_await check_end(tier::index_object_name(segment.id), segment.meta_bytes));
-    co_return co_await check_end(tier::log_object_name(segment.id), segment.log_bytes);
+    DLOG_CO_TRY(co_await check_end(tiers::index_object_name(segment.id), segment.meta_bytes));
+    co_return co_await check_end(tiers::log_object_name(segment.id), segment.log_bytes);
 }
 
 }  // namespace dlog::tierreader

@@ -10,8 +10,8 @@
 #include "port/spawn.h"
 #include "port/task.h"
 #include "storage/timestamps/commit_page.h"
-#include "tier/remote_segment.h"
-#include "tier/segment_index.h"
+#include "tiers/remote_segment.h"
+#include "tiers/segment_index.h"
 
 namespace dlog::tierreader {
 
@@ -22,16 +22,16 @@ struct Downloader {
     objects::Store* store = nullptr;
     port::Spawn* spawn = nullptr;
 
-    port::Task<objects::Result<Buffer>> bytes_of(std::string name, tier::ObjectRange range) const;
-    port::Task<objects::Result<tier::SegmentIndex>> index(tier::RemoteSegment segment) const;
+    port::Task<objects::Result<Buffer>> bytes_of(std::string name, tiers::ObjectRange range) const;
+    port::Task<objects::Result<tiers::SegmentIndex>> index(tiers::RemoteSegment segment) const;
     /// Returns the whole batches of chunk `number`.
-    port::Task<objects::Result<Buffer>> chunk(tier::SegmentId id, const tier::SegmentIndex* index,
+    port::Task<objects::Result<Buffer>> chunk(tiers::SegmentId id, const tiers::SegmentIndex* index,
                                               std::size_t number) const;
-    port::Task<objects::Result<storage::CommitPage>> commit_page(tier::SegmentId id,
-                                                                 tier::Section section) const;
+    port::Task<objects::Result<storage::CommitPage>> commit_page(tiers::SegmentId id,
+                                                                 tiers::Section section) const;
 
     /// Checks every byte of both objects, one chunk at a time, and that neither has grown.
-    port::Task<objects::Result<void>> verify(tier::RemoteSegment segment) const;
+    port::Task<objects::Result<void>> verify(tiers::RemoteSegment segment) const;
     /// Fails unless the object has exactly this size. It downloads one byte.
     port::Task<objects::Result<void>> check_end(std::string name, std::uint64_t size_bytes) const;
 };

@@ -1,4 +1,4 @@
-#include "tierreader/verified_download.h"
+#include "tiers/node/tierreader/verified_download.h"
 
 #include <doctest/doctest.h>
 
@@ -6,21 +6,21 @@
 
 #include "broker/testing_tiers.h"
 #include "sim/run_task.h"
-#include "tier/testing_segment.h"
+#include "tiers/testing_segment.h"
 
 namespace dlog::tierreader {
 namespace {
 
-port::Task<void> verify_into(Downloader downloader, tier::RemoteSegment segment,
+port::Task<void> verify_into(Downloader downloader, tiers::RemoteSegment segment,
                              std::string* problem) {
     const auto verified = co_await downloader.verify(segment);
     *problem = verified ? "" : verified.error().text;
 }
 
 TEST_CASE("verification names the object in which any byte is changed, missing or added") {
-    tier::testing::TestSegment segment(Offset(0));
+    tiers::testing::TestSegment segment(Offset(0));
     for (int i = 0; i < 4; ++i) segment.add_records(3);
-    segment.builder.attach(tier::SectionKind{2}, Offset(0), segment.end,
+    segment.builder.attach(tiers::SectionKind{2}, Offset(0), segment.end,
                            Buffer::copy_of(as_bytes("leaves")));
     segment.finish();
 
@@ -34,8 +34,8 @@ TEST_CASE("verification names the object in which any byte is changed, missing o
         REQUIRE(sim::run_task(world, host.ports(), verify_into(downloader, segment.entry, &text)));
         return text;
     };
-    memory.objects = {{tier::log_object_name(segment.entry.id), segment.log},
-                      {tier::index_object_name(segment.entry.id), segment.meta}};
+    memory.objects = {{tiers::log_object_name(segment.entry.id), segment.log},
+                      {tiers::index_object_name(segment.entry.id), segment.meta}};
     for (const auto& [name, intact] : std::map(memory.objects)) {
         for (std::size_t at = 0; at < intact.size(); ++at) {
             (memory.objects[name] = intact)[at] ^= 1;

@@ -1,4 +1,4 @@
-#include "tierrecovery/catch_up.h"
+#include "tiers/node/tierrecovery/catch_up.h"
 
 #include <algorithm>
 #include <span>
@@ -13,17 +13,17 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "record/copy.h"
-#include "tiercoordinator/list_objects.h"
-#include "tiercoordinator/segment_lists.h"
-#include "tiermanager/tier_manager.h"
-#include "tiermanager/tier_store.h"
-#include "tierreader/verified_download.h"
-#include "tierrecovery/source.h"
+#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/tiermanager/tier_manager.h"
+#include "tiers/node/tiermanager/tier_store.h"
+#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/tierrecovery/source.h"
 
 namespace dlog::tierrecovery {
 
 using port::Task;
-using tier::RemoteSegment;
+using tiers::RemoteSegment;
 
 namespace {
 
@@ -98,7 +98,7 @@ class Round {
     static std::unexpected<Failure> fail(std::string text) {
         return std::unexpected(Failure(std::move(text)));
     }
-    [[nodiscard]] tier::Owner owner() const {
+    [[nodiscard]] tiers::Owner owner() const {
         return {source_.cluster_id, source_.topic_id, key_.partition};
     }
     /// A promotion first changes `mirror.source`, and then relies on the log's end not moving.
@@ -122,10 +122,10 @@ class Round {
     /// A promoted topic uploads only after its list is complete. From then on, remote offsets may
     /// be its own, and the source may have other records there.
     Task<Outcome<void>> check_nothing_uploaded() {
-        const std::string prefix = tier::object_prefix(lists_.owner_of(key_));
+        const std::string prefix = tiers::object_prefix(lists_.owner_of(key_));
         DLOG_CO_TRY_ASSIGN(const auto entries, co_await store_->list(prefix));
         for (const objects::Entry& entry : entries) {
-            if (!tier::parse_object_name(entry.name)) continue;
+            if (!tiers::parse_object_name(entry.name)) continue;
             co_return fail(
                 "the remote segment list lacks uploaded records in " + prefix +
                 ": __tiers has lost records; run `dlog tier recover` on another cluster");
@@ -138,7 +138,7 @@ class Round {
                            co_await tiercoordinator::read_partition_manifest(store_, owner()));
         if (!newest.manifest) {
             co_return fail(store_->location() + std::string(kNoSourceText) +
-                           tier::partition_manifest_prefix(owner()) +
+                           tiers::partition_manifest_prefix(owner()) +
                            "; check the node's --tier, and that the source topic still exists");
         }
         listed_ = std::move(newest.manifest->list);
@@ -160,14 +160,14 @@ class Round {
     /// Returns the source's next segments that end after `from`, at most kPageEntriesMax.
     Task<Outcome<std::vector<RemoteSegment>>> segments_after(Offset from) {
         const auto page = std::ranges::find_if(
-            listed_.pages, [from](const tier::ListPage& one) { return one.extent.end > from; });
+            listed_.pages, [from](const tiers::ListPage& one) { return one.extent.end > from; });
         std::vector<RemoteSegment> segments = listed_.recent;
         if (page != listed_.pages.end()) {
             DLOG_CO_TRY_ASSIGN(segments,
                                co_await tiercoordinator::read_page(store_, owner(), *page));
         }
         std::erase_if(segments, [from](const RemoteSegment& one) { return one.end <= from; });
-        if (segments.size() > tier::kPageEntriesMax) segments.resize(tier::kPageEntriesMax);
+        if (segments.size() > tiers::kPageEntriesMax) segments.resize(tiers::kPageEntriesMax);
         co_return segments;
     }
 
@@ -197,7 +197,7 @@ class Round {
         DLOG_CO_TRY_ASSIGN(const auto last, co_await lists_.find(key_, list->end - 1));
         DLOG_CO_TRY_ASSIGN(const auto theirs, co_await segments_after(list->end - 1));
         if (!last || (!theirs.empty() && theirs.front().id == last->id)) co_return {};
-        co_return fail("the source no longer lists " + tier::log_object_name(last->id) +
+        co_return fail("the source no longer lists " + tiers::log_object_name(last->id) +
                        ", probably after an unclean recovery" + std::string(kRecoverAgain));
     }
 
@@ -205,7 +205,7 @@ class Round {
         DLOG_CO_TRY(co_await extend_log(start_));
         DLOG_CO_TRY(co_await move_start());
         if (log_.leader_epoch() != epoch_) co_return {};
-        const tier::LeaderTerm term = tiermanager::leader_term(core_, log_);
+        const tiers::LeaderTerm term = tiermanager::leader_term(core_, log_);
         DLOG_CO_TRY_ASSIGN(auto list, co_await lists_.claim(key_, term));
         const tiercoordinator::Claim claim{key_, list->claim};
         if (const Offset start = log_.log_start_offset(); list->start < start) {
@@ -242,7 +242,7 @@ class Round {
 
     Task<Outcome<void>> download_segment(const RemoteSegment* segment) {
         const tierreader::Downloader downloader{store_, &core_.ports.spawn};
-        DLOG_CO_TRY_ASSIGN(const tier::SegmentIndex index, co_await downloader.index(*segment));
+        DLOG_CO_TRY_ASSIGN(const tiers::SegmentIndex index, co_await downloader.index(*segment));
         DLOG_CO_TRY_ASSIGN(must_be_whole_, co_await may_lack_tombstones(segment, &index));
         for (std::size_t number = index.find_chunk(log_.log_end_offset());
              number < index.chunks.size() && may_append(); ++number) {
@@ -270,14 +270,14 @@ class Round {
     /// True if the source may have removed a tombstone from the rest of the segment (KIP-534),
     /// after an earlier round downloaded the record that it cancels.
     Task<Outcome<bool>> may_lack_tombstones(const RemoteSegment* segment,
-                                            const tier::SegmentIndex* index) {
+                                            const tiers::SegmentIndex* index) {
         const Timestamp written = segment->id.created;
         if (!is_resumed_ || written < timestamp_of(topic_->topic->catalog.created_at))
             co_return false;
         const Offset from = log_.log_end_offset();
         HybridTime oldest = segment->earliest_commit;
-        for (const tier::Section& section : index->sections) {
-            if (section.kind != tier::SectionKind::kCommitPage) continue;
+        for (const tiers::Section& section : index->sections) {
+            if (section.kind != tiers::SectionKind::kCommitPage) continue;
             if (from < section.start || from >= section.end) continue;
             const tierreader::Downloader downloader{store_, &core_.ports.spawn};
             DLOG_CO_TRY_ASSIGN(const auto page,
@@ -302,7 +302,7 @@ class Round {
             }
         });
         const std::string name =
-            segment == nullptr ? source_.text() : tier::log_object_name(segment->id);
+            segment == nullptr ? source_.text() : tiers::log_object_name(segment->id);
         if (!run) {
             co_return fail(
                 name + " has an invalid batch: " + std::string(record::error_text(run.error())));
@@ -326,15 +326,15 @@ class Round {
     partition::Partition& log_;
     const port::StopSignal& stopping_;
     tiercoordinator::SegmentLists& lists_;
-    const tier::PartitionKey key_;
+    const tiers::PartitionKey key_;
     const node::MetadataPtr view_;  ///< Keeps `topic_` alive.
     const node::TopicView* const topic_;
     const LeaderEpoch epoch_;
     Source source_;
     objects::Store* store_ = nullptr;
-    tier::SegmentList listed_;  ///< The source's list.
-    Offset start_;              ///< The source's log start offset, or the end of its last TRUNCATE.
-    bool is_resumed_ = false;   ///< An earlier round has downloaded records.
+    tiers::SegmentList listed_;  ///< The source's list.
+    Offset start_;             ///< The source's log start offset, or the end of its last TRUNCATE.
+    bool is_resumed_ = false;  ///< An earlier round has downloaded records.
     /// A retention lock or a legal hold overrides `start_` for the records of earlier rounds.
     bool keeps_records_ = false;
     bool must_be_whole_ = false;  ///< `may_lack_tombstones` of the current segment.

@@ -7,7 +7,7 @@
 
 #include "base/ids.h"
 #include "metadata/copy_origin.h"
-#include "tier/remote_segment.h"
+#include "tiers/remote_segment.h"
 
 namespace dlog::tierrecovery {
 
@@ -25,7 +25,7 @@ struct Source {
     /// Parses `text()`, or the beginning of an object's name.
     [[nodiscard]] static std::optional<Source> parse(std::string_view text) {
         const std::size_t slash = text.find('/');
-        if (slash == std::string_view::npos || !tier::is_valid_cluster_id(text.substr(0, slash))) {
+        if (slash == std::string_view::npos || !tiers::is_valid_cluster_id(text.substr(0, slash))) {
             return std::nullopt;
         }
         const std::string_view rest = text.substr(slash + 1);

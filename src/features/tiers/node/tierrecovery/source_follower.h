@@ -12,7 +12,7 @@
 #include "partition/partition.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
-#include "tier/segment_list.h"
+#include "tiers/segment_list.h"
 
 namespace dlog::tierrecovery {
 
@@ -42,7 +42,7 @@ class SourceFollower final : public node::Part {
     node::Core& core_;
     node::MetadataPtr view_;
     std::set<TopicId> topics_;
-    std::map<tier::PartitionKey, Followed> partitions_;
+    std::map<tiers::PartitionKey, Followed> partitions_;
     /// The partitions that are due, in order, so that none starves while others are busy.
     std::deque<partition::PartitionPtr> queue_;
     std::size_t worker_count_ = 0;

@@ -1,4 +1,4 @@
-#include "locking/deadlocks.h"
+#include "contract/locking/deadlocks.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -14,7 +14,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 
 namespace dlog::locking {
 

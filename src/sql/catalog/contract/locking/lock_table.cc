@@ -1,4 +1,4 @@
-#include "locking/lock_table.h"
+#include "contract/locking/lock_table.h"
 
 #include <algorithm>
 #include <array>

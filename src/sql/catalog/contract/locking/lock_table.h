@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "locking/mode.h"
+#include "contract/locking/mode.h"
 
 namespace dlog::locking {
 

@@ -1,4 +1,4 @@
-/// Binds the names in a client's statement (names/binding.h).
+/// Binds the names in a client's statement (statements/names/binding.h).
 #pragma once
 
 #include <functional>

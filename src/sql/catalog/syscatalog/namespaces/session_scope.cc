@@ -1,4 +1,4 @@
-#include "namespaces/session_scope.h"
+#include "syscatalog/namespaces/session_scope.h"
 
 #include <algorithm>
 #include <array>

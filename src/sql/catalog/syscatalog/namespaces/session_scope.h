@@ -5,7 +5,7 @@
 #include <string>
 
 #include "duck/duckdb.h"
-#include "names/scope.h"
+#include "statements/names/scope.h"
 
 namespace dlog::duck {
 

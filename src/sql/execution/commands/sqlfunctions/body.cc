@@ -1,4 +1,4 @@
-#include "sqlfunctions/body.h"
+#include "commands/sqlfunctions/body.h"
 
 #include <algorithm>
 #include <set>
@@ -13,10 +13,10 @@
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "names/names.h"
 #include "pgcatalog/catalog.h"
 #include "session/postgres_names.h"
 #include "session/windows.h"
+#include "statements/names/names.h"
 #include "tables/stored_view.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "duck/duckdb.h"
-#include "routines/routine.h"
+#include "statements/routines/routine.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "sqlfunctions/calls.h"
+#include "commands/sqlfunctions/calls.h"
 
 #include <algorithm>
 #include <map>
@@ -18,16 +18,16 @@
 
 #include "base/parse_number.h"
 #include "base/sqlstate.h"
+#include "commands/sqlfunctions/body.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "names/names.h"
 #include "schema/pipeline.h"
 #include "session/postgres_names.h"
-#include "sqlfunctions/body.h"
-#include "streamsession/pinned_log.h"
+#include "session/streamsession/pinned_log.h"
+#include "statements/names/names.h"
 #include "tables/authors.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"

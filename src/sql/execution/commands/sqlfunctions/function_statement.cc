@@ -1,4 +1,4 @@
-#include "sqlfunctions/function_statement.h"
+#include "commands/sqlfunctions/function_statement.h"
 
 #include <algorithm>
 #include <optional>
@@ -7,21 +7,21 @@
 #include "base/joined.h"
 #include "base/sqlstate.h"
 #include "commands/ddl_statement.h"
+#include "commands/sqlfunctions/calls.h"
 #include "ddl/dependents.h"
 #include "ddl/relations.h"
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
-#include "namespaces/session_scope.h"
 #include "pgcatalog/types.h"
-#include "routines/routine.h"
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
 #include "schema/sql_parts.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "sqlfunctions/calls.h"
+#include "statements/routines/routine.h"
+#include "syscatalog/namespaces/session_scope.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {

@@ -1,4 +1,4 @@
-#include "documents/cached_path.h"
+#include "direct/documents/cached_path.h"
 
 #include <algorithm>
 #include <optional>
@@ -7,7 +7,7 @@
 
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
 
-#include "documents/path_pins.h"
+#include "direct/documents/path_pins.h"
 #include "duck/plan_expressions.h"
 #include "rowstore/store_table.h"
 #include "rowstore/tail_rows.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "documents/path_expression.h"
+#include "direct/documents/path_expression.h"
 #include "duck/duckdb.h"
 #include "rowstore/store_state.h"
 

@@ -1,4 +1,4 @@
-#include "documents/containment_path.h"
+#include "direct/documents/containment_path.h"
 
 #include <string>
 #include <utility>
@@ -7,8 +7,8 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "builtins/containment.h"
+#include "duck/types/jsonb_type.h"
 #include "duck/vectors.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,9 +1,9 @@
-#include "documents/document_plans.h"
+#include "direct/documents/document_plans.h"
 
 #include <utility>
 
-#include "documents/member_plan.h"
-#include "documents/path_plan.h"
+#include "direct/documents/member_plan.h"
+#include "direct/documents/path_plan.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "documents/member_index.h"
+#include "direct/documents/member_index.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,10 +8,10 @@
 #include "base/sorted.h"
 #include "builtins/json_parts.h"
 #include "duck/spilled_inserts.h"
+#include "duck/types/jsonb_type.h"
 #include "rowstore/store_snapshots.h"
 #include "tables/read_validation.h"
 #include "tables/transaction.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "documents/member_plan.h"
+#include "direct/documents/member_plan.h"
 
 #include <optional>
 #include <string>
@@ -8,7 +8,7 @@
 #include <duckdb/planner/expression/list.hpp>
 
 #include "builtins/json_parts.h"
-#include "documents/member_index.h"
+#include "direct/documents/member_index.h"
 #include "duck/plan_expressions.h"
 #include "operators/index_scan.h"
 #include "operators/keyed_scan.h"

@@ -1,4 +1,4 @@
-#include "documents/path_cache.h"
+#include "direct/documents/path_cache.h"
 
 #include <algorithm>
 #include <array>

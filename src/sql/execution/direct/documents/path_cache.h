@@ -4,8 +4,8 @@
 #include <memory>
 #include <span>
 
-#include "documents/path_expression.h"
-#include "documents/path_pins.h"
+#include "direct/documents/path_expression.h"
+#include "direct/documents/path_pins.h"
 #include "duck/duckdb.h"
 #include "rowstore/store_state.h"
 

@@ -1,14 +1,14 @@
-#include "documents/path_expression.h"
+#include "direct/documents/path_expression.h"
 
 #include <algorithm>
 #include <string_view>
 
 #include <duckdb/planner/expression/list.hpp>
 
-#include "documents/containment_path.h"
+#include "direct/documents/containment_path.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/jsonb_type.h"
 #include "tables/keyed_table.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

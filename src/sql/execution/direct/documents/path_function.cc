@@ -1,4 +1,4 @@
-#include "documents/path_function.h"
+#include "direct/documents/path_function.h"
 
 #include <algorithm>
 #include <cstdint>

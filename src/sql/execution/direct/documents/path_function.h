@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "documents/path_pins.h"
+#include "direct/documents/path_pins.h"
 #include "duck/plan_expressions.h"
 
 namespace dlog::duck {

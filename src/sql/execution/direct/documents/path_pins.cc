@@ -1,4 +1,4 @@
-#include "documents/path_pins.h"
+#include "direct/documents/path_pins.h"
 
 #include <mutex>
 #include <string>

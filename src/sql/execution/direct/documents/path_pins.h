@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "documents/cached_path.h"
+#include "direct/documents/cached_path.h"
 #include "duck/duckdb.h"
 
 namespace dlog::duck {

@@ -1,4 +1,4 @@
-#include "documents/path_plan.h"
+#include "direct/documents/path_plan.h"
 
 #include <algorithm>
 #include <functional>
@@ -12,9 +12,9 @@
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_unnest.hpp>
 
-#include "documents/containment_path.h"
-#include "documents/path_cache.h"
-#include "documents/path_function.h"
+#include "direct/documents/containment_path.h"
+#include "direct/documents/path_cache.h"
+#include "direct/documents/path_function.h"
 #include "duck/plan_expressions.h"
 #include "duck/spilled_inserts.h"
 #include "operators/fixed_values.h"

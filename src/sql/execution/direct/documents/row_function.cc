@@ -1,4 +1,4 @@
-#include "documents/row_function.h"
+#include "direct/documents/row_function.h"
 
 #include <string>
 #include <utility>
@@ -13,10 +13,10 @@
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
+#include "duck/types/json_column.h"
+#include "duck/types/json_fields.h"
 #include "duck/vectors.h"
 #include "tables/row_records.h"
-#include "types/json_column.h"
-#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {

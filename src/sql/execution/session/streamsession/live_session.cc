@@ -1,4 +1,4 @@
-#include "streamsession/live_session.h"
+#include "session/streamsession/live_session.h"
 
 #include <array>
 #include <numeric>
@@ -6,6 +6,7 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/json_column.h"
 #include "duck/vectors.h"
 #include "operators/keyed_scan.h"
 #include "session/conflict_retries.h"
@@ -13,7 +14,6 @@
 #include "session/statement.h"
 #include "tables/keyed_rows.h"
 #include "tables/row_records.h"
-#include "types/json_column.h"
 
 namespace dlog::duck {
 namespace {

@@ -14,8 +14,8 @@
 #include "duck/duckdb.h"
 #include "duck/sql_trees.h"
 #include "session/session.h"
-#include "streamsession/pinned_log.h"
-#include "streamsession/record_guards.h"
+#include "session/streamsession/pinned_log.h"
+#include "session/streamsession/record_guards.h"
 
 namespace dlog::duck {
 

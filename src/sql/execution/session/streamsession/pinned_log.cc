@@ -1,4 +1,4 @@
-#include "streamsession/pinned_log.h"
+#include "session/streamsession/pinned_log.h"
 
 #include <algorithm>
 #include <tuple>
@@ -7,8 +7,8 @@
 #include "base/reserved_name.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "decoding/topic_schemas.h"
 #include "duck/errors.h"
+#include "serde/decoding/topic_schemas.h"
 #include "serde/frame.h"
 
 namespace dlog::duck {

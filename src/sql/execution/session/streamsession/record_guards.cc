@@ -1,4 +1,4 @@
-#include "streamsession/record_guards.h"
+#include "session/streamsession/record_guards.h"
 
 #include <algorithm>
 #include <array>

@@ -31,7 +31,7 @@
 #include <utility>
 
 #include "duck/duckdb.h"
-#include "streamsession/pinned_log.h"
+#include "session/streamsession/pinned_log.h"
 
 namespace dlog::duck {
 

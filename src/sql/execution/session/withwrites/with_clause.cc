@@ -1,4 +1,4 @@
-#include "withwrites/with_clause.h"
+#include "session/withwrites/with_clause.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-#include "withwrites/with_statement.h"
+#include "session/withwrites/with_statement.h"
 
 #include <algorithm>
 #include <set>
@@ -11,6 +11,7 @@
 #include "columnstore/result_file.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
+#include "duck/types/values.h"
 #include "operators/held_writes.h"
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
@@ -18,11 +19,10 @@
 #include "session/running_query.h"
 #include "session/session.h"
 #include "session/statement.h"
+#include "session/withwrites/with_clause.h"
 #include "tables/catalog.h"
 #include "tables/plan_copies.h"
 #include "tables/written_rows.h"
-#include "types/values.h"
-#include "withwrites/with_clause.h"
 
 namespace dlog::duck {
 namespace {

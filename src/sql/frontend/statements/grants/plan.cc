@@ -1,4 +1,4 @@
-#include "grants/plan.h"
+#include "statements/grants/plan.h"
 
 #include <algorithm>
 #include <map>
@@ -10,9 +10,9 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/text.h"
-#include "names/databases.h"
-#include "names/names.h"
 #include "schema/constraints.h"
+#include "statements/names/databases.h"
+#include "statements/names/names.h"
 
 namespace dlog::grants {
 

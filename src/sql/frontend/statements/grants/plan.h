@@ -9,8 +9,8 @@
 
 #include "access/rule.h"
 #include "contract/error.h"
-#include "grants/roles.h"
-#include "grants/statement.h"
+#include "statements/grants/roles.h"
+#include "statements/grants/statement.h"
 
 namespace dlog::grants {
 

@@ -1,4 +1,4 @@
-#include "grants/plan.h"
+#include "statements/grants/plan.h"
 
 #include <doctest/doctest.h>
 
@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "grants/roles.h"
-#include "grants/statement.h"
-#include "names/names.h"
+#include "statements/grants/roles.h"
+#include "statements/grants/statement.h"
+#include "statements/names/names.h"
 
 namespace dlog::grants {
 namespace {

@@ -1,4 +1,4 @@
-#include "grants/roles.h"
+#include "statements/grants/roles.h"
 
 #include <algorithm>
 #include <utility>

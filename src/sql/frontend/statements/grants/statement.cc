@@ -1,4 +1,4 @@
-#include "grants/statement.h"
+#include "statements/grants/statement.h"
 
 #include <algorithm>
 #include <initializer_list>

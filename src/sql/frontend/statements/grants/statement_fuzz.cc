@@ -8,10 +8,10 @@
 #include <string_view>
 
 #include "base/assert.h"
-#include "grants/plan.h"
-#include "grants/statement.h"
-#include "names/binding.h"
-#include "routines/routine.h"
+#include "statements/grants/plan.h"
+#include "statements/grants/statement.h"
+#include "statements/names/binding.h"
+#include "statements/routines/routine.h"
 
 using namespace dlog;
 using namespace dlog::grants;

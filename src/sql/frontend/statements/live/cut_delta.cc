@@ -1,4 +1,4 @@
-#include "live/cut_delta.h"
+#include "statements/live/cut_delta.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "live/cut_delta.h"
+#include "statements/live/cut_delta.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "live/progress.h"
+#include "statements/live/progress.h"
 
 namespace dlog::live {
 namespace {

@@ -1,4 +1,4 @@
-#include "live/definition.h"
+#include "statements/live/definition.h"
 
 #include <utility>
 

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "contract/error.h"
-#include "live/options.h"
+#include "statements/live/options.h"
 
 namespace dlog::live {
 

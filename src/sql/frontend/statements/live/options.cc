@@ -1,4 +1,4 @@
-#include "live/options.h"
+#include "statements/live/options.h"
 
 #include <algorithm>
 #include <optional>

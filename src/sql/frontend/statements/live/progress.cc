@@ -1,4 +1,4 @@
-#include "live/progress.h"
+#include "statements/live/progress.h"
 
 #include <algorithm>
 #include <cstddef>

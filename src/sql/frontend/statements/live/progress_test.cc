@@ -1,4 +1,4 @@
-#include "live/progress.h"
+#include "statements/live/progress.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "live/definition.h"
+#include "statements/live/definition.h"
 
 namespace dlog::live {
 namespace {

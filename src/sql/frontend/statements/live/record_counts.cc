@@ -1,9 +1,9 @@
-#include "live/record_counts.h"
+#include "statements/live/record_counts.h"
 
 #include <algorithm>
 #include <limits>
 
-#include "live/time_index.h"
+#include "statements/live/time_index.h"
 
 namespace dlog::live {
 namespace {

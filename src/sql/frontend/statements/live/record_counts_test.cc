@@ -1,8 +1,8 @@
-#include "live/record_counts.h"
+#include "statements/live/record_counts.h"
 
 #include <doctest/doctest.h>
 
-#include "live/progress.h"
+#include "statements/live/progress.h"
 
 namespace dlog::live {
 namespace {

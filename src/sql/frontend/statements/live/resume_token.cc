@@ -1,4 +1,4 @@
-#include "live/resume_token.h"
+#include "statements/live/resume_token.h"
 
 #include <algorithm>
 #include <utility>

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "contract/offset_range.h"
-#include "live/record_counts.h"
-#include "live/time_index.h"
+#include "statements/live/record_counts.h"
+#include "statements/live/time_index.h"
 
 namespace dlog::live {
 

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "base/hex.h"
-#include "live/cut_delta.h"
-#include "live/resume_token.h"
+#include "statements/live/cut_delta.h"
+#include "statements/live/resume_token.h"
 
 using namespace dlog;
 using namespace dlog::live;

@@ -1,4 +1,4 @@
-#include "live/round.h"
+#include "statements/live/round.h"
 
 #include <doctest/doctest.h>
 

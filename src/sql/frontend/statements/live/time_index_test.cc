@@ -1,4 +1,4 @@
-#include "live/time_index.h"
+#include "statements/live/time_index.h"
 
 #include <doctest/doctest.h>
 

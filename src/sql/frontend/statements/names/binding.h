@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "names/scope.h"
+#include "statements/names/scope.h"
 
 namespace dlog::names {
 

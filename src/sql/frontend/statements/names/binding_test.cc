@@ -1,4 +1,4 @@
-#include "names/binding.h"
+#include "statements/names/binding.h"
 
 #include <set>
 

@@ -1,9 +1,9 @@
-#include "names/databases.h"
+#include "statements/names/databases.h"
 
 #include <set>
 #include <string>
 
-#include "names/names.h"
+#include "statements/names/names.h"
 
 namespace dlog::names {
 

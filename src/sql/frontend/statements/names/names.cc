@@ -1,4 +1,4 @@
-#include "names/names.h"
+#include "statements/names/names.h"
 
 #include <algorithm>
 #include <array>

@@ -11,7 +11,7 @@
 #include "base/ascii.h"
 #include "base/sql_literal.h"
 #include "base/sql_reader.h"
-#include "names/binding.h"
+#include "statements/names/binding.h"
 
 namespace dlog::names {
 namespace {

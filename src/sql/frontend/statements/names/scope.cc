@@ -1,4 +1,4 @@
-#include "names/scope.h"
+#include "statements/names/scope.h"
 
 #include <algorithm>
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "names/names.h"
+#include "statements/names/names.h"
 
 namespace dlog::names {
 

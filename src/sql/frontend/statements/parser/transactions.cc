@@ -1,4 +1,4 @@
-#include "parser/transactions.h"
+#include "statements/parser/transactions.h"
 
 #include <pg_query.h>
 

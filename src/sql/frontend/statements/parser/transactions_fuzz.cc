@@ -2,7 +2,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "parser/transactions.h"
+#include "statements/parser/transactions.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     (void)dlog::parser::parse_transaction_command({reinterpret_cast<const char*>(data), size});

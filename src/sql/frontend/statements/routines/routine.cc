@@ -1,4 +1,4 @@
-#include "routines/routine.h"
+#include "statements/routines/routine.h"
 
 #include <algorithm>
 #include <initializer_list>

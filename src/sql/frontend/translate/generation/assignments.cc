@@ -1,4 +1,4 @@
-#include "generation/assignments.h"
+#include "translate/generation/assignments.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "generation/generation.h"
+#include "translate/generation/generation.h"
 
 #include <algorithm>
 #include <array>
@@ -19,10 +19,10 @@
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/session_client.h"
 #include "translate/dependencies.h"
 #include "translate/statement_rules.h"
-#include "types/json_fields.h"
-#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "userfunctions/user_functions.h"
+#include "translate/userfunctions/user_functions.h"
 
 #include <algorithm>
 #include <chrono>
@@ -23,7 +23,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "contract/node.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"

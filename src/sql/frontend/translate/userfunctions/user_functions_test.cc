@@ -6,7 +6,7 @@
 
 #include "base/hex.h"
 #include "contract/node.h"
-#include "digest/hash.h"
+#include "crypto/digest/hash.h"
 #include "instance/testing_session.h"
 #include "schema/pipeline.h"
 #include "wasm/testing_modules.h"

@@ -1,4 +1,4 @@
-#include "usertypes/domains.h"
+#include "translate/usertypes/domains.h"
 
 #include <algorithm>
 #include <functional>

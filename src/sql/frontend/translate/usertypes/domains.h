@@ -6,7 +6,7 @@
 
 #include "contract/topic.h"
 #include "duck/duckdb.h"
-#include "generation/generation.h"
+#include "translate/generation/generation.h"
 
 namespace dlog::duck {
 

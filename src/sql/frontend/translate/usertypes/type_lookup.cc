@@ -1,4 +1,4 @@
-#include "usertypes/type_lookup.h"
+#include "translate/usertypes/type_lookup.h"
 
 #include <memory>
 #include <optional>
@@ -21,10 +21,10 @@
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/statement_walk.h"
+#include "duck/types/enum_type.h"
 #include "pgcatalog/types.h"
 #include "pgtypes/arrays.h"
 #include "translate/type_modifiers.h"
-#include "types/enum_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -6,7 +6,7 @@
 #include "contract/log.h"
 #include "duck/duckdb.h"
 #include "duck/sql_trees.h"
-#include "usertypes/domains.h"
+#include "translate/usertypes/domains.h"
 
 namespace dlog::duck {
 

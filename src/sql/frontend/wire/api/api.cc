@@ -1,4 +1,4 @@
-#include "api/api.h"
+#include "wire/api/api.h"
 
 #include "base/result.h"
 #include "base/sqlstate.h"

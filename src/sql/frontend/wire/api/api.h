@@ -5,8 +5,8 @@
 #include <functional>
 #include <string_view>
 
-#include "api/request.h"
 #include "contract/engine.h"
+#include "wire/api/request.h"
 
 namespace dlog::api {
 

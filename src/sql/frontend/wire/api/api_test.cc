@@ -2,9 +2,9 @@
 
 #include <string>
 
-#include "api/failure.h"
-#include "api/sql_text.h"
-#include "api/times.h"
+#include "wire/api/failure.h"
+#include "wire/api/sql_text.h"
+#include "wire/api/times.h"
 
 namespace dlog::api {
 namespace {

@@ -1,4 +1,4 @@
-#include "api/failure.h"
+#include "wire/api/failure.h"
 
 #include <utility>
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/request.h"
 #include "contract/error.h"
+#include "wire/api/request.h"
 
 namespace dlog::api {
 

@@ -1,4 +1,4 @@
-#include "api/request.h"
+#include "wire/api/request.h"
 
 namespace dlog::api {
 

@@ -1,10 +1,10 @@
-#include "api/sql_text.h"
+#include "wire/api/sql_text.h"
 
 #include <algorithm>
 
-#include "api/times.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
+#include "wire/api/times.h"
 
 namespace dlog::api {
 

@@ -1,4 +1,4 @@
-#include "api/times.h"
+#include "wire/api/times.h"
 
 #include <algorithm>
 #include <cmath>

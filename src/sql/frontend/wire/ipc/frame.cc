@@ -1,4 +1,4 @@
-#include "ipc/frame.h"
+#include "wire/ipc/frame.h"
 
 #include "base/assert.h"
 

@@ -11,12 +11,12 @@
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/result.h"
-#include "ipc/messages/log.h"
-#include "ipc/messages/node.h"
-#include "ipc/messages/objects.h"
-#include "ipc/messages/sessions.h"
 #include "protocol/record_variant.h"
 #include "protocol/writer.h"
+#include "wire/ipc/messages/log.h"
+#include "wire/ipc/messages/node.h"
+#include "wire/ipc/messages/objects.h"
+#include "wire/ipc/messages/sessions.h"
 
 namespace dlog::ipc {
 

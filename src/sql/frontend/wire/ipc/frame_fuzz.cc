@@ -6,10 +6,10 @@
 #include <string>
 
 #include "base/assert.h"
-#include "ipc/frame.h"
-#include "ipc/log_messages.h"
-#include "ipc/node_messages.h"
-#include "ipc/session_messages.h"
+#include "wire/ipc/frame.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/node_messages.h"
+#include "wire/ipc/session_messages.h"
 
 using namespace dlog;
 using namespace dlog::ipc;

@@ -1,13 +1,13 @@
-#include "ipc/frame.h"
+#include "wire/ipc/frame.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-#include "ipc/log_messages.h"
-#include "ipc/session_messages.h"
-#include "ipc/start_options.h"
 #include "schema/authors.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/session_messages.h"
+#include "wire/ipc/start_options.h"
 
 namespace dlog::ipc {
 namespace {

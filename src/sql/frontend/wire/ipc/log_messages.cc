@@ -1,15 +1,15 @@
-#include "ipc/log_messages.h"
+#include "wire/ipc/log_messages.h"
 
 #include <algorithm>
 #include <string>
 
 #include "base/bytes.h"
 #include "base/sqlstate.h"
-#include "cdc/table_format.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
 #include "schema/user_types.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::ipc {
 

@@ -8,7 +8,7 @@
 
 #include "contract/error.h"
 #include "contract/log.h"
-#include "ipc/messages/log.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::ipc {
 

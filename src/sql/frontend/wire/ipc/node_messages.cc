@@ -1,8 +1,8 @@
-#include "ipc/node_messages.h"
+#include "wire/ipc/node_messages.h"
 
 #include <string>
 
-#include "locking/mode.h"
+#include "contract/locking/mode.h"
 
 namespace dlog::ipc {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "contract/node.h"
-#include "ipc/messages/node.h"
+#include "wire/ipc/messages/node.h"
 
 namespace dlog::ipc {
 

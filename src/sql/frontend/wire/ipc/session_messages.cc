@@ -1,4 +1,4 @@
-#include "ipc/session_messages.h"
+#include "wire/ipc/session_messages.h"
 
 #include <cstdint>
 #include <utility>

@@ -4,10 +4,10 @@
 #include <optional>
 #include <string>
 
-#include "api/request.h"
 #include "base/buffer.h"
-#include "ipc/messages/sessions.h"
+#include "wire/api/request.h"
 #include "wire/frames.h"
+#include "wire/ipc/messages/sessions.h"
 
 namespace dlog::ipc {
 

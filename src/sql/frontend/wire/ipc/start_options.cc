@@ -1,4 +1,4 @@
-#include "ipc/start_options.h"
+#include "wire/ipc/start_options.h"
 
 #include <concepts>
 #include <string_view>

@@ -26,7 +26,7 @@ struct StartOptions {
     std::uint32_t statements_max = 16;
     /// Each node core has two streams, one for sessions and one for log requests, starting at
     /// descriptor 3. They are followed by one handoff socket per core, the node-written shared
-    /// memory and the engine-written shared memory (ipc/shm/layout.h).
+    /// memory and the engine-written shared memory (wire/ipc/shm/layout.h).
     std::uint32_t core_count = 1;
     /// The size of the data keys on standard input, or 0 if files are not encrypted.
     std::size_t key_bytes = 0;

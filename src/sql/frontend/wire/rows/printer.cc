@@ -1,4 +1,4 @@
-#include "rows/printer.h"
+#include "wire/rows/printer.h"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "postgres/cancel_keys.h"
+#include "sqlnode/postgres/cancel_keys.h"
 
 #include "base/assert.h"
 #include "supervisor/backend_pids.h"

@@ -1,4 +1,4 @@
-#include "postgres/connection.h"
+#include "sqlnode/postgres/connection.h"
 
 #include <algorithm>
 #include <utility>

@@ -9,7 +9,7 @@
 #include "port/clock.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "postgres/startup_phase.h"
+#include "sqlnode/postgres/startup_phase.h"
 #include "supervisor/service.h"
 #include "wire/error.h"
 #include "wire/frames.h"

@@ -1,4 +1,4 @@
-#include "postgres/gateway.h"
+#include "sqlnode/postgres/gateway.h"
 
 #include <algorithm>
 #include <utility>

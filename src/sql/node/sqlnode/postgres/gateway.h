@@ -11,9 +11,9 @@
 #include "node/listener.h"
 #include "node/part.h"
 #include "port/task.h"
-#include "postgres/cancel_keys.h"
-#include "postgres/connection.h"
-#include "postgres/startup_phase.h"
+#include "sqlnode/postgres/cancel_keys.h"
+#include "sqlnode/postgres/connection.h"
+#include "sqlnode/postgres/startup_phase.h"
 #include "supervisor/service.h"
 
 namespace dlog::postgres {

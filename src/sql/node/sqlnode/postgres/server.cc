@@ -1,4 +1,4 @@
-#include "postgres/server.h"
+#include "sqlnode/postgres/server.h"
 
 #include <utility>
 

@@ -7,8 +7,8 @@
 #include "node/listener.h"
 #include "port/net.h"
 #include "port/task.h"
-#include "postgres/gateway.h"
-#include "postgres/startup_phase.h"
+#include "sqlnode/postgres/gateway.h"
+#include "sqlnode/postgres/startup_phase.h"
 #include "supervisor/service.h"
 
 namespace dlog::postgres {

@@ -1,4 +1,4 @@
-#include "postgres/startup_phase.h"
+#include "sqlnode/postgres/startup_phase.h"
 
 #include <algorithm>
 #include <string>

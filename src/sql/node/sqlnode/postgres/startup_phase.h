@@ -13,7 +13,7 @@
 #include "guard/core_guard.h"
 #include "port/net.h"
 #include "port/task.h"
-#include "postgres/cancel_keys.h"
+#include "sqlnode/postgres/cancel_keys.h"
 
 namespace dlog::postgres {
 

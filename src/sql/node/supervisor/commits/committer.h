@@ -33,7 +33,6 @@
 
 #include "contract/error.h"
 #include "coordination/decision.h"
-#include "ipc/messages/log.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "port/sync.h"
@@ -44,6 +43,7 @@
 #include "supervisor/commits/records.h"
 #include "supervisor/commits/transaction_names.h"
 #include "supervisor/internal_client.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

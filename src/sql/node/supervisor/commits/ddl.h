@@ -14,8 +14,9 @@
 ///
 /// Safety:
 /// - *All or nothing.* After step 1, applying cannot fail. Every Finish, also that of
-///   definitions/recovery.h, follows the outcome of the Kafka transaction. It is discarded without
-///   a look at the coordinator only if this commit, which alone could commit it, has not done so.
+///   snapshots/definitions/recovery.h, follows the outcome of the Kafka transaction. It is
+///   discarded without a look at the coordinator only if this commit, which alone could commit it,
+///   has not done so.
 /// - *No write under an outdated definition.* A leader checks a batch's version in the turn of its
 ///   append. From step 2 on it rejects the old version. So does every later leader: it is elected
 ///   after the lease of step 2, and then catches up with the controller. A batch that preceded the
@@ -34,12 +35,12 @@
 #include <functional>
 
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "metadata/catalog/changes.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/commits/observed_times.h"
 #include "supervisor/commits/transaction.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

@@ -11,12 +11,12 @@
 #include "base/result.h"
 #include "client/producer/partitioner.h"
 #include "client/producer/producer.h"
-#include "ipc/log_messages.h"
 #include "port/entropy.h"
 #include "record/batch.h"
 #include "record/expectation.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::supervisor {
 

@@ -15,11 +15,11 @@
 #include "base/time.h"
 #include "client/error.h"
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "node/core.h"
 #include "node/expected_definition.h"
 #include "record/builder.h"
 #include "supervisor/commits/grouping.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

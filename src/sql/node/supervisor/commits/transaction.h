@@ -8,12 +8,12 @@
 #include <vector>
 
 #include "base/time.h"
-#include "ipc/messages/log.h"
 #include "metadata/catalog/definition.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/commits/producers.h"
 #include "supervisor/commits/records.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

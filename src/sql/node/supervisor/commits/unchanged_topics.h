@@ -4,10 +4,10 @@
 #include "base/hybrid_time.h"
 #include "base/time.h"
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/commits/records.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

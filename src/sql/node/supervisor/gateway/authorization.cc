@@ -1,16 +1,16 @@
-#include "gateway/authorization.h"
+#include "supervisor/gateway/authorization.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "access/caller_text.h"
 #include "access/rules.h"
-#include "backupplan/plan.h"
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "base/sqlstate.h"
 #include "contract/writer.h"
+#include "metadata/backupplan/plan.h"
 #include "metadata/copy_origin.h"
 #include "metadata/state.h"
 #include "node/tier_settings.h"

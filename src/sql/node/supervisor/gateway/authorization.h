@@ -12,9 +12,9 @@
 #include "access/principal.h"
 #include "access/rule.h"
 #include "contract/error.h"
-#include "gateway/settings.h"
 #include "node/core.h"
 #include "schema/external.h"
+#include "supervisor/gateway/settings.h"
 
 namespace dlog::gateway {
 

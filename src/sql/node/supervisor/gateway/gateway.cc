@@ -1,4 +1,4 @@
-#include "gateway/gateway.h"
+#include "supervisor/gateway/gateway.h"
 
 #include <utility>
 

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "contract/error.h"
-#include "gateway/authorization.h"
-#include "gateway/settings.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "supervisor/gateway/authorization.h"
+#include "supervisor/gateway/settings.h"
 
 namespace dlog::objects {
 class CloudProcess;

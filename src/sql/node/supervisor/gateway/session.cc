@@ -1,6 +1,6 @@
 // A store cannot cancel a single request. Each request therefore runs in a task of its own, which
 // owns all that it uses, and an interrupted statement only stops waiting for it.
-#include "gateway/session.h"
+#include "supervisor/gateway/session.h"
 
 #include <algorithm>
 #include <atomic>

@@ -1,4 +1,4 @@
-/// Serves one SQL session's requests for object stores (ipc/schema/objects.kafka).
+/// Serves one SQL session's requests for object stores (wire/ipc/schema/objects.kafka).
 #pragma once
 
 #include <cstddef>
@@ -11,11 +11,11 @@
 
 #include "base/buffer.h"
 #include "contract/error.h"
-#include "gateway/gateway.h"
-#include "ipc/frame.h"
 #include "node/audited_change.h"
 #include "port/sync.h"
 #include "port/task.h"
+#include "supervisor/gateway/gateway.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::gateway {
 

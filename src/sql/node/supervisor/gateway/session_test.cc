@@ -1,5 +1,5 @@
 /// Sends the requests of a compromised engine. tests/sql/external has those of a real one.
-#include "gateway/session.h"
+#include "supervisor/gateway/session.h"
 
 #include <doctest/doctest.h>
 

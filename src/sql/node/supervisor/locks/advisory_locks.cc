@@ -7,12 +7,12 @@
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/sqlstate.h"
-#include "ipc/node_messages.h"
 #include "lockmanager/lock_manager.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
+#include "wire/ipc/node_messages.h"
 
 namespace dlog::supervisor {
 

@@ -14,7 +14,6 @@
 #include "base/time.h"
 #include "contract/error.h"
 #include "contract/node.h"
-#include "ipc/messages/claims.h"
 #include "lockmanager/deadlock_detector.h"
 #include "node/core.h"
 #include "port/sync.h"
@@ -22,6 +21,7 @@
 #include "supervisor/internal_client.h"
 #include "supervisor/locks/lock_table.h"
 #include "supervisor/locks/lock_votes.h"
+#include "wire/ipc/messages/claims.h"
 
 namespace dlog::supervisor {
 

@@ -11,6 +11,7 @@
 #include "base/random_bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "guard/tenants/accounts.h"
 #include "metadata/acls.h"
 #include "metadata/catalog/access_changes.h"
 #include "metadata/topic_config.h"
@@ -23,7 +24,6 @@
 #include "schema/object.h"
 #include "schema/sequence.h"
 #include "supervisor/errors.h"
-#include "tenants/accounts.h"
 
 namespace dlog::supervisor {
 

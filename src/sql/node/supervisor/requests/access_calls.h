@@ -12,15 +12,15 @@
 
 #include "contract/error.h"
 #include "contract/node.h"
-#include "grants/plan.h"
-#include "grants/roles.h"
-#include "grants/statement.h"
-#include "ipc/messages/node.h"
 #include "metadata/catalog/changes.h"
 #include "port/task.h"
 #include "sasl/scram_credential.h"
+#include "statements/grants/plan.h"
+#include "statements/grants/roles.h"
+#include "statements/grants/statement.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/messages/node.h"
 
 namespace dlog::supervisor {
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "port/task.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

@@ -7,12 +7,12 @@
 #include <string>
 
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "metadata/catalog/changes.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

@@ -3,9 +3,9 @@
 
 #include "contract/error.h"
 #include "contract/log.h"
-#include "ipc/messages/log.h"
 #include "port/task.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

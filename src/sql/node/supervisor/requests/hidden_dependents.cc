@@ -10,12 +10,12 @@
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
-#include "names/binding.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/namespaces.h"
 #include "schema/object.h"
 #include "schema/user_types.h"
+#include "statements/names/binding.h"
 #include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {

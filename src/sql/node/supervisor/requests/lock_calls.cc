@@ -9,11 +9,11 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
-#include "ipc/node_messages.h"
-#include "locking/mode.h"
+#include "contract/locking/mode.h"
 #include "node/health.h"
 #include "supervisor/requests/topic_identity.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/node_messages.h"
 
 namespace dlog::supervisor {
 

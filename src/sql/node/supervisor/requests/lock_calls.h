@@ -7,13 +7,13 @@
 
 #include "contract/error.h"
 #include "contract/node.h"
-#include "ipc/frame.h"
 #include "lockmanager/transaction.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/commits/context.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::supervisor {
 

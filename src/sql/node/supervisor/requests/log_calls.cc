@@ -14,7 +14,6 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "control/metadata_leases.h"
-#include "ipc/log_messages.h"
 #include "lockmanager/transaction.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
@@ -27,6 +26,7 @@
 #include "supervisor/requests/find_ranges.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::supervisor {
 

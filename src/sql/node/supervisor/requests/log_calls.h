@@ -12,13 +12,12 @@
 
 #include "base/buffer.h"
 #include "contract/error.h"
-#include "gateway/session.h"
-#include "ipc/frame.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/engine_link.h"
+#include "supervisor/gateway/session.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
 #include "supervisor/record_memory.h"
@@ -28,6 +27,7 @@
 #include "supervisor/requests/range_reader.h"
 #include "supervisor/requests/writer.h"
 #include "supervisor/table_copies.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::supervisor {
 

@@ -6,12 +6,12 @@
 #include <variant>
 
 #include "base/sqlstate.h"
-#include "ipc/log_messages.h"
 #include "metadata/topic_name.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/shared_services.h"
+#include "wire/ipc/log_messages.h"
 
 namespace dlog::supervisor {
 

@@ -9,9 +9,7 @@
 
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "digest/hash.h"
-#include "ipc/log_messages.h"
-#include "ipc/node_messages.h"
+#include "crypto/digest/hash.h"
 #include "node/health.h"
 #include "port/spawn.h"
 #include "supervisor/detached.h"
@@ -21,7 +19,9 @@
 #include "supervisor/session_list.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_round.h"
-#include "transform/transformer.h"
+#include "wasm/transform/transformer.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/node_messages.h"
 
 namespace dlog::supervisor {
 

@@ -8,12 +8,12 @@
 #include "base/buffer.h"
 #include "contract/error.h"
 #include "contract/node.h"
-#include "ipc/frame.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/frame.h"
 
 namespace dlog::supervisor {
 

@@ -14,13 +14,13 @@
 #include "client/admin/admin.h"
 #include "contract/error.h"
 #include "contract/read_mark.h"
-#include "ipc/log_messages.h"
-#include "ipc/messages/log.h"
 #include "node/metadata_snapshot.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/privileges.h"
 #include "supervisor/requests/mirror_cuts.h"
+#include "wire/ipc/log_messages.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

@@ -4,12 +4,12 @@
 #include <string>
 
 #include "contract/error.h"
-#include "decoding/topic_schemas.h"
-#include "ipc/messages/log.h"
 #include "node/core.h"
+#include "node/subjects/topic_subjects.h"
 #include "port/task.h"
-#include "subjects/topic_subjects.h"
+#include "serde/decoding/topic_schemas.h"
 #include "supervisor/requests/node_log.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "contract/error.h"
-#include "ipc/messages/log.h"
 #include "metadata/catalog/changes.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -14,6 +13,7 @@
 #include "supervisor/commits/context.h"
 #include "supervisor/commits/ddl.h"
 #include "supervisor/commits/transaction.h"
+#include "wire/ipc/messages/log.h"
 
 namespace dlog::supervisor {
 

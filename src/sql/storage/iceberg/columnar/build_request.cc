@@ -1,4 +1,4 @@
-#include "columnar/build_request.h"
+#include "iceberg/columnar/build_request.h"
 
 #include <sstream>
 #include <utility>

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 namespace dlog::columnar {
 

@@ -1,8 +1,8 @@
-#include "columnar/build_request.h"
+#include "iceberg/columnar/build_request.h"
 
 #include <doctest/doctest.h>
 
-#include "columnar/export_request.h"
+#include "iceberg/columnar/export_request.h"
 
 namespace dlog::columnar {
 namespace {

@@ -1,4 +1,4 @@
-#include "columnar/copy_request.h"
+#include "iceberg/columnar/copy_request.h"
 
 #include <charconv>
 #include <cstddef>

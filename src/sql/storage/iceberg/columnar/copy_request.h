@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 namespace dlog::columnar {
 

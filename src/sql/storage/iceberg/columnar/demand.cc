@@ -1,4 +1,4 @@
-#include "columnar/demand.h"
+#include "iceberg/columnar/demand.h"
 
 #include <algorithm>
 #include <cstddef>

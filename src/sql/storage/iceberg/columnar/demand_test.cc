@@ -1,4 +1,4 @@
-#include "columnar/demand.h"
+#include "iceberg/columnar/demand.h"
 
 #include <doctest/doctest.h>
 

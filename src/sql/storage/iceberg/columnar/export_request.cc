@@ -1,4 +1,4 @@
-#include "columnar/export_request.h"
+#include "iceberg/columnar/export_request.h"
 
 #include <iomanip>
 #include <sstream>

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "columnar/build_request.h"
+#include "iceberg/columnar/build_request.h"
 #include "iceberg/schema.h"
 
 namespace dlog::columnar {

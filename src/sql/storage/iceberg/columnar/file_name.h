@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "columnar/offset_span.h"
+#include "iceberg/columnar/offset_span.h"
 
 namespace dlog::columnar {
 

@@ -1,4 +1,4 @@
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 #include <doctest/doctest.h>
 

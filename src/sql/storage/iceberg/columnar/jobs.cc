@@ -1,4 +1,4 @@
-#include "columnar/jobs.h"
+#include "iceberg/columnar/jobs.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,9 +1,9 @@
-#include "columnar/orphan_files.h"
+#include "iceberg/columnar/orphan_files.h"
 
 #include <cstddef>
 #include <set>
 
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 namespace dlog::columnar {
 namespace {

@@ -1,8 +1,8 @@
-#include "columnar/orphan_files.h"
+#include "iceberg/columnar/orphan_files.h"
 
 #include <doctest/doctest.h>
 
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 namespace dlog::columnar {
 namespace {

@@ -1,4 +1,4 @@
-#include "columnar/segment_jobs.h"
+#include "iceberg/columnar/segment_jobs.h"
 
 #include <algorithm>
 #include <cstddef>

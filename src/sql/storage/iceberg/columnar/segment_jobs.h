@@ -5,7 +5,7 @@
 #include <span>
 #include <vector>
 
-#include "columnar/offset_span.h"
+#include "iceberg/columnar/offset_span.h"
 
 namespace dlog::columnar {
 

@@ -1,11 +1,11 @@
-#include "columnar/segment_jobs.h"
+#include "iceberg/columnar/segment_jobs.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
 #include "base/random.h"
-#include "columnar/file_name.h"
+#include "iceberg/columnar/file_name.h"
 
 namespace dlog::columnar {
 namespace {

@@ -13,8 +13,8 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "fulltext/query.h"
-#include "fulltext/segment.h"
+#include "search/fulltext/query.h"
+#include "search/fulltext/segment.h"
 
 namespace dlog::fulltext {
 namespace {

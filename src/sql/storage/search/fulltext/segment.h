@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
-#include "fulltext/query.h"
+#include "search/fulltext/query.h"
 
 namespace dlog::fulltext {
 

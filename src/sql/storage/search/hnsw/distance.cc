@@ -1,4 +1,4 @@
-#include "hnsw/distance.h"
+#include "search/hnsw/distance.h"
 
 #include <cmath>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "hnsw/graph.h"
+#include "search/hnsw/graph.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,7 @@
 #include <usearch/index.hpp>
 
 #include "base/assert.h"
-#include "hnsw/distance.h"
+#include "search/hnsw/distance.h"
 
 namespace dlog::hnsw {
 namespace {

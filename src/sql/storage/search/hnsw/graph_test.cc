@@ -1,4 +1,4 @@
-#include "hnsw/graph.h"
+#include "search/hnsw/graph.h"
 
 #include <algorithm>
 #include <cmath>

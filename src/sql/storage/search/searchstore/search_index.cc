@@ -1,12 +1,12 @@
-#include "searchstore/search_index.h"
+#include "search/searchstore/search_index.h"
 
 #include <optional>
 
 #include "base/siphash.h"
-#include "cdc/table_format.h"
 #include "columnstore/column_layout.h"
-#include "fulltext/segment.h"
-#include "hnsw/graph.h"
+#include "search/fulltext/segment.h"
+#include "search/hnsw/graph.h"
+#include "serde/cdc/table_format.h"
 #include "tables/table_indexes.h"
 
 namespace dlog::duck {

@@ -1,4 +1,4 @@
-#include "searchstore/segment.h"
+#include "search/searchstore/segment.h"
 
 #include <fcntl.h>
 
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/sqlstate.h"
-#include "datafile/file.h"
 #include "duck/errors.h"
+#include "files/datafile/file.h"
 
 namespace dlog::duck {
 namespace {

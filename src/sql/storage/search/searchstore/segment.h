@@ -8,11 +8,11 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "columnar/offset_span.h"
 #include "columnstore/column_store.h"
 #include "contract/offset_range.h"
-#include "fulltext/segment.h"
-#include "hnsw/graph.h"
+#include "iceberg/columnar/offset_span.h"
+#include "search/fulltext/segment.h"
+#include "search/hnsw/graph.h"
 
 namespace dlog::duck {
 

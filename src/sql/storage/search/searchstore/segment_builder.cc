@@ -1,4 +1,4 @@
-#include "searchstore/segment_builder.h"
+#include "search/searchstore/segment_builder.h"
 
 #include <algorithm>
 #include <chrono>
@@ -10,9 +10,9 @@
 #include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/vector_type.h"
 #include "operators/keyed_scan.h"
 #include "session/running_query.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -6,8 +6,8 @@
 #include <functional>
 #include <span>
 
-#include "searchstore/search_index.h"
-#include "searchstore/segment.h"
+#include "search/searchstore/search_index.h"
+#include "search/searchstore/segment.h"
 #include "session/session.h"
 
 namespace dlog::duck {

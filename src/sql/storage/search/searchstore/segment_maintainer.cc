@@ -1,4 +1,4 @@
-#include "searchstore/segment_maintainer.h"
+#include "search/searchstore/segment_maintainer.h"
 
 #include <algorithm>
 #include <map>

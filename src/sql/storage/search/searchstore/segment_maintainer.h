@@ -4,7 +4,7 @@
 #include <memory>
 
 #include "contract/column_maintainer.h"
-#include "searchstore/segment_store.h"
+#include "search/searchstore/segment_store.h"
 
 namespace dlog::duck {
 

@@ -1,16 +1,16 @@
-#include "searchstore/segment_store.h"
+#include "search/searchstore/segment_store.h"
 
 #include <algorithm>
 #include <optional>
 #include <utility>
 
 #include "base/sqlstate.h"
-#include "columnar/segment_jobs.h"
 #include "columnstore/block_files.h"
 #include "contract/staged_log.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
-#include "searchstore/segment_builder.h"
+#include "iceberg/columnar/segment_jobs.h"
+#include "search/searchstore/segment_builder.h"
 #include "tables/scan_plan.h"
 
 namespace dlog::duck {

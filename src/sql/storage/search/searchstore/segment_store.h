@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "columnstore/column_store.h"
-#include "searchstore/segments.h"
+#include "search/searchstore/segments.h"
 #include "session/session.h"
 
 namespace dlog::duck {

@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "columnar/offset_span.h"
 #include "contract/offset_range.h"
 #include "duck/duckdb.h"
-#include "searchstore/search_index.h"
-#include "searchstore/segment.h"
+#include "iceberg/columnar/offset_span.h"
+#include "search/searchstore/search_index.h"
+#include "search/searchstore/segment.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "jsonpath/parser.h"
+#include "builtins/jsonpath/parser.h"
 
 #include <array>
 #include <charconv>
@@ -7,7 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "jsonpath/text_literal.h"
+#include "builtins/jsonpath/text_literal.h"
 
 namespace dlog::jsonpath {
 

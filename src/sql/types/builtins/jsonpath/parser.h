@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "jsonpath/path.h"
+#include "builtins/jsonpath/path.h"
 
 namespace dlog::jsonpath {
 

@@ -1,4 +1,4 @@
-#include "jsonpath/parser.h"
+#include "builtins/jsonpath/parser.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "jsonpath/text_literal.h"
+#include "builtins/jsonpath/text_literal.h"
 
 namespace dlog::jsonpath {
 namespace {

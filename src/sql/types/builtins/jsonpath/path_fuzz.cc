@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "jsonpath/parser.h"
+#include "builtins/jsonpath/parser.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::jsonpath;

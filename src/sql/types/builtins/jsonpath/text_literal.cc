@@ -1,4 +1,4 @@
-#include "jsonpath/text_literal.h"
+#include "builtins/jsonpath/text_literal.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "types/decimals.h"
+#include "duck/types/decimals.h"
 
 #include <algorithm>
 #include <array>
@@ -14,11 +14,11 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/scaled_integers.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/literals.h"
+#include "duck/types/numeric.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "types/jsonb_type.h"
-#include "types/literals.h"
-#include "types/numeric.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

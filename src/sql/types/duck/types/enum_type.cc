@@ -1,4 +1,4 @@
-#include "types/enum_type.h"
+#include "duck/types/enum_type.h"
 
 #include <set>
 #include <string>
@@ -13,9 +13,9 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "types/json_fields.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/frame_fields.h"
+#include "duck/types/frame_fields.h"
 
 #include <algorithm>
 #include <cmath>
@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "types/jsonb_type.h"
+#include "duck/types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "decoding/record_decoder.h"
-#include "types/json_fields.h"
+#include "duck/types/json_fields.h"
+#include "serde/decoding/record_decoder.h"
 
 namespace dlog::duck {
 

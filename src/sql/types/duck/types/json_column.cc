@@ -1,4 +1,4 @@
-#include "types/json_column.h"
+#include "duck/types/json_column.h"
 
 #include <array>
 #include <charconv>
@@ -9,12 +9,12 @@
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
+#include "duck/types/json_values.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/numeric.h"
+#include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "types/json_values.h"
-#include "types/jsonb_type.h"
-#include "types/numeric.h"
-#include "types/sort_key.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/json_comparisons.h"
+#include "duck/types/json_comparisons.h"
 
 #include <string>
 
@@ -12,8 +12,8 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "types/jsonb_type.h"
-#include "types/sort_key.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/sort_key.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/json_document.h"
+#include "duck/types/json_document.h"
 
 #include <cstdlib>
 

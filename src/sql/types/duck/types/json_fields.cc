@@ -1,4 +1,4 @@
-#include "types/json_fields.h"
+#include "duck/types/json_fields.h"
 
 #include <algorithm>
 #include <array>
@@ -15,17 +15,17 @@
 #include "base/json_text.h"
 #include "ddl/column_types.h"
 #include "duck/scaled_integers.h"
+#include "duck/types/decimals.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/json_values.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/literals.h"
+#include "duck/types/numeric.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/type_names.h"
+#include "duck/types/vector_type.h"
 #include "schema/text_cast.h"
 #include "serde/frame.h"
-#include "types/decimals.h"
-#include "types/enum_type.h"
-#include "types/json_values.h"
-#include "types/jsonb_type.h"
-#include "types/literals.h"
-#include "types/numeric.h"
-#include "types/postgres_text.h"
-#include "types/type_names.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "types/json_document.h"
+#include "duck/types/json_document.h"
 
 namespace dlog::duck {
 

@@ -1,11 +1,11 @@
-#include "types/json_values.h"
+#include "duck/types/json_values.h"
 
 #include <algorithm>
 #include <array>
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/json_document.h"
+#include "duck/types/json_document.h"
 
 namespace dlog::duck {
 

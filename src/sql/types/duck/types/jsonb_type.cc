@@ -1,4 +1,4 @@
-#include "types/jsonb_type.h"
+#include "duck/types/jsonb_type.h"
 
 #include <utility>
 

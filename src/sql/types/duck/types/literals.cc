@@ -1,4 +1,4 @@
-#include "types/literals.h"
+#include "duck/types/literals.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,13 +11,13 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "types/decimals.h"
-#include "types/enum_type.h"
-#include "types/json_values.h"
-#include "types/numeric.h"
-#include "types/postgres_casts.h"
-#include "types/postgres_text.h"
-#include "types/values.h"
+#include "duck/types/decimals.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/json_values.h"
+#include "duck/types/numeric.h"
+#include "duck/types/postgres_casts.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/values.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/numeric.h"
+#include "duck/types/numeric.h"
 
 #include <algorithm>
 #include <utility>

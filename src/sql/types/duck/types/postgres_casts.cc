@@ -1,4 +1,4 @@
-#include "types/postgres_casts.h"
+#include "duck/types/postgres_casts.h"
 
 #include <algorithm>
 #include <cmath>
@@ -19,13 +19,13 @@
 #include "builtins/times.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/session_client.h"
+#include "duck/types/time_zones.h"
+#include "duck/types/type_names.h"
+#include "duck/types/vector_type.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/time_input.h"
 #include "pgtypes/zones.h"
-#include "types/session_client.h"
-#include "types/time_zones.h"
-#include "types/type_names.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,14 +1,14 @@
-#include "types/postgres_text.h"
+#include "duck/types/postgres_text.h"
 
 #include "duck/memory_limit.h"
+#include "duck/types/numeric.h"
+#include "duck/types/time_zones.h"
+#include "duck/types/vector_type.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/fields.h"
 #include "pgtypes/numbers.h"
-#include "types/numeric.h"
-#include "types/time_zones.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/postgres_types.h"
+#include "duck/types/postgres_types.h"
 
 #include <utility>
 #include <vector>
@@ -13,13 +13,13 @@
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
+#include "duck/types/numeric.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/session_client.h"
+#include "duck/types/time_zones.h"
+#include "duck/types/values.h"
 #include "duck/vectors.h"
 #include "pgtypes/binary.h"
-#include "types/numeric.h"
-#include "types/postgres_text.h"
-#include "types/session_client.h"
-#include "types/time_zones.h"
-#include "types/values.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/session_client.h"
+#include "duck/types/session_client.h"
 
 namespace dlog::duck {
 

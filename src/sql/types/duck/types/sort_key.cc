@@ -1,4 +1,4 @@
-#include "types/sort_key.h"
+#include "duck/types/sort_key.h"
 
 #include <algorithm>
 #include <cmath>
@@ -12,9 +12,9 @@
 #include "builtins/jsonb.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
+#include "duck/types/json_fields.h"
+#include "duck/types/jsonb_type.h"
 #include "duck/vectors.h"
-#include "types/json_fields.h"
-#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {

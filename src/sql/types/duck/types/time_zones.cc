@@ -1,4 +1,4 @@
-#include "types/time_zones.h"
+#include "duck/types/time_zones.h"
 
 #include <algorithm>
 #include <atomic>

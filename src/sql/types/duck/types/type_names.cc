@@ -1,10 +1,10 @@
-#include "types/type_names.h"
+#include "duck/types/type_names.h"
 
 #include <algorithm>
 
 #include "base/ascii.h"
+#include "duck/types/enum_type.h"
 #include "pgcatalog/object_names.h"
-#include "types/enum_type.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "types/values.h"
+#include "duck/types/values.h"
 
 #include <algorithm>
 #include <charconv>
@@ -10,19 +10,19 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/decimals.h"
+#include "duck/types/enum_type.h"
+#include "duck/types/json_values.h"
+#include "duck/types/literals.h"
+#include "duck/types/numeric.h"
+#include "duck/types/postgres_casts.h"
+#include "duck/types/postgres_text.h"
+#include "duck/types/type_names.h"
+#include "duck/types/vector_type.h"
 #include "pgcatalog/types.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/types.h"
-#include "types/decimals.h"
-#include "types/enum_type.h"
-#include "types/json_values.h"
-#include "types/literals.h"
-#include "types/numeric.h"
-#include "types/postgres_casts.h"
-#include "types/postgres_text.h"
-#include "types/type_names.h"
-#include "types/vector_type.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "types/vector_type.h"
+#include "duck/types/vector_type.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,12 +14,12 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/types/jsonb_type.h"
+#include "duck/types/session_client.h"
+#include "duck/types/type_names.h"
 #include "duck/vectors.h"
 #include "pgtypes/setting_facts.h"
 #include "pgtypes/vectors.h"
-#include "types/jsonb_type.h"
-#include "types/session_client.h"
-#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {

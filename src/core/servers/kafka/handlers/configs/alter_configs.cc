@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "control/controller.h"
-#include "definitions/redefinition.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
@@ -25,6 +24,7 @@
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
 #include "schema/live.h"
+#include "snapshots/definitions/redefinition.h"
 
 namespace dlog::kafka {
 

@@ -9,7 +9,7 @@
 #include "metadata/internal_topics.h"
 #include "metadata/tenants/changes.h"
 #include "node/core.h"
-#include "subjects/schema_source.h"
+#include "node/subjects/schema_source.h"
 
 namespace dlog::kafka {
 

@@ -10,12 +10,10 @@
 #include "access/caller_settings.h"
 #include "access/rule.h"
 #include "autopilot/status.h"
-#include "backupplan/plan.h"
 #include "base/joined.h"
 #include "base/rank.h"
-#include "compliance/cluster_checks.h"
-#include "compliance/controls.h"
 #include "control/controller_calls.h"
+#include "guard/tenants/report.h"
 #include "kafka/authentication.h"
 #include "kafka/authorization.h"
 #include "kafka/capabilities.h"
@@ -25,7 +23,10 @@
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "metadata/alter_configs.h"
+#include "metadata/backupplan/plan.h"
 #include "metadata/catalog/hidden_names.h"
+#include "metadata/compliance/cluster_checks.h"
+#include "metadata/compliance/controls.h"
 #include "metadata/group_config.h"
 #include "metadata/mirror_source.h"
 #include "metadata/roles.h"
@@ -36,7 +37,6 @@
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "protocol/messages/describe_configs.h"
-#include "tenants/report.h"
 
 namespace dlog::kafka {
 

@@ -8,6 +8,7 @@
 
 #include "autopilot/meters.h"
 #include "base/result.h"
+#include "integrity/sealing/sealed_value.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/partition_routing.h"
@@ -23,7 +24,6 @@
 #include "protocol/messages/append_copy.h"
 #include "record/copy.h"
 #include "record/end_marker.h"
-#include "sealing/sealed_value.h"
 
 namespace dlog::kafka {
 

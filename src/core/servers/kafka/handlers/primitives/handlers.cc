@@ -5,8 +5,7 @@
 
 #include "access/tenant.h"
 #include "control/controller.h"
-#include "issuers/generators.h"
-#include "issuers/leases.h"
+#include "guard/tenants/accounts.h"
 #include "kafka/api_table.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
@@ -15,7 +14,8 @@
 #include "node/site_lease.h"
 #include "protocol/messages/generate_ids.h"
 #include "protocol/messages/update_lease.h"
-#include "tenants/accounts.h"
+#include "snapshots/issuers/generators.h"
+#include "snapshots/issuers/leases.h"
 
 namespace dlog::kafka {
 

@@ -6,8 +6,8 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "ipc/shm/note.h"
-#include "ipc/shm/page.h"
+#include "wire/ipc/shm/note.h"
+#include "wire/ipc/shm/page.h"
 
 namespace dlog::shm {
 

@@ -1,4 +1,4 @@
-#include "ipc/shm/page.h"
+#include "wire/ipc/shm/page.h"
 
 #include <cstring>
 #include <type_traits>

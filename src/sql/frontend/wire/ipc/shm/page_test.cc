@@ -1,4 +1,4 @@
-#include "ipc/shm/page.h"
+#include "wire/ipc/shm/page.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <memory>
 #include <thread>
 
-#include "ipc/shm/note.h"
+#include "wire/ipc/shm/note.h"
 
 namespace dlog::shm {
 namespace {

@@ -5,21 +5,21 @@
 #include <sstream>
 #include <string>
 
-#include "backupplan/plan.h"
-#include "backuprunner/runner.h"
+#include "backup/node/backuprunner/runner.h"
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
 #include "console/topic_metrics.h"
 #include "control/cluster_metrics.h"
+#include "metadata/backupplan/plan.h"
 #include "node/tier_settings.h"
 #include "objects/directory.h"
-#include "otlp/counts.h"
 #include "pipelines/service.h"
-#include "publisher/publisher.h"
 #include "server/config_keys.h"
 #include "server/process_metrics.h"
 #include "supervisor/engine_service.h"
-#include "wireguard/gateway_process.h"
+#include "telemetry/node/otlp/counts.h"
+#include "tiers/node/publisher/publisher.h"
+#include "tunnel/gateway_process.h"
 
 namespace {
 
@@ -47,7 +47,7 @@ void check_part(const std::string& page, const std::string& name, const std::str
         return;
     }
     CHECK_MESSAGE(text.substr(begin, end - begin) == "\n" + wanted + "\n",
-                  "run test_server with DLOG_UPDATE_DOCS=1 and commit the file");
+                  "run test_reference with DLOG_UPDATE_DOCS=1 and commit the file");
 }
 
 /// Builds a table of metric names, types and help from the Prometheus text format.
@@ -90,7 +90,7 @@ TEST_CASE("docs/guides/cluster/operations.md has the table of all metrics as the
     service.measure(dlog::CoreId(0), sql);
     dlog::pipelines::Service(*node.program().node->cores().front(), {}).measure(sql);
     dlog::publisher::Publisher(*node.program().node->cores().front(), {}, {}).measure(sql);
-    const dlog::wireguard::GatewayProcess gateway(*node.program().node->cores().front(), {});
+    const dlog::tunnel::GatewayProcess gateway(*node.program().node->cores().front(), {});
     check_part(
         "docs/guides/cluster/operations.md", "metrics",
         metrics_table(
@@ -109,5 +109,5 @@ TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") 
     const std::size_t first = begin + mark.size();
     const std::string example = page.substr(first, page.find("```", first) - first);
     CHECK(example.contains("node::Part"));
-    CHECK(read_file(dlog::source_path("src/query/supervisor/service_part.h")).contains(example));
+    CHECK(read_file(dlog::source_path("src/sql/node/supervisor/service_part.h")).contains(example));
 }

@@ -1,0 +1,54 @@
+# A feature is a directory in src/features. Its CMakeLists.txt builds its modules, and registers them with the programs.
+
+file(GLOB DLOG_ALL_FEATURES CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/src/features
+    ${CMAKE_SOURCE_DIR}/src/features/*/CMakeLists.txt)
+list(TRANSFORM DLOG_ALL_FEATURES REPLACE "/.*" "")
+set(DLOG_FEATURES all CACHE STRING "The features to build: all, none, or a list of directories in src/features")
+if(DLOG_FEATURES STREQUAL all)
+    set(DLOG_BUILT_FEATURES ${DLOG_ALL_FEATURES})
+elseif(NOT DLOG_FEATURES STREQUAL none)
+    set(DLOG_BUILT_FEATURES ${DLOG_FEATURES})
+endif()
+
+# dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module]): each module defines a function in the namespace
+# dlog::NAME, which its program calls.
+#   NODE      server::Feature node_feature(): settings, parts and routes (server/feature.h)
+#   ENGINE    contract::EngineFeature engine_feature(): statements, functions and APIs (contract/engine_feature.h)
+#   COMMANDS  cli::CommandSet commands() (cli/command.h)
+function(dlog_feature name)
+    cmake_parse_arguments(ARG "" "NODE;ENGINE;COMMANDS" "" ${ARGN})
+    foreach(side NODE ENGINE COMMANDS)
+        if(ARG_${side})
+            string(REPLACE "/" "_" id ${ARG_${side}})
+            set_property(GLOBAL APPEND PROPERTY DLOG_${side}_NAMES ${name})
+            set_property(GLOBAL APPEND PROPERTY DLOG_${side}_LIBRARIES dlog_${id})
+        endif()
+    endforeach()
+endfunction()
+
+# Generates the library TARGET, whose function LIST returns the result of each feature's FUNCTION. HEADER declares LIST.
+function(dlog_feature_list_ target side header type list function)
+    get_property(names GLOBAL PROPERTY DLOG_${side}_NAMES)
+    get_property(libraries GLOBAL PROPERTY DLOG_${side}_LIBRARIES)
+    set(text "#include \"${header}\"\n\n")
+    set(calls "")
+    foreach(name IN LISTS names)
+        string(APPEND text "namespace dlog::${name} { ${type} ${function}(); }\n")
+        string(APPEND calls "dlog::${name}::${function}(), ")
+    endforeach()
+    string(APPEND text "\nstd::vector<dlog::${type}> dlog::${list}() { return {${calls}}; }\n")
+    file(CONFIGURE OUTPUT ${DLOG_GENERATED}/${target}.cc CONTENT "${text}" @ONLY)
+    dlog_locate(${header} id file)
+    add_library(${target} STATIC ${DLOG_GENERATED}/${target}.cc)
+    target_link_libraries(${target} PUBLIC dlog_${id} ${libraries})
+    dlog_compile_as(${target} COLD STANDARD)
+endfunction()
+
+# Call it after the last dlog_feature.
+function(dlog_feature_lists)
+    dlog_feature_list_(dlog_node_features NODE server/feature.h server::Feature server::features node_feature)
+    dlog_feature_list_(dlog_engine_features ENGINE runner/features.h contract::EngineFeature runner::engine_features
+        engine_feature)
+    dlog_feature_list_(dlog_feature_commands COMMANDS cli/program/features.h cli::CommandSet cli::feature_commands
+        commands)
+endfunction()

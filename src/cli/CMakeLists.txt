@@ -1,0 +1,7 @@
+dlog_module(cli COLD LIBRARIES edit)
+dlog_module(cli/administration COLD)
+dlog_module(cli/records COLD HOT . bench)
+dlog_module(cli/sql COLD)
+dlog_module(cli/program COLD)
+target_compile_definitions(dlog_cli_administration PRIVATE DLOG_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(dlog_cli_program PRIVATE DLOG_VERSION="${PROJECT_VERSION}")

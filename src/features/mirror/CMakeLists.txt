@@ -1,0 +1,2 @@
+dlog_module(mirror)
+dlog_feature(mirror COMMANDS mirror)

@@ -1,0 +1,8 @@
+dlog_module(telemetry)
+dlog_module(telemetry/promql LIBRARIES yaml)
+include(${CMAKE_SOURCE_DIR}/cmake/alerts.cmake)
+dlog_embed_rules()
+dlog_module(telemetry/engine DUCKDB)
+dlog_module(telemetry/node COLD HOT observe otlp packer)
+dlog_module(telemetry/cli COLD)
+dlog_feature(telemetry NODE telemetry/node ENGINE telemetry/engine COMMANDS telemetry/cli)
