@@ -11,7 +11,7 @@ file(CREATE_LINK ${DLOG_DUCKDB}/libduckdb.so ${CMAKE_BINARY_DIR}/libduckdb.so SY
 # Fails the build unless each of PROGRAM's overrides of a DuckDB function is documented and takes effect.
 function(dlog_check_overrides program)
     set(script ${CMAKE_SOURCE_DIR}/tools/overrides/overrides.py)
-    set(page ${CMAKE_SOURCE_DIR}/docs/duckdb-overrides.md)
+    set(page ${CMAKE_SOURCE_DIR}/docs/internals/duckdb-overrides.md)
     set_property(TARGET ${program} APPEND PROPERTY LINK_DEPENDS ${script} ${page})
     add_custom_command(TARGET ${program} POST_BUILD
         COMMAND Python3::Interpreter ${script} ${page} $<TARGET_FILE:${program}> ${DLOG_DUCKDB}/libduckdb.so)

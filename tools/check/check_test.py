@@ -22,9 +22,9 @@ import modules  # noqa: E402
 import tidy  # noqa: E402
 
 LAYERS = """
-[base]
+[src/core]
 base:
-[upper]
+[src/core/upper]
 log: base
 @pure log
 @banned thread sys/
@@ -32,7 +32,7 @@ log: base
 @owner boost/ base
 @tests doctest/doctest.h
 @owner doctest/ base
-@public include
+@public sdk/cpp/include
 """
 CLEAN = "/// A word.\n#pragma once\n\nint word();\n"
 
@@ -43,8 +43,8 @@ def tree(tmp_path, monkeypatch):
     (tmp_path / "layers.txt").write_text(LAYERS)
     write(tmp_path, "docs/architecture.md", "| layer | module | use |\n| 0 | `base/` | text |\n| 1 | `log/` | logs |\n")
     for module in ("base", "upper/log"):
-        write(tmp_path, f"src/{module}/README.md", f"# {module}\n")
-        write(tmp_path, f"src/{module}/word.h", CLEAN)
+        write(tmp_path, f"src/core/{module}/README.md", f"# {module}\n")
+        write(tmp_path, f"src/core/{module}/word.h", CLEAN)
     shutil.copy(HERE.parents[1] / ".clang-format", tmp_path / ".clang-format")
     shutil.copy(HERE.parents[1] / ".clang-tidy", tmp_path / ".clang-tidy")
     subprocess.run(["git", "init", "-q"], cwd=tmp_path, check=True)
@@ -82,14 +82,14 @@ def test_a_public_header_sees_only_public_headers_and_the_standard_library(tree)
 
 
 def test_a_downward_include_is_allowed(tree):
-    write(tree, "src/upper/log/down.h", '#include "base/word.h"\n')
+    write(tree, "src/core/upper/log/down.h", '#include "base/word.h"\n')
     assert layers.check(tree) == []
 
 
 @pytest.mark.parametrize("header", ["thread", "sys/socket.h"])
 def test_a_banned_header_in_a_pure_module_is_found(tree, header):
-    write(tree, "src/upper/log/impure.h", f"#include <{header}>\n")
-    only(layers.check(tree), "impure.h:1", "pure module")
+    write(tree, "src/core/upper/log/impure.h", f"#include <{header}>\n")
+    only(layers.check(tree), "impure.h:1", "pure code")
 
 
 def test_a_banned_header_in_another_module_is_allowed(tree):
@@ -99,36 +99,36 @@ def test_a_banned_header_in_another_module_is_allowed(tree):
 
 @pytest.mark.parametrize("header", ["zlib.h", "boost/asio.hpp"])
 def test_a_third_party_header_outside_its_module_is_found(tree, header):
-    write(tree, "src/upper/log/foreign.h", f"#include <{header}>\n")
+    write(tree, "src/core/upper/log/foreign.h", f"#include <{header}>\n")
     only(layers.check(tree), "foreign.h:1", "only base may include")
 
 
 def test_a_third_party_header_without_an_owner_is_found(tree):
-    write(tree, "src/upper/log/foreign.h", "#include <openssl/ssl.h>\n")
+    write(tree, "src/core/upper/log/foreign.h", "#include <openssl/ssl.h>\n")
     only(layers.check(tree), "no owner")
 
 
 def test_a_test_may_include_doctest(tree):
-    write(tree, "src/upper/log/word_test.cc", "#include <doctest/doctest.h>\n")
+    write(tree, "src/core/upper/log/word_test.cc", "#include <doctest/doctest.h>\n")
     assert layers.check(tree) == []
 
 
 def test_an_include_by_the_directory_is_found(tree):
-    write(tree, "src/upper/log/directory.h", '#include "upper/log/word.h"\n')
-    only(layers.check(tree), "with its parent directory", 'write "log/word.h"')
+    write(tree, "src/core/upper/log/directory.h", '#include "upper/log/word.h"\n')
+    only(layers.check(tree), "does not begin with a module")
 
 
 def test_a_module_in_another_directory_than_layers_says_is_found(tree):
     write(tree, "src/lower/log/word.h", CLEAN)
-    only(layers.check(tree), "src/lower/log/word.h", "no line in [lower]")
+    only(layers.check(tree), "src/lower/log/word.h", "no module that contains it")
 
 
 def test_a_flat_directory_of_more_than_8000_lines_is_found(tree):
-    write(tree, "src/upper/log/long_test.cc", "\n" * 8001)
-    write(tree, "src/upper/log/part/long.cc", "\n" * 8000)
+    write(tree, "src/core/upper/log/long_test.cc", "\n" * 8001)
+    write(tree, "src/core/upper/log/part/long.cc", "\n" * 8000)
     assert layers.check(tree) == []
-    write(tree, "src/upper/log/long.cc", "\n" * 8000)
-    only(layers.check(tree), "src/upper/log", "the limit is 8000")
+    write(tree, "src/core/upper/log/long.cc", "\n" * 8000)
+    only(layers.check(tree), "src/core/upper/log", "the limit is 8000")
 
 
 def test_a_module_without_a_line_is_found(tree):
@@ -136,18 +136,38 @@ def test_a_module_without_a_line_is_found(tree):
     assert any("attic" in problem for problem in layers.check(tree))
 
 
-def test_layers_that_point_upward_are_found(tree):
+@pytest.mark.parametrize(
+    "user, used, is_allowed",
+    [("log", "query", False), ("log", "one", False), ("query", "cli", False), ("cli", "one", False),
+     ("one", "two", False), ("one/node", "one", True), ("one", "cli", True), ("cli", "query", True)],
+)
+@pytest.mark.parametrize("mark", ["", "|"], ids=["library", "tests"])
+def test_only_lower_areas_may_be_included(user, used, is_allowed, mark):
+    text = "[src/core]\nlog:\n[src/sql]\nquery:\n[src]\ncli:\n[src/features]\none:\none/node:\ntwo:\n"
+    problems = layers.check_graph(layers.Layers(text.replace(f"\n{user}:", f"\n{user}: {mark} {used}")))
+    assert problems == [] if is_allowed else "must not include" in problems[0]
+
+
+def test_only_a_test_may_include_a_module_after_the_bar(tree):
+    write(tree, "layers.txt", LAYERS.replace("base:", "base: | log"))
+    write(tree, "src/core/base/word_test.cc", '#include "log/word.h"\n')
+    assert layers.check(tree) == []
+    write(tree, "src/core/base/word.cc", '#include "log/word.h"\n')
+    only(layers.check(tree), "does not let base include log")
+
+
+def test_a_cycle_is_found(tree):
     write(tree, "layers.txt", LAYERS.replace("base:", "base: log"))
-    assert any("not in a lower layer" in problem for problem in layers.check(tree))
+    assert any("cycle" in problem for problem in layers.check(tree))
 
 
 @pytest.mark.parametrize(
     "name, text, words",
     [
-        ("src/upper/log/long.cc", "\n" * 1201, "the limit is 1200"),
-        ("src/upper/log/long.h", "\n" * 301, "the limit is 300"),
-        ("src/upper/log/wide.cc", "/" * 101 + "\n", "the limit is 100"),
-        ("src/upper/log/blank.cc", "int x; \n", "trailing whitespace"),
+        ("src/core/upper/log/long.cc", "\n" * 1201, "the limit is 1200"),
+        ("src/core/upper/log/long.h", "\n" * 301, "the limit is 300"),
+        ("src/core/upper/log/wide.cc", "/" * 101 + "\n", "the limit is 100"),
+        ("src/core/upper/log/blank.cc", "int x; \n", "trailing whitespace"),
     ],
 )
 def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):
@@ -156,12 +176,12 @@ def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):
 
 
 def test_a_module_without_a_readme_is_found(tree):
-    (tree / "src/upper/log/README.md").unlink()
-    only(modules.check(tree), "src/upper/log", "no README.md")
+    (tree / "src/core/upper/log/README.md").unlink()
+    only(modules.check(tree), "src/core/upper/log", "no README.md")
 
 
 def test_a_readme_that_is_too_long_is_found(tree):
-    write(tree, "src/upper/log/README.md", "x\n" * 41)
+    write(tree, "src/core/upper/log/README.md", "x\n" * 41)
     only(modules.check(tree), "41 lines")
 
 
@@ -193,30 +213,30 @@ def test_a_page_is_named_after_its_title(tree):
 
 def test_a_reference_to_a_missing_page_is_found(tree):
     write(tree, "docs/architecture.md", "# Architecture\n")
-    write(tree, "src/core/base/word.cc", "// See docs/architecture.md, docs/gone.md and https://example.org/docs/a.md.\n")
+    write(tree, "src/core/base/word.cc", "// See docs/architecture.md, docs/gone.md, https://example.org/docs/a.md.\n")
     only(manual.check(tree), "src/core/base/word.cc", "docs/gone.md")
 
 
 @pytest.mark.parametrize(
     "file, declaration, count",
     [
-        ("src/upper/log/two.cc", "int size(long x) {}", 1),
-        ("src/upper/log/inner/two.cc", "struct size {};", 1),
-        ("src/upper/log/two.cc", "int word(long x) {}", 1),
-        ("src/upper/log/two_test.cc", "int size(long x) {}", 0),
+        ("src/core/upper/log/two.cc", "int size(long x) {}", 1),
+        ("src/core/upper/log/inner/two.cc", "struct size {};", 1),
+        ("src/core/upper/log/two.cc", "int word(long x) {}", 1),
+        ("src/core/upper/log/two_test.cc", "int size(long x) {}", 0),
         ("src/core/base/two.cc", "int size(long x) {}", 0),
     ],
     ids=["overload", "subdirectory", "header", "another unit", "another module"],
 )
 def test_a_private_name_that_a_unit_declares_twice_is_found(tree, file, declaration, count):
-    write(tree, "src/upper/log/one.cc", "static int size(int x) {}\n")
+    write(tree, "src/core/upper/log/one.cc", "static int size(int x) {}\n")
     write(tree, file, f"namespace {{\n{declaration}\n}}  // namespace\n")
     assert len(private_names.check(tree)) == count
 
 
 def test_a_file_that_is_not_formatted_is_found(tree):
-    write(tree, "src/upper/log/ugly.cc", "int   x  ;\n")
-    only(form.check(tree), "src/upper/log/ugly.cc")
+    write(tree, "src/core/upper/log/ugly.cc", "int   x  ;\n")
+    only(form.check(tree), "src/core/upper/log/ugly.cc")
 
 
 @pytest.mark.parametrize(
@@ -278,12 +298,12 @@ def compiled(tree, name, text):
 
 @pytest.mark.parametrize("rule", TIDY_BREACHES)
 def test_clang_tidy_finds_the_breach(tidy_tree, rule):
-    compiled(tidy_tree, "src/upper/log/bad.cc", TIDY_BREACHES[rule])
+    compiled(tidy_tree, "src/core/upper/log/bad.cc", TIDY_BREACHES[rule])
     assert any(rule in problem for problem in tidy.check(tidy_tree))
 
 
 def test_clang_tidy_finds_what_only_a_precompiled_header_includes(tidy_tree):
-    compiled(tidy_tree, "src/upper/log/bad.cc", "std::string word() {\n    return {};\n}\n")
+    compiled(tidy_tree, "src/core/upper/log/bad.cc", "std::string word() {\n    return {};\n}\n")
     database = tidy_tree / "build/release/compile_commands.json"
     database.write_text(database.read_text().replace("-c ", "-Xclang -include-pch -Xclang missing.pch -c "))
     assert any("undeclared identifier 'std'" in problem for problem in tidy.check(tidy_tree))
@@ -291,19 +311,19 @@ def test_clang_tidy_finds_what_only_a_precompiled_header_includes(tidy_tree):
 
 def test_a_coroutine_may_borrow_a_service(tidy_tree):
     breach = TIDY_BREACHES["cppcoreguidelines-avoid-reference-coroutine-parameters"]
-    compiled(tidy_tree, "src/upper/log/good.cc", breach.replace("const int& x", "int& x"))
+    compiled(tidy_tree, "src/core/upper/log/good.cc", breach.replace("const int& x", "int& x"))
     assert tidy.check(tidy_tree) == []
 
 
 def test_a_lambda_in_a_test_may_capture_and_be_a_coroutine(tidy_tree):
     breach = TIDY_BREACHES["cppcoreguidelines-avoid-capturing-lambda-coroutines"]
-    compiled(tidy_tree, "src/upper/log/bad_test.cc", breach)
+    compiled(tidy_tree, "src/core/upper/log/bad_test.cc", breach)
     assert tidy.check(tidy_tree) == []
 
 
 def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree):
-    write(tidy_tree, "src/upper/log/crc32.cc", "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
-    write(tidy_tree, "src/upper/log/second.cc", "std::size_t size();\n")
+    write(tidy_tree, "src/core/upper/log/crc32.cc", "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
+    write(tidy_tree, "src/core/upper/log/second.cc", "std::size_t size();\n")
     unit = '#include "upper/log/crc32.cc"\n#include "upper/log/second.cc"\n'
     compiled(tidy_tree, "build/release/units/log_0.cc", unit)
     naming, include = tidy.check(tidy_tree)
@@ -311,14 +331,14 @@ def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree)
 
 
 def test_clang_tidy_fails_if_the_build_does_not_know_a_file(tidy_tree):
-    compiled(tidy_tree, "src/upper/log/good.cc", "int word();\n")
-    write(tidy_tree, "src/upper/log/new.cc", "int other();\n")
+    compiled(tidy_tree, "src/core/upper/log/good.cc", "int word();\n")
+    write(tidy_tree, "src/core/upper/log/new.cc", "int other();\n")
     only(tidy.check(tidy_tree), "new.cc", "no command")
 
 
 def test_clang_tidy_checks_all_changes_since_a_commit_and_is_skipped_without_any(tidy_tree):
-    compiled(tidy_tree, "src/upper/log/user.cc", '#include "outer.h"\n')
-    changes = {"src/upper/log/outer.h": '#include "base/word.h"\n',
+    compiled(tidy_tree, "src/core/upper/log/user.cc", '#include "outer.h"\n')
+    changes = {"src/core/upper/log/outer.h": '#include "base/word.h"\n',
                "src/core/base/word.h": TIDY_BREACHES["readability-identifier-naming"], "README.md": "words\n"}
     git = ["git", "-c", "user.name=a", "-c", "user.email=a@b.c", "-c", "commit.gpgsign=false"]
     for file, text in changes.items():
@@ -335,6 +355,6 @@ def test_clang_tidy_checks_all_changes_since_a_commit_and_is_skipped_without_any
 
 
 def test_the_command_fails_when_a_check_does(tree):
-    write(tree, "src/upper/log/long.h", "\n" * 301)
+    write(tree, "src/core/upper/log/long.h", "\n" * 301)
     command = [sys.executable, str(HERE / "check.py"), "--root", str(tree), "ratchets"]
     assert subprocess.run(command, capture_output=True, env=os.environ).returncode == 1

@@ -11,6 +11,7 @@ import re
 import tree
 
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]')
+TEST_FILE = re.compile(r"^(testing_|fake_|doctest_main)|_(test|fuzz|bench)$")
 DIRECTORY_LINES = 8000
 MODULES_MAX = 110
 # Each may include those before it. A feature may include all of them.
@@ -54,6 +55,7 @@ class Layers:
                     uses, _, in_tests = " ".join(words[1:]).partition("|")
                     self.may[module], self.tests_may[module] = set(uses.split()), set(in_tests.split())
                     self.directory_of[module] = directory
+        self.module_in = {self.place_of(module): module for module in self.may}
 
     def place_of(self, module: str) -> str:
         """The module's directory, from the root of the repository."""
@@ -65,8 +67,7 @@ class Layers:
 
     def module_at(self, file: pathlib.Path) -> str | None:
         """Returns the innermost module that contains a file of the repository."""
-        inside = [module for module in self.may if file.is_relative_to(self.place_of(module))]
-        return max(inside, key=len, default=None)
+        return next(filter(None, (self.module_in.get(str(parent)) for parent in file.parents)), None)
 
     def area_of(self, module: str) -> str:
         """Returns src/core, src/sql, src/cli, src/features/NAME or sdk/cpp."""
@@ -163,7 +164,7 @@ def check(root: pathlib.Path) -> list[str]:
             continue
         documented = next((parent for parent in file.parents if (root / parent / "README.md").exists()), file.parent)
         directory = str(documented).removeprefix(f"{layers.directory_of[module]}/")
-        is_test = file.stem.endswith(("_test", "_fuzz", "_bench")) or file.stem.startswith(("testing_", "fake_", "doctest_main"))
+        is_test = TEST_FILE.search(file.stem) is not None
         lines = tree.lines(root, file)
         if not is_test:
             sizes[file.parent] += len(lines) - 1

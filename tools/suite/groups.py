@@ -82,7 +82,7 @@ FOUND_SEEDS = (
 )
 RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")
 FIRST_CANARY = "flush"
-FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
+FEDERATION_CANARIES = ("lock", "restart", "certificate", "quorum", "durable", "abstain")
 SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
                      ("broker_purge", "purged for space", "is NOT correct"),
                      ("broker_outdated", "no deleted key", "== expected"),
@@ -90,7 +90,7 @@ SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
-THREADED = ("cli", "reactor", "peers", "sdk", "guard", "hnsw", "ipc")
+THREADED = ("cli_program", "reactor", "replicas", "sdk", "guard", "search", "wire")
 ASAN_SLICES = 5
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
@@ -173,13 +173,13 @@ def tidy_slice(number: int) -> Group:
 
 
 MODULES = programs.tested_modules()
-ENGINE = ("engine", "sandbox", "runner")
+ENGINE = ("engine", "subprocess", "runner")
 CLIENTS = ("tests/core/kafka", "tests/core/cluster", "tests/core/security", "tests/sql/postgres", "tests/sql/tables",
            "tests/sql/files", "tests/features/graphs", "tests/features/proofs", "tests/cli", "tests/sdk/cpp")
 COPIES = ("tests/features/backup", "tests/features/mirror", "tests/features/tablefiles")
 CPP_CLIENT = "cpp_client_test or typed_query_test"
 LOADS = "keyed_loads_test or memory_limit_test"
-PROGRAM = ("server", "cli")
+PROGRAM = ("server", "sqlnode", "cli_program")
 
 GROUPS = {
     "checks": Group("checks of the source, and the tests of the tools", 1, checks, Tier.DEFAULT, build=()),
@@ -270,7 +270,7 @@ GROUPS = {
     "more_federation": python_slice("federated topics with CometBFT's light client, partitions and more kills", 10,
                                     "tests/features/federation", "-m", "full", workers=2, setup="test"),
     "long_federation": unit_slice("simulated federations with faulty members on new seeds, and 1,000 observers", 5,
-                                  "release", "member", files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9),
+                                  "release", "federation", files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9),
                                   DLOG_ROUNDS="10", DLOG_OBSERVERS="1000"),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
                               lambda: programs.pytest("tests/sdk/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",

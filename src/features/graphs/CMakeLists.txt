@@ -1,6 +1,6 @@
 dlog_module(graphs/sparql)
 dlog_module(graphs/cypher)
-dlog_module(graphs/engine DUCKDB)
+dlog_module(graphs/engine DUCKDB TEST_LIBRARIES -l:libpugixml.a)
 dlog_module(graphs/node)
 dlog_module(graphs/cli COLD)
 dlog_feature(graphs NODE graphs/node ENGINE graphs/engine COMMANDS graphs/cli)
