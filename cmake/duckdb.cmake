@@ -51,7 +51,7 @@ function(dlog_engine_library)
     endforeach()
     list(TRANSFORM uses PREPEND dlog_ OUTPUT_VARIABLE dependencies)
     target_link_libraries(dlog_engine PUBLIC ${dependencies} PRIVATE -l:libpugixml.a lz4 zstd)
-    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_NANOARROW_INCLUDES} ${DLOG_USEARCH}/include)
+    target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_NANOARROW_INCLUDES})
     dlog_use_duckdb(dlog_engine)
 
     dlog_module_tests(engine STANDARD "${files}" "${uses};${test_uses}" -l:libpugixml.a ${DLOG_DUCKDB}/libduckdb.so)

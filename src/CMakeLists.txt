@@ -28,9 +28,13 @@ set_target_properties(dlog-engine PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL
 
 dlog_program(dlog cli/program/dlog_main.cc)
 dlog_link_hot_first(dlog dlog_cli_program dlog_node_features dlog_feature_commands)
-set_target_properties(dlog PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH ${DLOG_OPENSSL_RPATH})
 include(${CMAKE_SOURCE_DIR}/cmake/commit.cmake)
 dlog_embed_commit(dlog)
-# `dlog` does not depend on the engine, so that ./run can start the node while the engine compiles.
+
+# The first ./run starts this program, and compiles the other two while it serves.
+dlog_program(dlog-server cli/server_main.cc)
+dlog_link_hot_first(dlog-server dlog_cli dlog_node_features)
+set_target_properties(dlog dlog-server PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH ${DLOG_OPENSSL_RPATH})
+
 add_custom_target(programs)
 add_dependencies(programs dlog dlog-engine components)

@@ -1,4 +1,4 @@
-#include "cli/program/help.h"
+#include "cli/help.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,7 +1,6 @@
-/// Help text and shell completion, generated from the command table.
+/// Help text, generated from the command table.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,9 +17,5 @@ namespace dlog::cli {
 [[nodiscard]] std::string program_help(std::span<const Command> commands, std::string_view family);
 [[nodiscard]] std::string command_help(const Command& command, bool shows_all = false);
 [[nodiscard]] std::string version_text(std::string_view commit);
-
-/// Returns the completion script for "bash", "zsh" or "fish", and nullopt for other shells.
-[[nodiscard]] std::optional<std::string> completion_script(std::span<const Command> commands,
-                                                           std::string_view shell);
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-#include "cli/program/serve_command.h"
+#include "cli/serve_command.h"
 
 #include <algorithm>
 #include <string_view>
@@ -6,8 +6,8 @@
 
 #include "base/split.h"
 #include "cli/exit_code.h"
+#include "cli/help.h"
 #include "cli/parse.h"
-#include "cli/program/help.h"
 #include "cli/session.h"
 #include "server/config.h"
 #include "server/config_keys.h"

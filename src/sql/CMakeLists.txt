@@ -12,11 +12,12 @@ dlog_module(ddl COLD)
 dlog_module(iceberg COLD)
 dlog_module(wire)
 dlog_module(backend)
-
-set(DLOG_USEARCH ${CMAKE_SOURCE_DIR}/.cache/usearch)
-if(NOT EXISTS ${DLOG_USEARCH})
+dlog_module(hnsw)
+if(NOT EXISTS ${CMAKE_SOURCE_DIR}/.cache/usearch)
     message(FATAL_ERROR "USearch is missing: run tools/setup/setup.sh build")
 endif()
+target_include_directories(dlog_hnsw SYSTEM PRIVATE ${CMAKE_SOURCE_DIR}/.cache/usearch/include)
+
 include(${CMAKE_SOURCE_DIR}/cmake/nanoarrow.cmake)
 dlog_engine_library(execution/o storage streaming)
 

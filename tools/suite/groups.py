@@ -90,7 +90,7 @@ SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
-THREADED = ("cli_program", "reactor", "replicas", "sdk", "guard", "search", "wire")
+THREADED = ("cli_program", "reactor", "replicas", "sdk", "guard", "hnsw", "wire")
 ASAN_SLICES = 5
 FUZZ_SLICES = 4
 TIDY_SLICES = 8

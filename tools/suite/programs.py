@@ -290,7 +290,8 @@ def raft_canary(name: str) -> Outcome:
 
 def federation_canary(name: str) -> Outcome:
     """A planted bug in a federation's consensus must violate a property that its simulations check."""
-    command = [BUILD / f"release/src/test_{name}", "--test-case=simulation*,*restored*", "--abort-after=1"]
+    command = [BUILD / f"release/src/test_federation_{name}", "--test-case=simulation*,*restored*",
+               "--abort-after=1"]
     return unit_canary(f"the federation's canary '{name}'", command, "violates")
 
 

@@ -8,19 +8,20 @@
 #include "base/split.h"
 #include "cli/administration/commands.h"
 #include "cli/administration/coordination/handlers.h"
+#include "cli/administration/stores/encryption.h"
 #include "cli/administration/top/top.h"
 #include "cli/exit_code.h"
+#include "cli/help.h"
 #include "cli/parse.h"
 #include "cli/profile.h"
-#include "cli/program/help.h"
-#include "cli/program/serve_command.h"
+#include "cli/program/completion.h"
 #include "cli/records/bench/bench.h"
 #include "cli/records/commands.h"
 #include "cli/records/files/commands.h"
 #include "cli/records/key_values.h"
+#include "cli/serve_command.h"
 #include "cli/session.h"
 #include "cli/sql/sql.h"
-#include "cli/stores/encryption.h"
 
 namespace dlog::cli {
 

@@ -5,7 +5,8 @@
 
 #include "base/joined.h"
 #include "cli/command.h"
-#include "cli/program/help.h"
+#include "cli/help.h"
+#include "cli/program/completion.h"
 
 namespace dlog::cli {
 

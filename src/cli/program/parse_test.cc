@@ -7,8 +7,9 @@
 #include <set>
 
 #include "cli/command.h"
+#include "cli/help.h"
 #include "cli/program/command_table.h"
-#include "cli/program/help.h"
+#include "cli/program/completion.h"
 #include "cli/testing_commands.h"
 
 namespace dlog::cli {

@@ -5,9 +5,9 @@
 
 #include "base/text.h"
 #include "cli/exit_code.h"
+#include "cli/help.h"
 #include "cli/parse.h"
 #include "cli/program/command_table.h"
-#include "cli/program/help.h"
 #include "cli/session.h"
 
 namespace dlog::cli {

@@ -29,7 +29,8 @@ class Clone:
         script(self.root / "tools/setup/tunnel.sh", "echo set up tunnel")
         script(self.root / "tools/build.sh", "echo built")
         script(self.root / "build/release/dlog", "echo the own program")
-        for name in ("run", "tools/commit.sh", "tools/machine.sh", "tools/build_engine.sh"):
+        for name in ("run", "tools/commit.sh", "tools/machine.sh", "tools/build_rest.sh", "tools/pending.sh",
+                     "tools/progress.sh"):
             shutil.copy(ROOT / name, self.root / name)
         (self.root / "src").mkdir()
         (self.root / "src/main.cc").write_text("one")
@@ -155,9 +156,9 @@ def test_the_program_tells_the_commit_of_this_tree():
     "ending, message", [("0", "SQL is available now"), ("1", "did not compile"), ("the node stops", "serving")]
 )
 def test_the_first_start_serves_while_the_engine_compiles(clone, ending, message):
-    script(clone.root / "build/release/dlog", "echo serving; exec cat")
+    script(clone.root / "build/release/dlog-server", "echo serving; exec cat")
     waiting = "touch begun; until [ -s code ]; do sleep 0.05; done; exit $(cat code)"
-    script(clone.root / "tools/build.sh", f"[ $2 = dlog ] || exec flock lock sh -c '{waiting}'")
+    script(clone.root / "tools/build.sh", f"[ $2 = dlog-server ] || exec flock lock sh -c '{waiting}'")
     marker = clone.root / "build/release/dlog-engine.building"
     with subprocess.Popen([clone.root / "run"], cwd=clone.folder, env=ENVIRONMENT, text=True, stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as node:
@@ -169,6 +170,26 @@ def test_the_first_start_serves_while_the_engine_compiles(clone, ending, message
         assert message in node.communicate(timeout=PATIENCE_S)[0]
     assert not marker.exists()
     subprocess.run(["flock", "lock", "true"], cwd=clone.folder, timeout=PATIENCE_S, check=True)  # The build has ended.
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_a_command_that_is_not_built_yet_waits_for_the_build_or_resumes_it(clone, is_interrupted):
+    build = clone.root / "build/release"
+    script(build / "dlog-server", "exec cat")
+    script(clone.folder / "linked", 'echo dlog "$@"')
+    rest = "echo '[3/7] compiling'; until [ -e go ]; do sleep 0.05; done"
+    script(clone.root / "tools/build.sh",
+           f"[ $2 != dlog-server ] || exit 0\n[ $2 = dlog ] || {{ {rest}; }}\nmv linked '{build}/dlog'")
+    options = {"cwd": clone.folder, "env": ENVIRONMENT, "text": True, "stdout": subprocess.PIPE}
+    with subprocess.Popen([clone.root / "run"], stdin=subprocess.PIPE, **options) as node:
+        eventually((build / "dlog-engine.log").exists, "the later stage begins")
+        if is_interrupted:
+            node.communicate(timeout=PATIENCE_S)
+        with subprocess.Popen([build / "dlog", "topic", "list"], stderr=subprocess.PIPE, **options) as command:
+            if not is_interrupted:
+                assert command.stderr.readline() == "waiting for dlog: compiling 3 of 7\n"
+                (clone.folder / "go").touch()
+            assert command.communicate(timeout=PATIENCE_S)[0] == "dlog topic list\n"
 
 
 def test_an_existing_engine_is_updated_before_the_node_starts(clone):

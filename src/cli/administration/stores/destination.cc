@@ -1,4 +1,4 @@
-#include "cli/stores/destination.h"
+#include "cli/administration/stores/destination.h"
 
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "cli/stores/encryption.h"
+#include "cli/administration/stores/encryption.h"
 
 #include <filesystem>
 
@@ -6,11 +6,11 @@
 #include "base/json.h"
 #include "base/result.h"
 #include "base/time_text.h"
+#include "cli/administration/stores/destination.h"
 #include "cli/command.h"
 #include "cli/encryption_key.h"
 #include "cli/exit_code.h"
 #include "cli/options.h"
-#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "objects/location.h"
 #include "objects/open.h"

@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "cli/administration/stores/destination.h"
 #include "cli/command.h"
-#include "cli/stores/destination.h"
 #include "port/task.h"
 
 namespace dlog::cli {

@@ -37,6 +37,10 @@ bool is_bundled() {
     return running_file().ends_with(kLoader);
 }
 
+bool is_dlog() {
+    return !is_bundled() && !running_file().ends_with("/dlog-server");
+}
+
 void find_trusted_certificates() {
     for (const char* const file : kTrustedFiles) {
         if (::access(file, R_OK) != 0) continue;
@@ -79,11 +83,11 @@ std::expected<std::string, std::string> find_tunnel_program() {
 }
 
 std::string own_program() {
-    return is_bundled() ? program_dir() + "/dlog" : kOwnFile;
+    return is_dlog() ? kOwnFile : program_dir() + "/dlog";
 }
 
 std::string own_program_path() {
-    return is_bundled() ? own_program() : running_file();
+    return is_dlog() ? running_file() : own_program();
 }
 
 void prepare_bundled_libraries() {

@@ -21,7 +21,7 @@ namespace dlog::server {
 /// it.
 [[nodiscard]] std::expected<std::string, std::string> find_tunnel_program();
 
-/// Returns a path that starts another instance of this program.
+/// Returns a path that starts `dlog`, which is usually this program.
 [[nodiscard]] std::string own_program();
 
 /// Like `own_program`, but the path is also valid in other processes.

@@ -2,8 +2,8 @@
 #include "backup/cli/commands.h"
 #include "backup/cli/backup.h"
 #include "backup/destination.h"
+#include "cli/administration/stores/encryption.h"
 #include "cli/options.h"
-#include "cli/stores/encryption.h"
 #include "metadata/backupplan/plan.h"
 
 namespace dlog::cli {

@@ -12,11 +12,11 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "cli/administration/stores/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/prompt.h"
 #include "cli/session.h"
-#include "cli/stores/destination.h"
 #include "cli/table.h"
 #include "transfer/cluster_state.h"
 

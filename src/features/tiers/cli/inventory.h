@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "cli/administration/stores/destination.h"
 #include "cli/parse.h"
-#include "cli/stores/destination.h"
 #include "objects/store.h"
 #include "port/task.h"
 #include "tiers/manifest.h"

@@ -6,9 +6,9 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "cli/administration/stores/destination.h"
 #include "cli/exit_code.h"
 #include "cli/progress.h"
-#include "cli/stores/destination.h"
 #include "tiers/cli/handlers.h"
 #include "tiers/cli/inventory.h"
 #include "tiers/node/tiercoordinator/list_objects.h"

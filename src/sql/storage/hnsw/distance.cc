@@ -1,4 +1,4 @@
-#include "search/hnsw/distance.h"
+#include "hnsw/distance.h"
 
 #include <cmath>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "search/hnsw/graph.h"
+#include "hnsw/graph.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,7 @@
 #include <usearch/index.hpp>
 
 #include "base/assert.h"
-#include "search/hnsw/distance.h"
+#include "hnsw/distance.h"
 
 namespace dlog::hnsw {
 namespace {

@@ -1,4 +1,4 @@
-#include "search/hnsw/graph.h"
+#include "hnsw/graph.h"
 
 #include <algorithm>
 #include <cmath>

@@ -21,7 +21,7 @@ using primitives::LeaseRequest;
 using primitives::Operation;
 using primitives::Series;
 
-client::ClusterConfig client_config(const std::vector<std::int32_t>& nodes) {
+client::ClusterConfig issuer_client_config(const std::vector<std::int32_t>& nodes) {
     client::ClusterConfig config{.request_timeout = seconds(2), .backoff_max = milliseconds(200)};
     config.connection.connect_timeout = seconds(1);
     for (const std::int32_t node : nodes) config.bootstrap.push_back({host_name(node), 9092});
@@ -29,15 +29,15 @@ client::ClusterConfig client_config(const std::vector<std::int32_t>& nodes) {
 }
 
 /// Blocking requests to the nodes `ids`. One node runs standalone.
-struct Deployment {
-    explicit Deployment(const std::vector<std::int32_t>& ids, std::uint64_t seed = 1)
-        : nodes(0, seed), cluster(nodes.client.ports(), client_config(ids)) {
+struct IssuerNodes {
+    explicit IssuerNodes(const std::vector<std::int32_t>& ids, std::uint64_t seed = 1)
+        : nodes(0, seed), cluster(nodes.client.ports(), issuer_client_config(ids)) {
         for (const std::int32_t id : ids)
             nodes.add(id, ids.size() > 1 ? ids : std::vector<std::int32_t>());
         nodes.wait_for_all();
         REQUIRE(finish(cluster.all_topics(deadline())));
     }
-    ~Deployment() {
+    ~IssuerNodes() {
         cluster.close();
         nodes.world.run_for(seconds(5));
     }
@@ -82,7 +82,7 @@ bool is_error(const primitives::Result<T>& result, ErrorKind kind) {
 }
 
 TEST_CASE("a node whose clock is an hour back issues no id, before and after a power loss") {
-    Deployment one({1});
+    IssuerNodes one({1});
     const std::int64_t first = one.generate(Series::kSnowflake, 1).value();
     one.nodes.host(1).set_wall_skew(seconds(-3600));
     one.nodes.world.run_for(seconds(1));
@@ -96,7 +96,7 @@ TEST_CASE("a node whose clock is an hour back issues no id, before and after a p
 }
 
 TEST_CASE("two nodes with one generator id issue no id, and the third needs neither of them") {
-    Deployment three({1, 2, 1025});
+    IssuerNodes three({1, 2, 1025});
     three.nodes.world.run_for(seconds(2));
     for (const std::int32_t node : {1, 1025})
         CHECK(is_error(three.generate(Series::kSnowflake, node), ErrorKind::kDuplicateGenerator));
@@ -107,7 +107,7 @@ TEST_CASE("two nodes with one generator id issue no id, and the third needs neit
 }
 
 TEST_CASE("a timestamp follows earlier commits, and a client's timestamp moves no clock") {
-    Deployment one({1});
+    IssuerNodes one({1});
     const std::int64_t token = one.acquire("a", "ann")->token;
     one.nodes.host(1).set_wall_skew(seconds(-2));
     one.nodes.world.run_for(milliseconds(200));
@@ -119,7 +119,7 @@ TEST_CASE("a timestamp follows earlier commits, and a client's timestamp moves n
 }
 
 TEST_CASE("a full disk has its own error, and leases can still be renewed") {
-    Deployment one({1});
+    IssuerNodes one({1});
     const std::int64_t token = one.acquire("a", "ann")->token;
     // Otherwise the first checkpoint could meet the full disk, and free the reserve for the lease.
     one.nodes.world.run_for(milliseconds(100));
@@ -132,7 +132,7 @@ TEST_CASE("a full disk has its own error, and leases can still be renewed") {
 }
 
 TEST_CASE("a lease survives a restart, and then expires without any request") {
-    Deployment one({1});
+    IssuerNodes one({1});
     const std::int64_t token = one.acquire("a", "ann")->token;
     one.nodes.kill_and_restart(1);
     const auto log_end = [&] {
@@ -268,7 +268,7 @@ TEST_CASE("ids are unique, timestamps increase and a lock has one valid holder d
     const std::uint64_t seeds = number_from_environment("DLOG_COORDINATION_SEEDS", 4);
     for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
-        Deployment three({1, 2, 3}, seed);
+        IssuerNodes three({1, 2, 3}, seed);
         Nodes& nodes = three.nodes;
         for (sim::Host* const host : nodes.hosts) {
             nodes.world.kill(*host);
@@ -283,7 +283,8 @@ TEST_CASE("ids are unique, timestamps increase and a lock has one valid holder d
         Workload run{ports};
         std::vector<std::unique_ptr<client::Cluster>> clusters;
         for (std::int32_t i = 1; i <= 8; ++i) {
-            clusters.push_back(std::make_unique<client::Cluster>(ports, client_config({1, 2, 3})));
+            clusters.push_back(
+                std::make_unique<client::Cluster>(ports, issuer_client_config({1, 2, 3})));
             client::Cluster* const cluster = clusters.back().get();
             ports.spawn.spawn(i <= 3 ? take_values(&run, cluster, i) : contend(&run, cluster));
         }

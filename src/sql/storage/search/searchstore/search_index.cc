@@ -4,8 +4,8 @@
 
 #include "base/siphash.h"
 #include "columnstore/column_layout.h"
+#include "hnsw/graph.h"
 #include "search/fulltext/segment.h"
-#include "search/hnsw/graph.h"
 #include "serde/cdc/table_format.h"
 #include "tables/table_indexes.h"
 

@@ -10,9 +10,9 @@
 #include "base/bytes.h"
 #include "columnstore/column_store.h"
 #include "contract/offset_range.h"
+#include "hnsw/graph.h"
 #include "iceberg/columnar/offset_span.h"
 #include "search/fulltext/segment.h"
-#include "search/hnsw/graph.h"
 
 namespace dlog::duck {
 

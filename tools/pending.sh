@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Stands in for a program that the first ./run has not built yet: the program's path is a link to this script until the
+# linker replaces it. Waits for the build with its progress, or resumes an interrupted one, and then runs the program.
+set -euo pipefail
+root=$(cd "$(dirname "$(realpath "$0")")/.." && pwd)
+build=$(cd "$(dirname "$0")" && pwd)
+name=$(basename "$0")
+source "$root/tools/progress.sh"
+
+is_built() { [[ -x $build/$name && ! -L $build/$name ]]; }
+
+follow_build() { # prints the output of build_rest.sh until the program exists, or that build has ended
+    local marker=$build/dlog-engine.building
+    while ! is_built && [ -e "$marker" ] && ! flock --shared -n "$marker" true; do
+        tail -n 1 "$build/dlog-engine.log" 2>/dev/null || true
+        sleep 0.3
+    done
+}
+
+step "waiting for $name: compiling" follow_build
+is_built || DLOG_QUIET=1 DLOG_BUILD=$(dirname "$build") "$root/tools/build.sh" release "$name" </dev/null
+is_built
+exec "$build/$name" "$@"
