@@ -15,8 +15,8 @@ target_compile_definitions(dlog_blake3 PRIVATE BLAKE3_NO_SSE2)
 target_compile_options(dlog_blake3 PRIVATE $<$<COMPILE_LANGUAGE:C>:-O3>)
 target_include_directories(dlog_blake3 SYSTEM INTERFACE ${DLOG_BLAKE3})
 
-# The shared library libdlog_verify.so verifies proofs for programs in any language (sdk/cpp/include/dlog/verify.h). It contains
-# the module merkle and the code it depends on, and exports only the C interface.
+# The shared library libdlog_verify.so verifies proofs for programs in any language (dlog/verify.h).
+# It contains the module merkle and the code it depends on, and exports only the C interface.
 function(dlog_verify_library)
     add_library(dlog_verify SHARED $<TARGET_OBJECTS:dlog_merkle>)
     target_link_libraries(dlog_verify PRIVATE dlog_merkle)

@@ -322,7 +322,8 @@ def test_a_lambda_in_a_test_may_capture_and_be_a_coroutine(tidy_tree):
 
 
 def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree):
-    write(tidy_tree, "src/core/upper/log/crc32.cc", "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
+    write(tidy_tree, "src/core/upper/log/crc32.cc",
+          "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
     write(tidy_tree, "src/core/upper/log/second.cc", "std::size_t size();\n")
     unit = '#include "upper/log/crc32.cc"\n#include "upper/log/second.cc"\n'
     compiled(tidy_tree, "build/release/units/log_0.cc", unit)

@@ -66,7 +66,8 @@ COMPILERS = one_by_default("g++", ["g++", "clang++-19"])
 
 
 def errors(compiler: str, program: str, *sides: str) -> list[str]:
-    flags = ["-std=c++23", "-Wall", "-Wextra", "-fsyntax-only", f"-I{ROOT}/sdk/cpp/include", *(f"-D{side}" for side in sides)]
+    flags = ["-std=c++23", "-Wall", "-Wextra", "-fsyntax-only", f"-I{ROOT}/sdk/cpp/include",
+             *(f"-D{side}" for side in sides)]
     options = {"capture_output": True, "text": True, "timeout": PATIENCE_S, "env": {"PATH": "/usr/bin", "LC_ALL": "C"}}
     ran = subprocess.run([compiler, *flags, "-x", "c++", "-"], input=program, **options)
     # Clang prints a long text as several strings.

@@ -1,6 +1,7 @@
 """Loki's API, asked as the documentation of Grafana's data source and of Loki's HTTP API describe.
 
-src/features/telemetry/engine/logql/testdata/queries.txt has the cases of the language. Here its statements meet the real engine.
+src/features/telemetry/engine/logql/testdata/queries.txt has the cases of the language. Here its statements meet
+the real engine.
 """
 
 import json

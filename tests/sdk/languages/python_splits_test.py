@@ -1,4 +1,4 @@
-"""The Python client and the commands on topics with partitioning=range. src/core/cluster/snapshots/splits tests crashes."""
+"""The Python client and the commands on topics with partitioning=range. snapshots/splits/ tests crashes."""
 
 import asyncio
 import concurrent.futures

@@ -1,4 +1,4 @@
-"""Keyed tables beside open transactions and compaction. src/sql/storage/rowstore/cut_reads_test.cc has the finer cases."""
+"""Keyed tables beside open transactions and compaction. rowstore/cut_reads_test.cc has the finer cases."""
 
 import random
 from concurrent.futures import ThreadPoolExecutor

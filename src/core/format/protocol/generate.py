@@ -406,8 +406,8 @@ def emit_codec(files, directory):
     out = Lines()
     out("/// Generated from the schema files; edit those instead.", '#include "protocol/generated.h"')
     out(*(f'#include "{directory}/messages/{schema.path.stem}.h"' for schema in files))
-    out("", f"namespace dlog::{namespace_of(directory)} {{", "", "using protocol::Reader;", "using protocol::TaggedFields;",
-        "using protocol::Writer;", "", "namespace {", "")
+    out("", f"namespace dlog::{namespace_of(directory)} {{", "", "using protocol::Reader;",
+        "using protocol::TaggedFields;", "using protocol::Writer;", "", "namespace {", "")
     messages = [m for schema in files for m in schema.messages()]
     for message in messages:
         for struct in [*message.structs, message.root]:
