@@ -10,13 +10,17 @@ elseif(NOT DLOG_FEATURES STREQUAL none)
     set(DLOG_BUILT_FEATURES ${DLOG_FEATURES})
 endif()
 
-# dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module]): each module defines a function in the namespace
-# dlog::NAME, which its program calls.
+# dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module] [NEEDS feature]): each module defines a function in
+# the namespace dlog::NAME, which its program calls.
 #   NODE      server::Feature node_feature(): settings, parts and routes (server/feature.h)
 #   ENGINE    contract::EngineFeature engine_feature(): statements, functions and APIs (contract/engine_feature.h)
 #   COMMANDS  cli::CommandSet commands() (cli/command.h)
+#   NEEDS     another feature, whose requests this one sends
 function(dlog_feature name)
-    cmake_parse_arguments(ARG "" "NODE;ENGINE;COMMANDS" "" ${ARGN})
+    cmake_parse_arguments(ARG "" "NODE;ENGINE;COMMANDS;NEEDS" "" ${ARGN})
+    if(ARG_NEEDS AND NOT ARG_NEEDS IN_LIST DLOG_BUILT_FEATURES)
+        message(FATAL_ERROR "The feature ${name} needs the feature ${ARG_NEEDS}: add it to DLOG_FEATURES")
+    endif()
     foreach(side NODE ENGINE COMMANDS)
         if(ARG_${side})
             string(REPLACE "/" "_" id ${ARG_${side}})

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Stands in for a program that the first ./run has not built yet: the program's path is a link to this script until the
-# linker replaces it. Waits for the build with its progress, or resumes an interrupted one, and then runs the program.
+# pending.sh PROGRAM ARGUMENT...: stands in for a program that the first ./run has not built yet. Its path is a link to a
+# call of this script until the linker replaces it. Waits for the build with its progress, or resumes an interrupted
+# one, and then runs the program.
 set -euo pipefail
-root=$(cd "$(dirname "$(realpath "$0")")/.." && pwd)
-build=$(cd "$(dirname "$0")" && pwd)
-name=$(basename "$0")
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+build=$(dirname "${1:?usage: pending.sh PROGRAM ARGUMENT...}") name=$(basename "$1")
+shift
 source "$root/tools/progress.sh"
 
 is_built() { [[ -x $build/$name && ! -L $build/$name ]]; }
@@ -19,5 +20,5 @@ follow_build() { # prints the output of build_rest.sh until the program exists, 
 
 step "waiting for $name: compiling" follow_build
 is_built || DLOG_QUIET=1 DLOG_BUILD=$(dirname "$build") "$root/tools/build.sh" release "$name" </dev/null
-is_built
+is_built || { echo "$build/$name was not built: run $root/run" >&2 && exit 1; }
 exec "$build/$name" "$@"

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/split.h"
 #include "cli/administration/commands.h"
 #include "cli/administration/coordination/handlers.h"
@@ -28,7 +27,7 @@ namespace dlog::cli {
 namespace {
 
 /// The order of help and completion. A command has the place of its name, or else of its first
-/// word.
+/// word. Unlisted commands come last.
 constexpr std::string_view kHelpOrder =
     "serve,demo,topic,topic delete,topic erase,topic rewind,topic repartition,config,group,"
     "quota,txn,whoami,tunnel,user,acl,role,token,capability,login,logout,encryption,"
@@ -65,12 +64,11 @@ void move_to_end(std::vector<T>& all, std::vector<T> more) {
 
 std::vector<Command> in_help_order(std::vector<Command> commands) {
     const std::vector<std::string_view> order = help_order();
-    std::vector<std::vector<Command>> places(order.size());
+    std::vector<std::vector<Command>> places(order.size() + 1);
     for (Command& command : commands) {
         const std::string_view name = command.name;
         auto place = std::ranges::find(order, name);
         if (place == order.end()) place = std::ranges::find(order, name.substr(0, name.find(' ')));
-        DLOG_ASSERT(place != order.end(), name);
         places[static_cast<std::size_t>(place - order.begin())].push_back(std::move(command));
     }
     commands.clear();

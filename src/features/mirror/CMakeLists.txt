@@ -1,2 +1,2 @@
 dlog_module(mirror)
-dlog_feature(mirror COMMANDS mirror)
+dlog_feature(mirror COMMANDS mirror NEEDS proofs)

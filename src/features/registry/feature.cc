@@ -27,22 +27,16 @@ void add_parts(node::Core& core) {
         KafkaAccess{.make_net = make_net, .address = kafka::inner_address(core.config.node_id)});
 }
 
-class NodeService final : public server::Service {
-    std::vector<web::Route> attach(const server::Host& host) override {
-        host.home.part<Lookup>().service().compiler().set_launcher(
-            server::subprocess_launcher(host.process.reactor));
-        return registry_routes(host.home);
-    }
-};
-
-server::ServiceResult configure(server::Setup& /*setup*/) {
-    return std::make_unique<NodeService>();
+std::vector<web::Route> attach(const server::Host& host) {
+    host.home.part<Lookup>().service().compiler().set_launcher(
+        server::subprocess_launcher(host.process.reactor));
+    return registry_routes(host.home);
 }
 
 }  // namespace
 
 server::Feature node_feature() {
-    return {.add_parts = add_parts, .configure = configure};
+    return {.add_parts = add_parts, .attach = attach};
 }
 
 }  // namespace dlog::registry

@@ -114,14 +114,10 @@ std::vector<std::string> gateway_arguments(const server::Config& config, const S
 server::ConfigResult<std::optional<Settings>> make_wireguard_settings(
     const server::Config& config) {
     if (!config.is_set("wireguard")) {
-        for (const server::ConfigKey& key : server::config_keys()) {
-            if (!key.name.starts_with("wireguard.") || config.text(key.name) == key.default_value)
-                continue;
-            return unexpected(server::ConfigError{
-                std::string(key.name) +
-                " is set, but the node has no gateway: add --wireguard HOST:PORT"});
-        }
-        return std::nullopt;
+        const std::string key = config.first_changed("wireguard.");
+        if (key.empty()) return std::nullopt;
+        return unexpected(server::ConfigError{
+            key + " is set, but the node has no gateway: add --wireguard HOST:PORT"});
     }
     port::Endpoint endpoint;
     if (!port::parse_endpoint(config.text("wireguard"), endpoint) || endpoint.port == 0 ||

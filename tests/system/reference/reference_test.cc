@@ -8,6 +8,8 @@
 #include "backup/node/backuprunner/runner.h"
 #include "base/testing_files.h"
 #include "broker/testing_node.h"
+#include "cli/program/features.h"
+#include "cli/testing_commands.h"
 #include "console/topic_metrics.h"
 #include "control/cluster_metrics.h"
 #include "metadata/backupplan/plan.h"
@@ -110,4 +112,17 @@ TEST_CASE("docs/architecture.md shows a part of a node as it is in the source") 
     const std::string example = page.substr(first, page.find("```", first) - first);
     CHECK(example.contains("node::Part"));
     CHECK(read_file(dlog::source_path("src/sql/node/supervisor/service_part.h")).contains(example));
+}
+
+TEST_CASE("the commands of all features are well defined") {
+    for (const dlog::cli::CommandSet& set : dlog::cli::feature_commands())
+        dlog::cli::check_definitions(set);
+}
+
+TEST_CASE("a renamed mirror command is still found by its earlier name") {
+    std::vector<dlog::cli::Command> all;
+    for (const auto& set : dlog::cli::feature_commands())
+        all.insert(all.end(), set.commands.begin(), set.commands.end());
+    CHECK(dlog::cli::find_command(all, "mirror takeover")->name == "mirror failover");
+    CHECK(dlog::cli::find_command(all, "mirror return")->name == "mirror failback");
 }

@@ -9,6 +9,7 @@
 
 #include "base/buffer.h"
 #include "kafka/busy_time.h"
+#include "metadata/topic_config.h"
 #include "partition/partition.h"
 #include "port/net.h"
 #include "port/task.h"
@@ -27,6 +28,11 @@ class Keyring;
 namespace dlog::kafka {
 
 // Call all functions here on the partition's core.
+
+/// True if the topic is verified or encrypted, which this build cannot do.
+[[nodiscard]] bool lacks_proofs(const node::Core& owner, const metadata::TopicConfig& config);
+inline constexpr const char* kLacksProofs =
+    "The topic needs the feature proofs, which this build lacks.";
 
 /// False until this node's encryption keys are known to match those on the other nodes; see
 /// `learn_value_keys`.

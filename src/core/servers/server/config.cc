@@ -288,6 +288,14 @@ std::int64_t Config::integer(std::string_view key) const {
 bool Config::boolean(std::string_view key) const {
     return value(key).number != 0;
 }
+std::string Config::first_changed(std::string_view prefix) const {
+    for (const ConfigKey& key : config_keys()) {
+        if (key.name.starts_with(prefix) && text(key.name) != key.default_value)
+            return std::string(key.name);
+    }
+    return {};
+}
+
 bool Config::is_set(std::string_view key) const {
     return !value(key).text.empty();
 }

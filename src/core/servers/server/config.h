@@ -46,6 +46,9 @@ class Config {
     [[nodiscard]] bool is_set(std::string_view key) const;
     [[nodiscard]] ConfigSource source(std::string_view key) const;
 
+    /// Returns a key with this prefix that does not have its default value, or an empty string.
+    [[nodiscard]] std::string first_changed(std::string_view prefix) const;
+
     /// Formats the configuration as TOML, with comments that give the source of each value.
     [[nodiscard]] std::string as_toml() const;
 

@@ -120,6 +120,8 @@ struct Feature {
     void (*add_parts)(node::Core& core) = nullptr;
     /// Checks the feature's settings. The result is null if they leave it nothing to do.
     ServiceResult (*configure)(Setup& setup) = nullptr;
+    /// Replaces `Service::attach` in a feature that has no service.
+    std::vector<web::Route> (*attach)(const Host& host) = nullptr;
 };
 
 /// The features of this build, after SQL. CMake generates the definition.

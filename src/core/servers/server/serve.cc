@@ -207,11 +207,16 @@ class Server {
         std::ranges::move(web::sso_routes(home, security_.sso), std::back_inserter(all));
         const Host host{.process = process_,
                         .node = node_,
-                        .home = home, .console = console_,
+                        .home = home,
+                        .console = console_,
                         .metrics = std::bind_front(&Server::all_metrics_text, this),
                         .services = services_};
         for (const auto& service : services_)
             std::ranges::move(service->attach(host), std::back_inserter(all));
+        for (const Feature& feature : features()) {
+            if (feature.attach != nullptr)
+                std::ranges::move(feature.attach(host), std::back_inserter(all));
+        }
         std::ranges::move(console_.routes(), std::back_inserter(all));
         return all;
     }

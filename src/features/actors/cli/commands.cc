@@ -1,6 +1,6 @@
 // Definitions of the `actor` commands.
-#include "actors/cli/commands.h"
 #include "actors/cli/handlers.h"
+#include "cli/command.h"
 #include "cli/options.h"
 
 namespace dlog::cli {

@@ -1,8 +1,8 @@
 // Definitions of the `backup` commands.
-#include "backup/cli/commands.h"
 #include "backup/cli/backup.h"
 #include "backup/destination.h"
 #include "cli/administration/stores/encryption.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "metadata/backupplan/plan.h"
 

@@ -72,13 +72,10 @@ std::vector<server::ConfigKey> feature_settings() {
 
 server::ConfigResult<void> set_backups(const server::Config& config, node::NodeConfig& node) {
     if (!config.is_set("backup.url")) {
-        for (const server::ConfigKey& key : server::config_keys()) {
-            if (!key.name.starts_with("backup.") || config.text(key.name) == key.default_value)
-                continue;
-            return unexpected(server::ConfigError{
-                std::string(key.name) + " is set, but no backups are made without backup.url"});
-        }
-        return {};
+        const std::string key = config.first_changed("backup.");
+        if (key.empty()) return {};
+        return unexpected(
+            server::ConfigError{key + " is set, but no backups are made without backup.url"});
     }
     if (const auto valid = objects::check_location(config.text("backup.url")); !valid) {
         return unexpected(

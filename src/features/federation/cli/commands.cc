@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "cli/command.h"
 #include "cli/options.h"
-#include "federation/cli/commands.h"
 #include "federation/cli/handlers.h"
 
 namespace dlog::cli {

@@ -1,5 +1,5 @@
 // Definitions of the commands that query and import graphs.
-#include "graphs/cli/commands.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "graphs/cli/cypher.h"
 #include "graphs/cli/import.h"

@@ -2,7 +2,6 @@
 #include "server/feature.h"
 
 #include <functional>
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,26 +33,20 @@ port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Cor
     co_return co_await sqlnode::handle_sql(service, home, std::move(request), std::move(caller));
 }
 
-class NodeService final : public server::Service {
-    std::vector<web::Route> attach(const server::Host& host) override {
-        supervisor::Service& sql = host.find<sqlnode::Service>().engines();
-        return {sparql_route(sql, host.home, "GET"),
-                sparql_route(sql, host.home, "POST"),
-                {.method = "POST",
-                 .path = "/v1/cypher",
-                 .body_bytes_max = sqlnode::kStatementBytesMax,
-                 .answer = std::bind_front(answer_cypher, &sql, &host.home)}};
-    }
-};
-
-server::ServiceResult configure(server::Setup& /*setup*/) {
-    return std::make_unique<NodeService>();
+std::vector<web::Route> attach(const server::Host& host) {
+    supervisor::Service& sql = host.find<sqlnode::Service>().engines();
+    return {sparql_route(sql, host.home, "GET"),
+            sparql_route(sql, host.home, "POST"),
+            {.method = "POST",
+             .path = "/v1/cypher",
+             .body_bytes_max = sqlnode::kStatementBytesMax,
+             .answer = std::bind_front(answer_cypher, &sql, &host.home)}};
 }
 
 }  // namespace
 
 server::Feature node_feature() {
-    return {.configure = configure};
+    return {.attach = attach};
 }
 
 }  // namespace dlog::graphs

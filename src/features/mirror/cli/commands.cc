@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "cli/command.h"
 #include "cli/options.h"
 #include "mirror/cli/automatic.h"
-#include "mirror/cli/commands.h"
 #include "mirror/cli/handlers.h"
 
 namespace dlog::cli {

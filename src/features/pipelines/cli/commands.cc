@@ -1,5 +1,5 @@
 // Definitions of the `function` and `trigger` commands.
-#include "pipelines/cli/commands.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "pipelines/cli/handlers.h"
 #include "pipelines/deployments/describe.h"

@@ -1,7 +1,7 @@
 // Definitions of the commands that get receipts and verify logs.
-#include "proofs/cli/commands.h"
-#include "cli/options.h"
 #include "cli/records/files/commands.h"
+#include "cli/command.h"
+#include "cli/options.h"
 #include "proofs/cli/handlers.h"
 #include "proofs/cli/log_keys.h"
 #include "proofs/node/ledger/signed_file.h"

@@ -1,8 +1,8 @@
 // Definitions of the `registry` commands.
 #include <utility>
 
+#include "cli/command.h"
 #include "cli/options.h"
-#include "registry/cli/commands.h"
 #include "registry/cli/handlers.h"
 
 namespace dlog::cli {

@@ -1,5 +1,5 @@
 // Definitions of the commands that build and read table files.
-#include "tablefiles/cli/commands.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "tablefiles/cli/handlers.h"
 

@@ -1,5 +1,5 @@
 // Definitions of `demo` and `alerts check`.
-#include "telemetry/cli/commands.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "telemetry/cli/handlers.h"
 

@@ -1,5 +1,5 @@
 // Definitions of the `tier` commands.
-#include "tiers/cli/commands.h"
+#include "cli/command.h"
 #include "cli/options.h"
 #include "tiers/cli/handlers.h"
 

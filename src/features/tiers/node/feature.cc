@@ -105,8 +105,9 @@ class NodeService final : public server::Service {
         clouds_ = std::make_shared<objects::CloudProcess>(home, server::cloud_launcher(home));
         const auto opened = co_await open_tier(process, node, clouds_);
         if (opened) co_return {};
-        co_return unexpected("cannot open the object store in tier.url: " + opened.error().text +
-                             "; " + opened.error().hint);
+        const objects::Error& error = opened.error();
+        co_return unexpected("cannot open the object store in tier.url: " + error.text +
+                             (error.hint.empty() ? "" : "; " + error.hint));
     }
     std::vector<web::Route> attach(const server::Host& host) override {
         publisher_ = &publisher::add_publisher(host.home, publisher_settings(host.process.config),

@@ -1,9 +1,9 @@
 // `dlog tunnel`, which runs the program dlog-tunnel.
-#include "tunnel/cli/commands.h"
 #include <unistd.h>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include "cli/command.h"
 #include "cli/exit_code.h"
 #include "cli/options.h"
 #include "cli/session.h"

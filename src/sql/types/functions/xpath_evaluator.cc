@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <cstring>
 
 #include "base/sqlstate.h"
 #include "base/utf8.h"
@@ -10,6 +11,14 @@
 
 namespace dlog::duck::xpath {
 namespace {
+
+/// `std::string_view::find` takes quadratic time for some texts, and cannot be cancelled.
+std::size_t find_linear(std::string_view text, std::string_view part) {
+    if (part.empty()) return 0;
+    const void* const found = ::memmem(text.data(), text.size(), part.data(), part.size());
+    if (found == nullptr) return std::string_view::npos;
+    return static_cast<std::size_t>(static_cast<const char*>(found) - text.data());
+}
 
 /// Limits concat(), which could repeat the whole document many times.
 constexpr std::size_t kTextBytesMax = std::size_t{64} << 20;
@@ -266,7 +275,7 @@ Value Evaluator::call(const Expression& call, const Place& place) {
         case Function::kRound:
             return round_half_up(number(0));
         case Function::kContains:
-            return text(0).contains(text(1));
+            return find_linear(text(0), text(1)) != std::string_view::npos;
         case Function::kStartsWith:
             return text(0).starts_with(text(1));
         case Function::kLang:
@@ -322,7 +331,7 @@ std::string Evaluator::call_on_text(const Expression& call, const Place& place) 
     const std::string other = text_of(call.operands[1], place);
     if (call.function == Function::kTranslate)
         return translate(text, other, text_of(call.operands[2], place));
-    const std::size_t found = text.find(other);
+    const std::size_t found = find_linear(text, other);
     if (found == std::string::npos) return {};
     return call.function == Function::kSubstringBefore ? text.substr(0, found)
                                                        : text.substr(found + other.size());

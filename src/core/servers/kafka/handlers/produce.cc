@@ -38,7 +38,6 @@
 #include "node/site_lease.h"
 #include "node/tier_status.h"
 #include "node/topic_access.h"
-#include "node/value_keys.h"
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
 #include "port/turn.h"
@@ -471,12 +470,8 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for the controller.");
     }
-    const metadata::TopicConfig& config = part.topic->config;
-    if ((config.verification || config.encrypts_values) &&
-        !owner.part<node::ValueKeys>().is_available()) {
-        return reject_produce(answer, ErrorCode::kPolicyViolation,
-                              "The topic needs the feature proofs, which this build lacks.");
-    }
+    if (lacks_proofs(owner, part.topic->config))
+        return reject_produce(answer, ErrorCode::kPolicyViolation, kLacksProofs);
     if (owner.part<node::Tiering>().awaits_list(*partition)) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for tiered storage.");

@@ -9,6 +9,7 @@
 #include "autopilot/meters.h"
 #include "base/result.h"
 #include "integrity/sealing/sealed_value.h"
+#include "kafka/encrypted_values.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/partition_routing.h"
@@ -217,6 +218,8 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
         part->answer->error_code = owner->missing_error(part->topic_id);
         co_return;
     }
+    if (lacks_proofs(*owner, topic->config))
+        co_return reject_copy(*part, ErrorCode::kPolicyViolation, kLacksProofs);
     if (topic->config.encrypts_values && plaintext.is_found) {
         co_return reject_copy(*part, ErrorCode::kInvalidRecord,
                               "The topic has encryption=per-key, but a copied value is not "
