@@ -250,4 +250,5 @@ nav:
           - decisions/0084-suspended-sessions.md
           - decisions/0085-damaged-replicas.md
           - decisions/0086-health-and-metadata-leases.md
+          - decisions/0087-core-and-features.md
   - FAQ: faq.md

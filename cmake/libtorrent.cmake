@@ -4,7 +4,9 @@ if(NOT DLOG_LIBTORRENT)
     return()
 endif()
 find_package(LibtorrentRasterbar REQUIRED)
-dlog_component(dlog-dht federation/cli/dht/dht_main.cc dlog_federation_cli LibtorrentRasterbar::torrent-rasterbar)
+dlog_component(dlog-dht federation/cli/dht/dht_main.cc dlog_federation dlog_subprocess
+    LibtorrentRasterbar::torrent-rasterbar)
+target_sources(dlog-dht PRIVATE cli/dht/messages.cc)
 target_compile_options(dlog-dht PRIVATE $<$<CONFIG:Release>:-Oz>)
 set_target_properties(dlog-dht PROPERTIES
     BUILD_WITH_INSTALL_RPATH ON

@@ -1,6 +1,5 @@
 dlog_compile_separately(federation/bft/machine.cc federation/bft/tally.cc federation/cometbft/validators.cc
     federation/member/member.cc) # for their mutants
-dlog_compile_separately(federation/cli/dht/messages.cc) # dlog-dht needs nothing else of its module
 
 dlog_module(federation)
 dlog_module(federation/cli COLD)

@@ -37,7 +37,7 @@ std::optional<Halves> split_at(std::string_view text, std::string_view sign) {
     return Halves{.left = trim(text.substr(0, at)), .right = trim(text.substr(at + sign.size()))};
 }
 
-std::string quoted(std::string_view text) {
+std::string shown(std::string_view text) {
     constexpr std::size_t kShown = 60;
     return '"' + printable(text.substr(0, kShown)) + (text.size() > kShown ? "..." : "") + '"';
 }
@@ -129,7 +129,7 @@ class Parser {
         if (word == "entity") {
             return section_ == Section::kMapping ? map_entity(rest) : add_entity(rest);
         }
-        if (!has_entity_) return fault("an `entity` line must come before " + quoted(line));
+        if (!has_entity_) return fault("an `entity` line must come before " + shown(line));
         return section_ == Section::kMapping ? add_place(line) : add_column(line);
     }
 
@@ -137,7 +137,7 @@ class Parser {
         if (section_ >= Section::kAfter) {
             return fault("only two schemas are allowed: the old and the new");
         }
-        if (!is_name(name, false)) return fault(quoted(name) + " is not a valid schema name");
+        if (!is_name(name, false)) return fault(shown(name) + " is not a valid schema name");
         if (section_ == Section::kBefore) DLOG_TRY(finish_schema());
         section_ = section_ == Section::kNone ? Section::kBefore : Section::kAfter;
         has_entity_ = false;
@@ -168,15 +168,15 @@ class Parser {
         }
         std::string_view type = trim(text.substr(open + 1, text.size() - open - 2));
         const std::string_view key = take_word(type);
-        if (!is_name(name, true)) return fault(quoted(name) + " is not a valid topic name");
+        if (!is_name(name, true)) return fault(shown(name) + " is not a valid topic name");
         if (!is_name(key, false) || type.empty()) {
             return fault("the key of " + std::string(name) + " needs a name and a type");
         }
-        if (!is_type(type)) return fault(quoted(type) + " is not a valid column type");
+        if (!is_type(type)) return fault(shown(type) + " is not a valid column type");
         if (has_several_parts(type)) {
             return fault("the key of " + std::string(name) + " must be one column");
         }
-        if (schema().find_entity(name)) return fault("there are two entities " + quoted(name));
+        if (schema().find_entity(name)) return fault("there are two entities " + shown(name));
         if (schema().entities.size() == kEntitiesMax) return fault("there are too many entities");
         entity_ = static_cast<EntityId>(schema().entities.size());
         has_entity_ = true;
@@ -204,14 +204,14 @@ class Parser {
         } else {
             std::string_view type = line;
             name = take_word(type);
-            if (type.empty()) return fault("column " + quoted(name) + " needs a type");
-            if (!is_type(type)) return fault(quoted(type) + " is not a valid column type");
+            if (type.empty()) return fault("column " + shown(name) + " needs a type");
+            if (!is_type(type)) return fault(shown(type) + " is not a valid column type");
             column.type = type_name(type);
         }
-        if (!is_name(name, false)) return fault(quoted(name) + " is not a valid column name");
+        if (!is_name(name, false)) return fault(shown(name) + " is not a valid column name");
         if (schema().find_column(entity_, name) ||
             is_same_column(name, schema().entities[entity_].key)) {
-            return fault("there are two columns " + quoted(name));
+            return fault("there are two columns " + shown(name));
         }
         if (schema().columns.size() == kColumnsMax) return fault("there are too many columns");
         column.name = name;
@@ -225,7 +225,7 @@ class Parser {
         for (const Waiting& reference : std::exchange(references_, {})) {
             line_ = reference.line;
             const auto to = schema().find_entity(reference.right);
-            if (!to) return fault("there is no entity " + quoted(reference.right));
+            if (!to) return fault("there is no entity " + shown(reference.right));
             schema().columns[reference.owner].to = *to;
         }
         for (const Waiting& equation : std::exchange(equations_, {})) {
@@ -260,12 +260,12 @@ class Parser {
         std::optional<EntityId> at = start;
         while (true) {
             const std::string_view name = text.substr(0, text.find('.'));
-            if (!at) return fault("a path cannot continue after a value: " + quoted(name));
+            if (!at) return fault("a path cannot continue after a value: " + shown(name));
             const bool is_last = name.size() == text.size();
             if (is_last && is_same_column(name, in.entities[*at].key)) return path;
             const auto column = in.find_column(*at, name);
             if (!column) {
-                return fault("entity " + in.entities[*at].name + " has no column " + quoted(name));
+                return fault("entity " + in.entities[*at].name + " has no column " + shown(name));
             }
             if (path.steps.size() == kStepsMax) return fault("a path has 32 steps at most");
             path.steps.push_back(*column);
@@ -285,7 +285,7 @@ class Parser {
         if (!from) return fault(no_entity(migration_.before, ends->left));
         if (!to) return fault(no_entity(migration_.after, ends->right));
         if (migration_.mapping.entities[*from] != kNowhere) {
-            return fault(quoted(ends->left) + " is mapped already");
+            return fault(shown(ends->left) + " is mapped already");
         }
         migration_.mapping.entities[*from] = *to;
         entity_ = *from;
@@ -294,7 +294,7 @@ class Parser {
     }
 
     static std::string no_entity(const Schema& in, std::string_view name) {
-        return "schema " + in.name + " has no entity " + quoted(name);
+        return "schema " + in.name + " has no entity " + shown(name);
     }
 
     Parsed<void> add_place(std::string_view line) {
@@ -303,14 +303,14 @@ class Parser {
         const auto column = migration_.before.find_column(entity_, ends->left);
         if (!column) {
             return fault("entity " + migration_.before.entities[entity_].name + " of " +
-                         migration_.before.name + " has no column " + quoted(ends->left));
+                         migration_.before.name + " has no column " + shown(ends->left));
         }
         Place& place = migration_.mapping.columns[*column];
-        if (place.line != 0) return fault(quoted(ends->left) + " is mapped already");
+        if (place.line != 0) return fault(shown(ends->left) + " is mapped already");
         place.line = line_;
         if (ends->right == "nothing") {
             if (migration_.before.columns[*column].to) {
-                return fault("only values can be dropped, and " + quoted(ends->left) +
+                return fault("only values can be dropped, and " + shown(ends->left) +
                              " leads to an entity");
             }
             return {};
@@ -332,7 +332,7 @@ class Parser {
             const auto same = after.find_entity(before.entities[id].name);
             if (!same) {
                 return fault("schema " + after.name + " has no entity " +
-                             quoted(before.entities[id].name) + ", and the mapping names no other");
+                             shown(before.entities[id].name) + ", and the mapping names no other");
             }
             place = *same;
         }
@@ -350,7 +350,7 @@ class Parser {
             const auto same = migration_.after.find_column(from, column.name);
             if (!same) {
                 return fault("entity " + migration_.after.entities[from].name + " of " +
-                             migration_.after.name + " has no column " + quoted(column.name) +
+                             migration_.after.name + " has no column " + shown(column.name) +
                              ", and the mapping names no other");
             }
             place.path = Path{.start = from, .steps = {*same}};
@@ -368,7 +368,7 @@ class Parser {
             return to ? "leads to " + in.entities[*to].name : "is " + type;
         };
         const std::string type = end ? "" : migration_.after.columns[place.path->steps.back()].type;
-        return fault(quoted(column.name) + " " + what(migration_.before, column.to, column.type) +
+        return fault(shown(column.name) + " " + what(migration_.before, column.to, column.type) +
                      ", but " + migration_.after.text_of(*place.path) + " " +
                      what(migration_.after, end, type));
     }

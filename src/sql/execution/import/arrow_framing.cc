@@ -35,12 +35,12 @@ class ArrowMessageHeader {
     /// Returns the size of the body, and adds the rows of a record batch to `row_count`.
     std::uint64_t check(std::uint64_t& row_count) {
         constexpr int kType = 1, kHeader = 2, kBodyLength = 3, kSchemaFields = 1, kData = 1;
-        constexpr int kSchema = 1, kDictionaryBatch = 2, kRecordBatch = 3;
+        constexpr int kSchemaMessage = 1, kDictionaryBatch = 2, kRecordBatch = 3;
         const std::size_t message = load<std::uint32_t>(0);
         const std::size_t header = child(message, kHeader);
         const auto body_bytes = scalar<std::uint64_t>(message, kBodyLength);
         const int type = scalar<std::uint8_t>(message, kType);
-        if (type == kSchema && body_bytes == 0)
+        if (type == kSchemaMessage && body_bytes == 0)
             check_fields(child(header, kSchemaFields), 1);
         else if (type == kDictionaryBatch)
             check_batch(child(header, kData), body_bytes);

@@ -82,7 +82,8 @@ reactor::Command engine_command(const server::Config& config, std::size_t core_c
         // DuckDB may use the same amount again for lists and strings.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes +
                          (is_builder ? 0 : wasm::kScalarCompilerBytes),
-        .columns_cpu_percent = config.integer("sql.columns.cpu.percent"),
+        .columns_cpu_percent =
+            static_cast<std::uint32_t>(config.integer("sql.columns.cpu.percent")),
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count),
         .key_bytes = data_keys.size()};

@@ -13,6 +13,8 @@
 namespace dlog::observe {
 namespace {
 
+using console::NodeNumbers;
+using console::render_topic_metrics;
 using monitor::testing::led;
 using nlohmann::json;
 using telemetry::Rows;
