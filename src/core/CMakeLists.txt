@@ -65,7 +65,7 @@ dlog_module(coordinators)
 dlog_module(snapshots)
 dlog_module(autopilot COLD HOT planner)
 
-dlog_module(client)
+dlog_module(client COLD HOT . consumer producer)
 dlog_module(transfer)
 
 # servers

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/sql_lexer.h"
+#include "schema/attached_topics.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
@@ -36,15 +37,7 @@ std::string take_relation(SqlLexer& lexer) {
 }
 
 std::string target_of(const TopicDefinition& definition) {
-    SqlLexer lexer(
-        schema::split_live_query(value_in(definition.settings, schema::kLiveQuerySetting)).query);
-    if (!lexer.next().is("into")) return {};
-    return take_relation(lexer);
-}
-
-std::vector<std::string> attached_topics(const std::string& topic) {
-    return {topic + std::string(schema::kConflictTableEnding), schema::late_topic_of(topic),
-            schema::errors_topic_of(topic), schema::state_topic_of(topic)};
+    return schema::live_target_of(value_in(definition.settings, schema::kLiveQuerySetting));
 }
 
 bool is_pack_topic(const TopicDefinition& definition) {
@@ -53,7 +46,7 @@ bool is_pack_topic(const TopicDefinition& definition) {
 }
 
 bool is_part_of(const TopicDefinition& needed, const std::string& topic) {
-    if (std::ranges::count(attached_topics(topic), needed.name) > 0) return true;
+    if (std::ranges::count(schema::attached_topics(topic), needed.name) > 0) return true;
     if (is_pack_topic(needed)) return topic == schema::kPackedTopic;
     const auto sequence =
         schema::parse_sequence(value_in(needed.settings, schema::kSequenceSetting));

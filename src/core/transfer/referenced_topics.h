@@ -17,10 +17,6 @@ namespace dlog::transfer {
 /// Returns the topic that a continuous query appends to, or an empty string for any other topic.
 [[nodiscard]] std::string target_of(const TopicDefinition& definition);
 
-/// Returns the topics that are named after `topic` and belong to it: its conflict table and its
-/// late-record topic. They need not exist.
-[[nodiscard]] std::vector<std::string> attached_topics(const std::string& topic);
-
 /// Whether the topic has the packed samples of `dlog_metrics`. A copy of it must not end earlier
 /// than at the pack that precedes the log start offset of that topic. Later packs are harmless.
 [[nodiscard]] bool is_pack_topic(const TopicDefinition& definition);

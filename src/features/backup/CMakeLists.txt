@@ -1,3 +1,3 @@
-dlog_module(backup)
+dlog_module(backup COLD HOT .)
 dlog_module(backup/node COLD)
 dlog_feature(backup NODE backup/node COMMANDS backup NEEDS proofs)

@@ -20,6 +20,7 @@
 #include "client/copies.h"
 #include "metadata/settings/retention_lock.h"
 #include "port/clock.h"
+#include "schema/attached_topics.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
 #include "schema/pipeline.h"
@@ -108,7 +109,7 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
 /// Returns the name that `needed` gets when the topic that needs it is restored as `new_name`.
 std::string restored_name(const std::string& needed, const std::string& old_name,
                           const std::string& new_name) {
-    const bool is_attached = std::ranges::count(transfer::attached_topics(old_name), needed) > 0;
+    const bool is_attached = std::ranges::count(schema::attached_topics(old_name), needed) > 0;
     return is_attached ? new_name + needed.substr(old_name.size()) : needed;
 }
 

@@ -5,6 +5,7 @@
 
 #include "client/admin/admin.h"
 #include "client/untimed_ranges.h"
+#include "schema/attached_topics.h"
 #include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
@@ -77,7 +78,7 @@ Task<Result<Ranges>> read_written_ranges(client::Cluster& cluster,
         const std::string& name = topic.definition.name;
         const std::string target = transfer::target_of(topic.definition);
         outputs[name] = target.empty() ? name : target;
-        for (const std::string& attached : transfer::attached_topics(name))
+        for (const std::string& attached : schema::attached_topics(name))
             outputs.emplace(attached, outputs[name]);
     }
     const auto output_of = [&outputs](const SavedTopic& topic) {

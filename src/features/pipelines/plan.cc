@@ -14,8 +14,8 @@
 #include "metadata/value_rules.h"
 #include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
+#include "schema/attached_topics.h"
 #include "schema/live.h"
-#include "transfer/referenced_topics.h"
 #include "web/receiver.h"
 
 namespace dlog::pipelines {
@@ -127,11 +127,8 @@ void Planner::add_view_edges(const node::TopicView& view) {
         if (find(*owner, Operation::kRead, input.topic))
             edges_.emplace(std::move(input.topic), name);
     }
-    transfer::TopicDefinition definition;
-    definition.settings.emplace(schema::kLiveQuerySetting,
-                                own_setting(view, schema::kLiveQuerySetting));
-    std::vector<std::string> outputs = transfer::attached_topics(name);
-    outputs.push_back(transfer::target_of(definition));
+    std::vector<std::string> outputs = schema::attached_topics(name);
+    outputs.push_back(schema::live_target_of(own_setting(view, schema::kLiveQuerySetting)));
     for (std::string& output : outputs) {
         if (find(*owner, Operation::kWrite, output)) edges_.emplace(name, std::move(output));
     }

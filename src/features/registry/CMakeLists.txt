@@ -5,5 +5,5 @@ dlog_module(registry COLD HOT confluent)
 dlog_module(registry/cli COLD)
 dlog_feature(registry NODE registry COMMANDS registry/cli)
 
-dlog_component(dlog-schemas registry/analyzer/schemas_main.cc dlog_registry_hot dlog_access dlog_idl dlog_subprocess)
-target_sources(dlog-schemas PRIVATE analyzer/analyze.cc)
+dlog_component(dlog-schemas registry/analyzer/schemas_main.cc dlog_access dlog_idl dlog_subprocess)
+target_sources(dlog-schemas PRIVATE analyzer/analyze.cc $<TARGET_OBJECTS:dlog_registry_hot>)
