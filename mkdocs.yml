@@ -31,97 +31,98 @@ exclude_docs: /formats/index.md
 nav:
   - Tutorial:
       - Overview: index.md
-      - tutorial.md
-      - tour.md
+      - tutorial/tutorial.md
+      - tutorial/feature-tour.md
   - Guides:
       - Run a cluster:
-          - install.md
-          - cluster.md
-          - quorums.md
-          - autopilot.md
-          - dynamic-partitions.md
-          - kubernetes.md
-          - security.md
-          - tenants.md
-          - single-sign-on.md
-          - encryption.md
-          - compliance.md
-          - capabilities.md
-          - tunnel.md
-          - post-quantum.md
-          - tiered-storage.md
-          - backup.md
-          - object-stores.md
-          - mirror.md
-          - automatic-failover.md
-          - move-from-kafka.md
-          - console.md
-          - observe.md
+          - guides/cluster/install.md
+          - guides/cluster/operations.md
+          - guides/cluster/clusters.md
+          - guides/cluster/read-and-write-quorums.md
+          - guides/cluster/autopilot.md
+          - guides/cluster/dynamic-partitions.md
+          - guides/cluster/kubernetes.md
+          - guides/cluster/security.md
+          - guides/cluster/tenants.md
+          - guides/cluster/single-sign-on.md
+          - guides/cluster/encryption-at-rest.md
+          - guides/cluster/retention-locks.md
+          - guides/cluster/capabilities.md
+          - guides/cluster/wireguard-tunnel.md
+          - guides/cluster/post-quantum-cryptography.md
+          - guides/cluster/tiered-storage.md
+          - guides/cluster/backup-and-restore.md
+          - guides/cluster/object-stores.md
+          - guides/cluster/disaster-recovery.md
+          - guides/cluster/automatic-failover.md
+          - guides/cluster/migrate-from-kafka.md
+          - guides/cluster/web-console.md
+          - guides/cluster/self-monitoring.md
       - Query with SQL:
-          - sql.md
-          - import.md
-          - external-tables.md
-          - copy.md
-          - registry.md
-          - postgres.md
-          - applications.md
-          - enums.md
-          - schemas.md
-          - sql-functions.md
-          - databases.md
-          - transactions.md
-          - live.md
-          - cdc.md
-          - triggers.md
-          - wasm.md
-          - actors.md
-          - actor-patterns.md
-          - flink-and-streams.md
-          - columns.md
-          - full-text-search.md
-          - vector-search.md
-          - hybrid-search.md
-          - iceberg.md
-          - spark.md
-          - migration.md
+          - guides/sql/sql.md
+          - guides/sql/import-files.md
+          - guides/sql/external-tables.md
+          - guides/sql/copy.md
+          - guides/sql/schema-registry.md
+          - guides/sql/postgresql-compatibility.md
+          - guides/sql/postgresql-applications.md
+          - guides/sql/enums-and-domains.md
+          - guides/sql/schemas.md
+          - guides/sql/sql-functions.md
+          - guides/sql/databases.md
+          - guides/sql/transactions.md
+          - guides/sql/materialized-views.md
+          - guides/sql/change-data-capture.md
+          - guides/sql/triggers.md
+          - guides/sql/webassembly-functions.md
+          - guides/sql/actors.md
+          - guides/sql/actor-patterns.md
+          - guides/sql/apache-flink-and-kafka-streams.md
+          - guides/sql/columnar-storage.md
+          - guides/sql/full-text-search.md
+          - guides/sql/vector-search.md
+          - guides/sql/hybrid-search.md
+          - guides/sql/apache-iceberg-tables.md
+          - guides/sql/spark.md
+          - guides/sql/schema-migration.md
       - Use other data models:
-          - keyvalue.md
-          - conditional-records.md
-          - coordination.md
-          - queues.md
-          - rules.md
-          - table-files.md
-          - graphs.md
-          - facts.md
+          - guides/models/key-value-store.md
+          - guides/models/conditional-records.md
+          - guides/models/counters-ids-and-locks.md
+          - guides/models/queues.md
+          - guides/models/rules.md
+          - guides/models/table-files.md
+          - guides/models/property-graphs.md
+          - guides/models/rdf-and-sparql.md
       - Verify records:
-          - proofs.md
-          - federation.md
+          - guides/verification/merkle-proofs.md
+          - guides/verification/federated-topics.md
       - Write applications:
-          - python.md
-          - tensors.md
-          - training.md
-          - go.md
-          - java.md
-          - client.md
+          - guides/applications/python-client.md
+          - guides/applications/tensors.md
+          - guides/applications/training.md
+          - guides/applications/go-client.md
+          - guides/applications/java-client.md
+          - guides/applications/cpp-client.md
       - Store and query telemetry:
-          - telemetry.md
-          - client-metrics.md
-          - promql.md
-          - traces-and-logs.md
-          - alerts.md
+          - guides/telemetry/telemetry-ingestion.md
+          - guides/telemetry/client-metrics.md
+          - guides/telemetry/promql.md
+          - guides/telemetry/jaeger-and-loki-apis.md
+          - guides/telemetry/alerting.md
   - Reference:
-      - operations.md
-      - kafka-compatibility.md
-      - functions.md
-      - performance.md
-      - benchmarks.md
+      - reference/settings.md
+      - reference/kafka-compatibility.md
+      - reference/functions.md
+      - reference/performance.md
+      - reference/benchmarks.md
       - limitations.md
       - status.md
       - plan.md
-      - glossary.md
+      - reference/glossary.md
   - Internals:
       - architecture.md
-      - duckdb-overrides.md
+      - internals/duckdb-overrides.md
       - File formats:
           - formats/README.md
           - formats/data-directory.md
@@ -249,4 +250,5 @@ nav:
           - decisions/0084-suspended-sessions.md
           - decisions/0085-damaged-replicas.md
           - decisions/0086-health-and-metadata-leases.md
+          - decisions/0087-core-and-features.md
   - FAQ: faq.md

@@ -34,19 +34,31 @@ class Group:
 
 
 EVERYTHING = ("release", "all", "unit_tests")
+# The directories of the group "e2e". Each is also a group, named after the last part of its path.
 END_TO_END = {
-    "scripts": "the entry scripts and the command line",
-    "clients": "real Kafka and PostgreSQL clients",
-    "faults": "kill -9 under load, failovers, hostile bytes on raw sockets",
-    "transactions": "isolation levels and row locks, and a shop on three nodes under faults",
-    "console": "the console's routes, and its pages in Chromium",
-    "live": "live views and subscriptions, with kills and failovers",
-    "telemetry": "traces, metrics and logs: OTLP and remote write in, the APIs of Prometheus, Jaeger and Loki out",
-    "copies": "backups, mirrors, rewinds and table files, with kills",
-    "search": "full-text and vector search, Bloom filters, clustering and generated columns",
-    "applications": "schemas, databases, user-defined types and functions, and other SQL that applications need",
-    "differential": "random statements on topics and on DuckDB's own tables",
-    "docs": "the commands and links in README.md and docs/, and the MkDocs site",
+    "core/kafka": "real Kafka clients: records, groups, transactions and administration",
+    "core/cluster": "membership, quorums, the autopilot and unclean recovery",
+    "core/security": "listeners, authentication and access control",
+    "sql/postgres": "real PostgreSQL clients: the protocol, the catalog, functions and privileges",
+    "sql/tables": "tables, views, indexes and column files",
+    "sql/files": "imports and exports of files, and the Iceberg catalog",
+    "sql/transactions": "isolation levels and row locks, and a shop on three nodes under faults",
+    "sql/live": "live views and subscriptions, with kills and failovers",
+    "sql/search": "full-text and vector search, Bloom filters, clustering and generated columns",
+    "sql/applications": "schemas, databases, user-defined types and functions, and other SQL that applications need",
+    "sql/differential": "random statements on topics and on DuckDB's own tables",
+    "features/backup": "backups and restores, with kills",
+    "features/mirror": "mirrors, failover and repartitioning, with kills",
+    "features/tablefiles": "table files, and compaction strategies",
+    "features/graphs": "property graphs and RDF",
+    "features/proofs": "receipts, audits, witnesses and per-key encryption",
+    "features/telemetry": "traces, metrics and logs: OTLP and remote write, and the Prometheus, Jaeger and Loki APIs",
+    "cli": "the command line",
+    "sdk/cpp": "the C++ client and its examples",
+    "system/scripts": "the entry scripts",
+    "system/faults": "kill -9 under load, failovers, hostile bytes on raw sockets",
+    "system/console": "the console's routes, and its pages in Chromium",
+    "system/docs": "the commands and links in README.md and docs/, and the MkDocs site",
 }
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25), "tiers": (7, 28),
@@ -70,7 +82,7 @@ FOUND_SEEDS = (
 )
 RAFT_HISTORIES = ("promises through crashes", "split again", "spread have their copies")
 FIRST_CANARY = "flush"
-FEDERATION_CANARIES = ("bft_lock", "bft_restart", "bft_certificate", "bft_quorum", "member_durable", "member_abstain")
+FEDERATION_CANARIES = ("lock", "restart", "certificate", "quorum", "durable", "abstain")
 SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
                      ("broker_purge", "purged for space", "is NOT correct"),
                      ("broker_outdated", "no deleted key", "== expected"),
@@ -78,7 +90,7 @@ SCENARIO_CANARIES = (("snapshots_push", "lagging clock", "violates"),
 # A test that hangs then fails alone, and the others still report.
 TEST_TIMEOUT_S = 300
 NEW_SEED = programs.seeds_of_the_commit()
-THREADED = ("cli", "reactor", "peers", "sdk", "guard", "hnsw", "ipc")
+THREADED = ("cli_program", "reactor", "replicas", "sdk", "guard", "hnsw", "wire")
 ASAN_SLICES = 5
 FUZZ_SLICES = 4
 TIDY_SLICES = 8
@@ -87,7 +99,7 @@ TIDY_SLICES = 8
 def checks() -> Outcome:
     names = programs.execute([sys.executable, programs.CHECK, "--list"], 600)[1].split()
     names.remove("tidy")  # It has slices of its own.
-    jobs = [lambda: programs.pytest("tools") + programs.pytest("src/format/protocol"),
+    jobs = [lambda: programs.pytest("tools") + programs.pytest("src/core/format/protocol"),
             *(functools.partial(programs.check, name) for name in names)]
     return programs.in_parallel(operator.call, jobs)
 
@@ -161,10 +173,13 @@ def tidy_slice(number: int) -> Group:
 
 
 MODULES = programs.tested_modules()
-ENGINE = ("engine", "sandbox", "runner")
+ENGINE = ("engine", "subprocess", "runner")
+CLIENTS = ("tests/core/kafka", "tests/core/cluster", "tests/core/security", "tests/sql/postgres", "tests/sql/tables",
+           "tests/sql/files", "tests/features/graphs", "tests/features/proofs", "tests/cli", "tests/sdk/cpp")
+COPIES = ("tests/features/backup", "tests/features/mirror", "tests/features/tablefiles")
 CPP_CLIENT = "cpp_client_test or typed_query_test"
 LOADS = "keyed_loads_test or memory_limit_test"
-PROGRAM = ("server", "cli")
+PROGRAM = ("server", "sqlnode", "cli_program")
 
 GROUPS = {
     "checks": Group("checks of the source, and the tests of the tools", 1, checks, Tier.DEFAULT, build=()),
@@ -174,20 +189,22 @@ GROUPS = {
                   lambda: programs.doctests("release", *MODULES), Tier.DEFAULT, EVERYTHING),
     "e2e": Group("every capability end to end, and the documentation", 7, end_to_end(*END_TO_END), Tier.DEFAULT),
     "sdk": Group("the Python, Go and Java clients, their guides and test vectors, and the tunnel's unit tests", 2,
-                 end_to_end("sdk", "tunnel"), Tier.DEFAULT),
-    "tensors": Group("datasets in the Python client, with zarr's own tests, xarray and Dask", 1, end_to_end("tensors"),
-                     Tier.DEFAULT),
+                 end_to_end("sdk/languages", "features/tunnel"), Tier.DEFAULT),
+    "tensors": Group("datasets in the Python client, with zarr's own tests, xarray and Dask", 1,
+                     end_to_end("sdk/tensors"), Tier.DEFAULT),
     "contracts": Group("the schema registry, change data capture, rules, functions and triggers", 2,
-                       end_to_end("registry", "rules"), Tier.DEFAULT, ("release", "all", "test_idl")),
-    "actors": Group("durable actors: hosts, callers and the command line", 1, end_to_end("actors"), Tier.DEFAULT),
+                       end_to_end("features/registry", "core/rules", "features/pipelines"), Tier.DEFAULT,
+                       ("release", "all", "test_idl")),
+    "actors": Group("durable actors: hosts, callers and the command line", 1, end_to_end("features/actors"),
+                    Tier.DEFAULT),
     "federation": Group("federated topics: four members under kill -9, governance, receipts and a restore", 1,
-                        end_to_end("federation"), Tier.DEFAULT),
-    "tiers": Group("tiered storage and external tables in a directory", 1, end_to_end("tiers", "external"),
-                   Tier.DEFAULT),
+                        end_to_end("features/federation"), Tier.DEFAULT),
+    "tiers": Group("tiered storage and external tables in a directory", 1,
+                   end_to_end("features/tiers", "sql/external"), Tier.DEFAULT),
     "governance": Group("tenants, encryption at rest, key management, single sign-on and retention locks", 2,
-                        end_to_end("governance"), Tier.DEFAULT),
+                        end_to_end("system/governance"), Tier.DEFAULT),
     "sim": Group("100 seeds of the simulator, and one planted bug that it must find", 1, first_seeds, Tier.DEFAULT),
-    **{name: Group(purpose, 4, end_to_end(name), Tier.PART) for name, purpose in END_TO_END.items()},
+    **{path.rpartition("/")[2]: Group(purpose, 4, end_to_end(path), Tier.PART) for path, purpose in END_TO_END.items()},
     "seeds": Group("the other fixed seeds of the simulator and of Raft", 7, other_seeds, Tier.CI, EVERYTHING),
     "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
 
@@ -213,75 +230,78 @@ GROUPS = {
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",
                               files="*failover_test*,*user_sync*", DLOG_MIRROR_STRIDE="1", DLOG_MIRROR_SEEDS="100"),
     "more_clients": python_slice("the other Kafka and PostgreSQL clients", 15,
-                                 "tests/clients", "-m", "full", "-k", f"not ({CPP_CLIENT})", workers=3),
+                                 *CLIENTS, "-m", "full", "-k", f"not ({CPP_CLIENT})", workers=3),
     "more_cpp": python_slice("the C++ client: optimised, each header alone, and against Apache Kafka", 10,
-                             "tests/clients", "-m", "full", "-k", CPP_CLIENT, workers=2, setup="test"),
+                             "tests/sdk/cpp", "-m", "full", "-k", CPP_CLIENT, workers=2, setup="test"),
     "more_faults": python_slice("the slow tests of faults, scripts and the documentation", 8,
-                                "tests/faults", "tests/scripts", "tests/docs", "-m", "full", workers=2, setup="test"),
+                                "tests/system/faults", "tests/system/scripts", "tests/system/docs", "-m", "full",
+                                workers=2, setup="test"),
     "more_transactions": python_slice("the shop under many faults, locks across nodes, and very many locks", 10,
-                                      "tests/transactions", "-m", "full", "-k", f"not ({LOADS} or nemesis_test)"),
+                                      "tests/sql/transactions", "-m", "full", "-k", f"not ({LOADS} or nemesis_test)"),
     "nemesis": python_slice("the shop on 3 and 5 nodes under faults of processes, links, disks and clocks", 10,
-                            "tests/transactions/nemesis_test.py", "-m", "full", DLOG_SEED=str(NEW_SEED)),
+                            "tests/sql/transactions/nemesis_test.py", "-m", "full", DLOG_SEED=str(NEW_SEED)),
     "large_loads": python_slice("bulk loads and tables that do not fit in memory, with kills", 10,
-                                "tests/transactions", "-m", "full", "-k", LOADS, setup="test"),
+                                "tests/sql/transactions", "-m", "full", "-k", LOADS, setup="test"),
     "more_console": python_slice("the console with 10,000 topics, and following a busy topic", 10,
-                                 "tests/console", "-m", "full"),
-    "more_live": python_slice("live views with more seeds, and 30 failovers", 15, "tests/live", "-m", "full",
+                                 "tests/system/console", "-m", "full"),
+    "more_live": python_slice("live views with more seeds, and 30 failovers", 15, "tests/sql/live", "-m", "full",
                               "--numprocesses=2", setup="test"),
     "more_telemetry": python_slice("the SDKs for Go and JavaScript, the Collector, Prometheus and Alertmanager", 15,
-                                   "tests/telemetry", "-m", "full", workers=2),
+                                   "tests/features/telemetry", "-m", "full", workers=2),
     "more_copies": python_slice("mirrors and backups of Apache Kafka, a real bucket, and more kills", 15,
-                                "tests/copies", "-m", "full", workers=2),
+                                *COPIES, "-m", "full", workers=2),
     "more_sdk": python_slice("the clients: types, Maven, races, frozen nodes, failovers and a 10 GB result", 10,
-                             "tests/sdk", "-m", "full", workers=2, setup="test"),
+                             "tests/sdk/languages", "-m", "full", workers=2, setup="test"),
     "more_tensors": python_slice("datasets: longer state machines, Dask processes, a real bucket and failovers", 5,
-                                 "tests/tensors", "-m", "full", workers=2),
+                                 "tests/sdk/tensors", "-m", "full", workers=2),
     "more_contracts": python_slice("more registry clients, Debezium, Google's CEL, and functions with kills", 5,
-                                   "tests/registry", "tests/rules", "-m", "full", workers=2),
+                                   "tests/features/registry", "tests/core/rules", "tests/features/pipelines",
+                                   "-m", "full", workers=2),
     "more_actors": python_slice("actor hosts under kill -9 and SIGSTOP, the Reactive Streams TCK, and the theorems", 15,
-                                "tests/actors", "-m", "full", workers=2),
+                                "tests/features/actors", "-m", "full", workers=2),
     "more_tiers": python_slice("tiers, Iceberg and external tables on S3, Azure and GCS servers, with faults", 15,
-                               "tests/tiers", "tests/external", "-m", "full", workers=2),
+                               "tests/features/tiers", "tests/sql/external", "-m", "full", workers=2),
     "more_search": python_slice("full text, random queries with and without indexes, and pgvector's clients", 15,
-                                "tests/search", "-m", "full", workers=2),
+                                "tests/sql/search", "-m", "full", workers=2),
     "more_applications": python_slice("dbt, dlt, SQLMesh, Gitea, Optuna, LangGraph and psqlODBC, beside PostgreSQL", 15,
-                                      "tests/applications", "-m", "full", workers=2),
+                                      "tests/sql/applications", "-m", "full", workers=2),
     "more_tunnel": python_slice("dlog-tunnel with real nodes and stock WireGuard, and its builds for other systems", 15,
-                                "tests/tunnel", "-m", "full", workers=2),
+                                "tests/features/tunnel", "-m", "full", workers=2),
     "more_federation": python_slice("federated topics with CometBFT's light client, partitions and more kills", 10,
-                                    "tests/federation", "-m", "full", workers=2, setup="test"),
+                                    "tests/features/federation", "-m", "full", workers=2, setup="test"),
     "long_federation": unit_slice("simulated federations with faulty members on new seeds, and 1,000 observers", 5,
-                                  "release", "member", files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9),
+                                  "release", "federation", files="*member_test*", DLOG_SEED=str(NEW_SEED % 10**9),
                                   DLOG_ROUNDS="10", DLOG_OBSERVERS="1000"),
     "machine_learning": Group("PyTorch, JAX, TensorFlow, ONNX Runtime, Feast and MLflow on datasets; installs 8 GB", 6,
-                              lambda: programs.pytest("tests/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
+                              lambda: programs.pytest("tests/sdk/machine_learning", f"--timeout={2 * TEST_TIMEOUT_S}",
                                                       python=ML_PYTHON), setup="ml"),
     "more_governance": python_slice("Vault, moto's KMS, single sign-on, and nodes with stale privileges", 10,
-                                    "tests/governance", "-m", "full"),
+                                    "tests/system/governance", "-m", "full"),
     "identity": python_slice("LDAP, Keycloak, floods of failed logins, and Apache Kafka with the same ACLs", 10,
-                             "tests/identity"),
+                             "tests/core/identity"),
     "endurance": python_slice("exactly-once copies by each client and Kafka Streams while processes are killed", 15,
-                              "tests/endurance", "--numprocesses=3", setup="test"),
+                              "tests/system/endurance", "--numprocesses=3", setup="test"),
     "tampering": python_slice("1,000 changed bytes in each kind of file of a verified topic are all detected", 10,
-                              "tests/clients", "-k", "anywhere", setup="test", DLOG_TAMPERED_POSITIONS="1000",
+                              "tests/features/proofs", "-k", "anywhere", setup="test", DLOG_TAMPERED_POSITIONS="1000",
                               DLOG_TAMPERING_SEED=str(NEW_SEED)),
-    "requests": python_slice("new random requests to every listener", 10, "tests/faults", "-k", "whole_requests",
+    "requests": python_slice("new random requests to every listener", 10, "tests/system/faults", "-k", "whole_requests",
                              setup="test", DLOG_SEED=str(NEW_SEED), DLOG_ROUNDS="40"),
     "long_differential": python_slice("new random statements on topics, DuckDB and PostgreSQL", 15,
-                                      "tests/differential", "-k", "not catalog_test", "--numprocesses=2",
+                                      "tests/sql/differential", "-k", "not catalog_test", "--numprocesses=2",
                                       DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="1000"),
     "catalog": python_slice("every operator, cast and function, compared with PostgreSQL", 5,
-                            "tests/differential/catalog_test.py"),
-    "tpch": python_slice("TPC-H's queries on topics, compared with DuckDB", 8, "tests/tpch"),
-    "drivers": python_slice("the test suites of asyncpg and pgx, compared with PostgreSQL", 15, "tests/drivers"),
-    "spark": python_slice("Spark reads topics through Iceberg and as a Kafka client", 10, "tests/spark"),
-    "flink": python_slice("one query in a live view, Flink SQL and Kafka Streams", 3, "tests/flink"),
-    "frameworks": python_slice("the tutorials of Rails, Django, Hibernate, Flyway and others", 5, "tests/frameworks"),
-    "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/packages"),
+                            "tests/sql/differential/catalog_test.py"),
+    "tpch": python_slice("TPC-H's queries on topics, compared with DuckDB", 8, "tests/sql/tpch"),
+    "drivers": python_slice("the test suites of asyncpg and pgx, compared with PostgreSQL", 15, "tests/sql/drivers"),
+    "spark": python_slice("Spark reads topics through Iceberg and as a Kafka client", 10, "tests/system/spark"),
+    "flink": python_slice("one query in a live view, Flink SQL and Kafka Streams", 3, "tests/system/flink"),
+    "frameworks": python_slice("the tutorials of Rails, Django, Hibernate, Flyway and others", 5,
+                               "tests/sql/frameworks"),
+    "packages": python_slice("the .deb, the tarball and the container image", 8, "tests/system/packages"),
     "kubernetes": python_slice("the Helm chart and the operator on a real control plane, under load and with kills", 15,
-                               "tests/kubernetes", setup="kubernetes", workers=2),
-    "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15, "tests/fresh",
-                          timeout_s=7200),
+                               "tests/system/kubernetes", setup="kubernetes", workers=2),
+    "fresh": python_slice("README's two commands on a fresh Debian 12, where they build again", 15,
+                          "tests/system/fresh", timeout_s=7200),
     **{f"fuzz_{number}": fuzz_slice(number) for number in range(1, FUZZ_SLICES + 1)},
     **{f"tidy_{number}": tidy_slice(number) for number in range(1, TIDY_SLICES + 1)},
 }

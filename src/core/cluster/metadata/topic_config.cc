@@ -1,0 +1,515 @@
+#include "metadata/topic_config.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/nearest.h"
+#include "base/trim.h"
+#include "cel/rules/record_rule.h"
+#include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
+#include "metadata/pipeline_settings.h"
+#include "metadata/settings/compaction_settings.h"
+#include "metadata/settings/external_settings.h"
+#include "metadata/settings/lease_table.h"
+#include "metadata/settings/range_partitioning.h"
+#include "metadata/settings/range_thresholds.h"
+#include "metadata/settings/retention_lock.h"
+#include "metadata/settings/tiering.h"
+#include "metadata/value_rules.h"
+#include "schema/columns.h"
+#include "schema/comments.h"
+#include "schema/constraints.h"
+#include "schema/external.h"
+#include "schema/generated.h"
+#include "schema/indexes.h"
+#include "schema/live.h"
+#include "schema/object.h"
+#include "schema/row_ids.h"
+#include "schema/sequence.h"
+#include "serde/cdc/topic_settings.h"
+
+namespace dlog::metadata {
+
+namespace {
+
+std::string scaled(std::string_view value, std::int64_t factor) {
+    if (factor == 1) return std::string(value);
+    const std::int64_t number = parse_integer(value).value_or(0);
+    // A negative number of hours or minutes means "no limit", as in Kafka.
+    if (number < 0) return "-1";
+    if (number > INT64_MAX / factor) return std::to_string(INT64_MAX);
+    return std::to_string(number * factor);
+}
+
+/// Returns a setting's value as a string: the topic's, else the broker's, else the default.
+std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
+                     const ConfigMap& broker) {
+    if (const auto own = topic.find(entry.definition.name); own != topic.end()) return own->second;
+    for (const BrokerSynonym& synonym : entry.synonyms) {
+        if (synonym.name.empty()) break;
+        const auto found = broker.find(synonym.name);
+        if (found != broker.end()) return scaled(found->second, synonym.factor);
+    }
+    return std::string(entry.definition.default_value);
+}
+
+/// Reads typed values from the topic and broker settings.
+class Values {
+  public:
+    Values(const ConfigMap& topic, const ConfigMap& broker) : topic_(topic), broker_(broker) {}
+
+    [[nodiscard]] std::string text(std::string_view name) const {
+        const TopicConfigDefinition* entry = find_topic_config(name);
+        DLOG_ASSERT(entry != nullptr, name);
+        return value_of(*entry, topic_, broker_);
+    }
+    template <class Number>
+    void read(std::string_view name, Number& into) const {
+        const auto value = parse_integer(text(name));
+        DLOG_ASSERT(value.has_value(), name);
+        into = static_cast<Number>(*value);
+    }
+    void read(std::string_view name, double& into) const {
+        into = parse_number(text(name)).value_or(into);
+    }
+    void read(std::string_view name, bool& into) const {
+        into = parse_boolean(text(name)).value_or(false);
+    }
+
+  private:
+    const ConfigMap& topic_;
+    const ConfigMap& broker_;
+};
+
+bool list_has(std::string_view list, std::string_view word) {
+    while (!list.empty()) {
+        const std::size_t comma = list.find(',');
+        if (trim(list.substr(0, comma)) == word) return true;
+        list = comma == std::string_view::npos ? std::string_view{} : list.substr(comma + 1);
+    }
+    return false;
+}
+
+CompressionType compression_type_of(std::string_view text) {
+    if (text == "uncompressed") return CompressionType::kUncompressed;
+    if (text == "gzip") return CompressionType::kGzip;
+    if (text == "snappy") return CompressionType::kSnappy;
+    if (text == "lz4") return CompressionType::kLz4;
+    if (text == "zstd") return CompressionType::kZstd;
+    DLOG_ASSERT(text == "producer", text);
+    return CompressionType::kProducer;
+}
+
+constexpr std::string_view kReadQuorum = "read.quorum";
+constexpr std::string_view kWriteQuorum = "write.quorum";
+constexpr std::string_view kReplicationMode = "replication.mode";
+constexpr std::string_view kUncleanElection = "unclean.leader.election.enable";
+
+bool spreads_records(const ConfigMap& topic) {
+    const auto found = topic.find(kReplicationMode);
+    return found != topic.end() && trim(found->second) == "record";
+}
+
+bool is_verified(const ConfigMap& topic) {
+    const auto found = topic.find("verification");
+    return found != topic.end() && parse_boolean(found->second).value_or(false);
+}
+
+bool encrypts_values(const ConfigMap& topic) {
+    const auto found = topic.find("encryption");
+    return found != topic.end() && trim(found->second) == "per-key";
+}
+
+std::string_view object_kind_of(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kObjectSetting);
+    return found == topic.end() ? std::string_view() : schema::object_kind(found->second);
+}
+
+constexpr std::string_view kModel = "model";
+
+std::vector<schema::Column> columns_of(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kSetting);
+    if (found == topic.end()) return {};
+    return schema::parse_columns(found->second).value_or(std::vector<schema::Column>());
+}
+
+bool has_primary_key(const ConfigMap& topic) {
+    return schema::has_key(columns_of(topic));
+}
+
+bool has_row_ids(const ConfigMap& topic) {
+    const auto found = topic.find(schema::kRowIdsSetting);
+    return found != topic.end() && parse_boolean(found->second).value_or(false) &&
+           model_of(topic) == "table" && !columns_of(topic).empty() && !has_primary_key(topic);
+}
+
+/// Compaction would end the promises of these settings without an error.
+std::expected<void, std::string> check_row_ids(const ConfigMap& topic, const ConfigMap& broker) {
+    if (!has_row_ids(topic)) return {};
+    const TopicConfig config = effective_topic_config(topic, broker);
+    const bool expires = (topic.contains("retention.ms") && config.retention_ms >= 0) ||
+                         (topic.contains("retention.bytes") && config.retention_bytes >= 0);
+    if (config.cleanup_compact && !config.cleanup_delete && !expires && !config.verification)
+        return {};
+    return std::unexpected(
+        "A table with row ids needs cleanup.policy=compact, and can have neither a retention limit "
+        "nor verification=true.");
+}
+
+/// Whether the topic is a table that relies on the default cleanup policy. A node can restart with
+/// another default, under which retention would delete the table's rows.
+bool inherits_compaction(const ConfigMap& topic) {
+    return !topic.contains("cleanup.policy") && (topic.contains(schema::kLiveQuerySetting) ||
+                                                 has_primary_key(topic) || has_row_ids(topic));
+}
+
+/// Returns an error message if the settings conflict with the topic's SQL data model.
+std::expected<void, std::string> check_model(const ConfigMap& topic, const ConfigMap& broker) {
+    const std::string policy = Values(topic, broker).text("cleanup.policy");
+    const bool only_compacts = list_has(policy, "compact") && !list_has(policy, "delete");
+    const auto columns = columns_of(topic);
+    const bool has_key = schema::has_key(columns);
+    if (model_of(topic) == "document" &&
+        std::ranges::count(columns, false, &schema::Column::is_key) != 1) {
+        return std::unexpected(
+            "Configuration model=document needs a schema with exactly one column besides the "
+            "PRIMARY KEY.");
+    }
+    const std::string_view model = model_of(topic);
+    for (const schema::Column& column : columns)
+        if (schema::is_generated(column) && (column.is_key || !column.default_value.empty() ||
+                                             (model != "log" && model != "table")))
+            return std::unexpected("The generated column " + column.name +
+                                   " needs model=log or model=table, and can have neither a "
+                                   "DEFAULT nor a PRIMARY KEY.");
+    // The rows of a materialized view are identified by their record keys alone.
+    const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
+    if ((model != "log") != has_key && !is_materialized && !has_row_ids(topic)) {
+        return std::unexpected(
+            "Configuration model=" + std::string(model) +
+            (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
+    }
+    const auto indexes = topic.find(schema::kIndexesSetting);
+    if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
+        return std::unexpected("Configuration indexes needs a schema that declares columns.");
+    }
+    if (topic.contains(schema::kLiveQuerySetting) && !only_compacts) {
+        return std::unexpected("Configuration live.query needs cleanup.policy=compact.");
+    }
+    if (has_key && !only_compacts) {
+        return std::unexpected(
+            "Configuration schema has a PRIMARY KEY: it needs cleanup.policy=compact.");
+    }
+    return {};
+}
+
+/// Validates the settings whose values are SQL or CEL. Accepts any value for other settings.
+std::expected<void, std::string> check_sql_setting(std::string_view name, std::string_view value) {
+    const auto verdict = [](const auto& parsed) -> std::expected<void, std::string> {
+        if (!parsed) return std::unexpected(parsed.error());
+        return {};
+    };
+    if (name == schema::kSetting) return verdict(schema::parse_columns(value));
+    if (name == schema::kIndexesSetting) return schema::check_indexes(value);
+    if (name == schema::kConstraintsSetting) return verdict(schema::parse_constraints(value));
+    if (name == schema::kCommentsSetting) return verdict(schema::parse_comments(value));
+    if (name == schema::kSequenceSetting) return verdict(schema::parse_sequence(value));
+    if (name == kRuleSetting && !trim(value).empty())
+        return verdict(rules::RecordRule::compile_condition(value));
+    return {};
+}
+
+std::expected<void, std::string> check_unclean_election(const ConfigMap& topic) {
+    if (!sets_unclean_election(topic)) return {};
+    if (is_verified(topic)) {
+        return std::unexpected(
+            "Configuration verification=true needs unclean.leader.election.enable=false: only an "
+            "operator may discard records that have proofs, with dlog cluster recover.");
+    }
+    if (spreads_records(topic)) {
+        return std::unexpected(
+            "Configuration replication.mode=record needs unclean.leader.election.enable=false: no "
+            "single replica has all records.");
+    }
+    return {};
+}
+
+/// Returns 0 for the majority.
+std::int32_t quorum_of(std::string_view text) {
+    return static_cast<std::int32_t>(parse_integer(text).value_or(0));
+}
+
+}  // namespace
+
+std::string_view model_of(const ConfigMap& topic) {
+    const auto model = topic.find(kModel);
+    if (model != topic.end()) return trim(model->second);
+    return has_primary_key(topic) ? "table" : "log";
+}
+
+std::string unknown_config_text(std::string_view kind, std::string_view name,
+                                std::span<const std::string> known) {
+    constexpr std::size_t kShownMax = 128;
+    name = name.substr(0, kShownMax);
+    std::string text =
+        "Unknown " + std::string(kind) + " configuration: " + std::string(name) + ".";
+    const std::string_view nearest = nearest_name(name, known);
+    if (!nearest.empty()) text += " Did you mean " + std::string(nearest) + "?";
+    return text;
+}
+
+std::string unknown_topic_config_text(std::string_view name) {
+    if (name == "partitions") {
+        return "The partition count is not a setting. `dlog topic alter --partitions` raises it, "
+               "and `dlog topic repartition` copies a table with a PRIMARY KEY to a different "
+               "count.";
+    }
+    std::vector<std::string> known;
+    for (const TopicConfigDefinition& entry : topic_config_table()) {
+        if (!entry.is_hidden) known.emplace_back(entry.definition.name);
+    }
+    return unknown_config_text("topic", name, known);
+}
+
+std::expected<void, std::string> check_topic_config(std::string_view name, std::string_view value) {
+    const TopicConfigDefinition* entry = find_topic_config(name);
+    if (entry == nullptr) return std::unexpected(unknown_topic_config_text(name));
+    if (const auto checked = check_sql_setting(name, value); !checked) {
+        return std::unexpected("Invalid value for configuration " + std::string(name) + ": " +
+                               checked.error() + ".");
+    }
+    return check_config(entry->definition, value);
+}
+
+std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
+                                                     const ConfigMap& broker) {
+    for (const auto& [name, value] : topic) {
+        if (auto check = check_topic_config(name, value); !check) return check;
+    }
+    const TopicConfig config = effective_topic_config(topic, broker);
+    if (config.segment_jitter_ms > config.segment_ms) {
+        return std::unexpected("Invalid value " + std::to_string(config.segment_jitter_ms) +
+                               " for configuration segment.jitter.ms: it must not exceed "
+                               "segment.ms, which is " +
+                               std::to_string(config.segment_ms));
+    }
+    // Kafka's LogConfig.validateValues.
+    if (config.min_compaction_lag_ms > config.max_compaction_lag_ms) {
+        return std::unexpected("conflict topic config setting min.compaction.lag.ms (" +
+                               std::to_string(config.min_compaction_lag_ms) +
+                               ") > max.compaction.lag.ms (" +
+                               std::to_string(config.max_compaction_lag_ms) + ")");
+    }
+    if (auto check = check_model(topic, broker); !check) return check;
+    if (auto check = check_row_ids(topic, broker); !check) return check;
+    if (auto check = check_strategy(topic); !check) return check;
+    if (const auto format = cdc::table_format_of(topic); !format)
+        return std::unexpected("Configuration " + format.error() + '.');
+    if (auto check = check_unclean_election(topic); !check) return check;
+    if (auto check = check_pipeline_settings(topic); !check) return check;
+    if (auto check = check_external_settings(topic); !check) return check;
+    if (auto check = check_lease_table(topic, config); !check) return check;
+    if (auto check = check_range_partitioning(topic, config.cleanup_compact); !check) return check;
+    if (auto check = check_range_thresholds(topic); !check) return check;
+    if (auto check = check_tiering(topic, broker); !check) return check;
+    if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
+    if (config.spreads_records && config.cleanup_compact) {
+        return std::unexpected(
+            "Configuration replication.mode=record needs cleanup.policy=delete: "
+            "no node has all records to compact them.");
+    }
+    if (config.verification && config.spreads_records) {
+        return std::unexpected(
+            "Configuration verification=true needs replication.mode=partition: proofs need a "
+            "replica that has all records.");
+    }
+    if (config.verification && config.write_caching) {
+        return std::unexpected(
+            "Configuration verification=true needs write.caching=false: records that have proofs "
+            "must survive a power failure.");
+    }
+    if (config.encrypts_values && config.spreads_records) {
+        return std::unexpected(
+            "Configuration encryption=per-key needs replication.mode=partition: "
+            "a replica decrypts the values of its own records.");
+    }
+    if (config.encrypts_values && model_of(topic) == "facts") {
+        return std::unexpected(
+            "Configuration encryption=per-key cannot protect RDF triples: they are stored in "
+            "record keys, and only values are encrypted.");
+    }
+    if (config.spreads_records && config.write_caching) {
+        return std::unexpected(
+            "Configuration replication.mode=record needs write.caching=false: a record has too few "
+            "copies to lose one in a power failure.");
+    }
+    return {};
+}
+
+std::expected<void, std::string> check_immutable(const ConfigMap& present, const ConfigMap& next) {
+    if (strategy_of(present) != strategy_of(next)) {
+        return std::unexpected(
+            "Configuration compaction.strategy can only be set at topic creation. Create a new "
+            "topic, and copy the records into it.");
+    }
+    // A mirror may return to an earlier definition of its source.
+    if (has_row_ids(present) && model_of(next) == "log" && mirror_source_of(next).empty()) {
+        return std::unexpected(
+            "A table with row ids cannot become a log, which would show its deleted and replaced "
+            "rows again. Copy it with CREATE TABLE ... AS.");
+    }
+    std::string_view changed;
+    if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
+    if (is_verified(present) != is_verified(next)) changed = "verification";
+    if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
+    if (is_lease_table(present) != is_lease_table(next)) changed = "lease.table";
+    for (const std::string_view name : {schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
+        const auto before = present.find(name);
+        const auto after = next.find(name);
+        const bool stays = before == present.end() ? after == next.end()
+                                                   : after != next.end() && *before == *after;
+        if (!stays) changed = name;
+    }
+    for (const std::string_view name : {schema::kLiveQuerySetting, schema::kExternalSetting}) {
+        if (present.contains(name) != next.contains(name)) changed = name;
+    }
+    if (object_kind_of(present) != object_kind_of(next)) changed = schema::kObjectSetting;
+    if (changed.empty()) return {};
+    return std::unexpected("Configuration " + std::string(changed) +
+                           " can only be set at topic creation.");
+}
+
+std::expected<void, std::string> check_replication(const ConfigMap& topic, std::size_t replicas,
+                                                   bool is_clustered) {
+    if (spreads_records(topic) && !is_clustered) {
+        return std::unexpected("Configuration replication.mode=record needs a cluster.");
+    }
+    for (const std::string_view name : {kWriteQuorum, kReadQuorum}) {
+        const auto found = topic.find(name);
+        if (found == topic.end() || std::cmp_less_equal(quorum_of(found->second), replicas))
+            continue;
+        return std::unexpected("Invalid value " + found->second + " for configuration " +
+                               std::string(name) +
+                               ": it must be at most the topic's number of replicas, which is " +
+                               std::to_string(replicas));
+    }
+    return {};
+}
+
+std::expected<void, std::string> check_new_quorum(const ConfigMap& present, const ConfigMap& next,
+                                                  std::size_t replicas) {
+    const auto quorum_in = [](const ConfigMap& topic) {
+        const auto found = topic.find(kWriteQuorum);
+        return found == topic.end() ? 0 : quorum_of(found->second);
+    };
+    const auto quorum = static_cast<std::size_t>(quorum_in(next));
+    const bool is_minority = quorum > 0 && quorum <= replicas / 2;
+    const bool is_kept = quorum_in(present) == quorum_in(next) && !sets_unclean_election(present);
+    if (!is_minority || spreads_records(next) || sets_unclean_election(next) || is_kept) return {};
+    return std::unexpected(
+        "Invalid value " + std::to_string(quorum) +
+        " for configuration write.quorum: a new leader would need the votes of " +
+        std::to_string(replicas - quorum + 1) + " of the " + std::to_string(replicas) +
+        " replicas, so the topic would be less available. For the lowest latency, produce with "
+        "acks=1. To accept writes on both sides of a network partition, and lose those of one "
+        "side, also set unclean.leader.election.enable=true.");
+}
+
+bool sets_unclean_election(const ConfigMap& topic) {
+    const auto found = topic.find(kUncleanElection);
+    return found != topic.end() && parse_boolean(found->second).value_or(false);
+}
+
+std::size_t group_quorum_of(const TopicConfig& config, std::size_t replicas) {
+    const std::size_t majority = replicas / 2 + 1;
+    const auto wanted = static_cast<std::size_t>(config.write_quorum);
+    const auto least = static_cast<std::size_t>(config.min_insync_replicas);
+    const std::size_t quorum = std::min(std::max(wanted == 0 ? majority : wanted, least), replicas);
+    return quorum == majority ? 0 : quorum;
+}
+
+TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker) {
+    const Values values(topic, broker);
+    TopicConfig config;
+    const std::string policy =
+        inherits_compaction(topic) ? "compact" : values.text("cleanup.policy");
+    config.cleanup_compact = list_has(policy, "compact");
+    config.cleanup_delete = list_has(policy, "delete");
+    config.compression_type = compression_type_of(trim(values.text("compression.type")));
+    values.read("compression.gzip.level", config.compression_gzip_level);
+    values.read("compression.lz4.level", config.compression_lz4_level);
+    values.read("compression.zstd.level", config.compression_zstd_level);
+    values.read("delete.retention.ms", config.delete_retention_ms);
+    values.read("file.delete.delay.ms", config.file_delete_delay_ms);
+    values.read("flush.bytes", config.flush_bytes);
+    values.read("flush.messages", config.flush_messages);
+    values.read("flush.ms", config.flush_ms);
+    values.read("index.interval.bytes", config.index_interval_bytes);
+    values.read("max.compaction.lag.ms", config.max_compaction_lag_ms);
+    values.read("max.message.bytes", config.max_message_bytes);
+    values.read("message.timestamp.after.max.ms", config.message_timestamp_after_max_ms);
+    values.read("message.timestamp.before.max.ms", config.message_timestamp_before_max_ms);
+    config.message_timestamp_type = trim(values.text("message.timestamp.type")) == "LogAppendTime"
+                                        ? TimestampType::kLogAppendTime
+                                        : TimestampType::kCreateTime;
+    values.read("min.cleanable.dirty.ratio", config.min_cleanable_dirty_ratio);
+    values.read("min.compaction.lag.ms", config.min_compaction_lag_ms);
+    values.read("min.insync.replicas", config.min_insync_replicas);
+    values.read("retention.bytes", config.retention_bytes);
+    values.read("retention.ms", config.retention_ms);
+    config.protected_age_ms = protected_age_ms(topic);
+    values.read("segment.bytes", config.segment_bytes);
+    if (topic.contains("internal.segment.bytes")) {
+        values.read("internal.segment.bytes", config.segment_bytes);
+    }
+    values.read("segment.index.bytes", config.segment_index_bytes);
+    values.read("segment.jitter.ms", config.segment_jitter_ms);
+    values.read("segment.ms", config.segment_ms);
+    config.verification = is_verified(topic);
+    config.encrypts_values = encrypts_values(topic);
+    values.read("write.caching", config.write_caching);
+    config.is_copy = !mirror_source_of(topic).empty();
+    config.spreads_records = spreads_records(topic);
+    if (!config.verification && !config.spreads_records && config.protected_age_ms == 0) {
+        values.read(kUncleanElection, config.unclean_leader_election);
+    }
+    config.write_quorum = quorum_of(values.text(kWriteQuorum));
+    if (const std::string reads = values.text(kReadQuorum); trim(reads) != "none") {
+        config.read_quorum = quorum_of(reads);
+    }
+    config.compaction_strategy = strategy_of(topic);
+    return config;
+}
+
+DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
+                                      const ConfigMap& topic, const BrokerConfigs& broker) {
+    DescribedConfig described;
+    described.definition = &definition;
+    described.value = value_of(definition, topic, broker.effective());
+    if (definition.definition.name == kModel) described.value = model_of(topic);
+    if (definition.definition.name == "cleanup.policy" && inherits_compaction(topic)) {
+        described.value = "compact";
+    }
+    if (const auto own = topic.find(definition.definition.name); own != topic.end()) {
+        described.synonyms.push_back({own->first, own->second, ConfigSource::kTopic});
+    }
+    std::size_t names = 0;
+    for (const BrokerSynonym& synonym : definition.synonyms) {
+        if (synonym.name.empty()) break;
+        ++names;
+        std::ranges::move(broker.places_of(synonym.name), std::back_inserter(described.synonyms));
+    }
+    // Kafka lists the default only if the topic setting has a single broker synonym. The default of
+    // retention.ms, for example, belongs to log.retention.hours (see Kafka's
+    // ConfigHelper.configSynonyms).
+    if (names == 1) {
+        described.synonyms.push_back({std::string(definition.synonyms[0].name),
+                                      std::string(definition.definition.default_value),
+                                      ConfigSource::kDefault});
+    }
+    if (!described.synonyms.empty()) described.source = described.synonyms.front().source;
+    return described;
+}
+
+}  // namespace dlog::metadata

@@ -1,0 +1,224 @@
+/// AlterConfigs and IncrementalAlterConfigs, which the controller executes.
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "control/controller.h"
+#include "kafka/audit_events.h"
+#include "kafka/authorization.h"
+#include "kafka/client_throttle.h"
+#include "kafka/handlers/configs/alter_tenant.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/respond.h"
+#include "kafka/key_formats.h"
+#include "metadata/catalog/changes.h"
+#include "metadata/catalog/history.h"
+#include "metadata/copy_origin.h"
+#include "node/broker_config.h"
+#include "node/core.h"
+#include "protocol/messages/alter_configs.h"
+#include "protocol/messages/incremental_alter_configs.h"
+#include "schema/authors.h"
+#include "schema/live.h"
+#include "snapshots/definitions/redefinition.h"
+
+namespace dlog::kafka {
+
+namespace {
+
+using protocol::AlterConfigsRequest;
+using protocol::IncrementalAlterConfigsRequest;
+
+metadata::ConfigOperation operation_of(const AlterConfigsRequest::AlterableConfig&) {
+    return metadata::ConfigOperation::kSet;
+}
+
+metadata::ConfigOperation operation_of(
+    const IncrementalAlterConfigsRequest::AlterableConfig& config) {
+    return static_cast<metadata::ConfigOperation>(config.config_operation);
+}
+
+constexpr Duration kAlterConflictWait = seconds(3);
+constexpr Duration kAlterConflictPause = milliseconds(20);
+
+/// Returns the change of the catalog, if the resource is a topic that gets another definition.
+std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
+                                                       const metadata::AlterConfigs& request,
+                                                       const metadata::AlteredResource& resource) {
+    if (request.validate_only || resource.type != metadata::ConfigResource::kTopic) return {};
+    const metadata::State& state = core.view->state();
+    const metadata::TopicPtr topic = state.topic(resource.name);
+    if (topic == nullptr) return {};
+    metadata::TopicChange change{.id = topic->id,
+                                 .expected_version = topic->catalog.current.version};
+    change.settings = resource.changes;
+    for (const auto& [name, value] : topic->configs) {
+        // The controller keeps these two unless the request names them.
+        const bool is_kept = !request.replaces_all || name == schema::kAuthorsSetting ||
+                             name == metadata::kMirrorOriginSetting;
+        if (is_kept || std::ranges::count(resource.changes, name, &metadata::ConfigChange::name))
+            continue;
+        change.settings.push_back({name, metadata::ConfigOperation::kDelete, std::nullopt});
+    }
+    if (std::ranges::none_of(change.settings, metadata::is_definition_setting,
+                             &metadata::ConfigChange::name)) {
+        return {};
+    }
+    const metadata::BrokerRules rules{.node = core.config.node_id,
+                                      .at_start = core.config.settings,
+                                      .settings = node::broker_settings(),
+                                      .is_clustered = core.shared.cluster != nullptr,
+                                      .now = core.shard.wall_now()};
+    const metadata::AlterConfigs alone{
+        .resources = {resource}, .replaces_all = request.replaces_all, .author = request.author};
+    const std::vector<metadata::Record> records = metadata::decide(state, alone, rules).records;
+    if (records.empty() || !std::holds_alternative<metadata::NextVersionRecord>(records.front()))
+        return {};
+    return change;
+}
+
+/// Only the SQL engine can check that a new query fits the view's rows and progress. A mirror,
+/// which is a super user, copies a query that has passed these checks.
+bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& request,
+                         const metadata::AlteredResource& resource) {
+    // CREATE OR REPLACE validates its change with such a request, and commits it as DDL.
+    if (request.validate_only) return false;
+    if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
+    const metadata::TopicPtr topic = core.view->state().topic(resource.name);
+    if (topic == nullptr || !topic->configs.contains(schema::kLiveQuerySetting)) return false;
+    return std::ranges::any_of(resource.changes, [&](const metadata::ConfigChange& change) {
+        if (change.name != schema::kLiveQuerySetting && change.name != schema::kLiveInputsSetting)
+            return false;
+        const auto present = topic->configs.find(change.name);
+        return change.operation != metadata::ConfigOperation::kSet ||
+               change.value.value_or("") !=
+                   (present == topic->configs.end() ? "" : present->second);
+    });
+}
+
+port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
+                                                        metadata::AlterConfigs alteration) {
+    if (alteration.resources.size() == 1 &&
+        alteration.resources[0].type == metadata::ConfigResource::kTenant)
+        co_return metadata::AlterConfigsReply(
+            1, co_await alter_tenant(request, std::move(alteration)));
+    std::vector<metadata::AlteredResource> resources = std::exchange(alteration.resources, {});
+    // The controller rejects a resource that is named twice.
+    std::map<std::pair<metadata::ConfigResource, std::string>, int> times_named;
+    for (const auto& resource : resources) ++times_named[{resource.type, resource.name}];
+    metadata::AlterConfigsReply reply(resources.size());
+    std::vector<std::size_t> others;
+    for (std::size_t i = 0; i < resources.size(); ++i) {
+        co_await share_loop(request);
+        reply[i] = check_tenant_role(*request, resources[i]);
+        if (reply[i].code != protocol::ErrorCode::kNone) continue;
+        if (replaces_live_query(*request->core, alteration, resources[i])) {
+            reply[i] = {protocol::ErrorCode::kInvalidConfig,
+                        "Configurations live.query and live.inputs can only be changed by CREATE "
+                        "OR REPLACE."};
+            continue;
+        }
+        if (!alteration.validate_only) {
+            reply[i] =
+                co_await add_key_format(request->core, &resources[i], alteration.replaces_all);
+            if (reply[i].code != protocol::ErrorCode::kNone) continue;
+        }
+        auto change = find_redefinition(*request->core, alteration, resources[i]);
+        if (change && times_named[{resources[i].type, resources[i].name}] == 1) {
+            reply[i] = co_await definitions::commit_redefinition(request->core, *std::move(change),
+                                                                 alteration.author);
+            continue;
+        }
+        others.push_back(i);
+        alteration.resources.push_back(std::move(resources[i]));
+    }
+    if (others.empty()) co_return reply;
+    auto decided = co_await control::change(*request->core, std::move(alteration));
+    for (std::size_t i = 0; i < others.size(); ++i) reply[others[i]] = std::move(decided[i]);
+    co_return reply;
+}
+
+/// Clients do not retry the error of one resource, and a pending change usually ends soon.
+port::Task<metadata::AlterConfigsReply> alter_after_conflicts(const Request* request,
+                                                              metadata::AlterConfigs alteration) {
+    node::Core& core = *request->core;
+    metadata::AlterConfigsReply reply = co_await alter_resources(request, alteration);
+    const std::vector<metadata::AlteredResource> all = std::move(alteration.resources);
+    const Instant deadline = core.ports.clock.now() + kAlterConflictWait;
+    for (;;) {
+        std::vector<std::size_t> places;
+        alteration.resources.clear();
+        for (std::size_t i = 0; i < reply.size(); ++i) {
+            if (reply[i].code != metadata::kCatalogConflict) continue;
+            places.push_back(i);
+            alteration.resources.push_back(all[i]);
+        }
+        if (places.empty() || core.ports.clock.now() >= deadline ||
+            !co_await core.stopping.pause_for(core.ports.clock, kAlterConflictPause)) {
+            co_return reply;
+        }
+        auto again = co_await alter_resources(request, alteration);
+        for (std::size_t i = 0; i < places.size(); ++i) reply[places[i]] = std::move(again[i]);
+    }
+}
+
+/// The two requests differ only in the operation field, and their responses have the same shape.
+template <class Body>
+port::Task<Response> handle(Request request, bool replaces_all) {
+    auto body = decode_request<Body>(request);
+    if (!body) co_return undecodable(request, body.error());
+    metadata::AlterConfigs alteration{.replaces_all = replaces_all,
+                                      .validate_only = body->validate_only,
+                                      .author = author_of(request)};
+    note_dry_run(request, body->validate_only);
+    typename Body::Response response;
+    std::erase_if(body->resources, [&](const auto& asked) {
+        const auto type = static_cast<metadata::ConfigResource>(asked.resource_type);
+        const auto denied = check_config_access(request, type, asked.resource_name);
+        if (denied == protocol::ErrorCode::kNone) return false;
+        response.responses.push_back({.error_code = denied,
+                                      .error_message = "Authorization failed.",
+                                      .resource_type = asked.resource_type,
+                                      .resource_name = asked.resource_name});
+        return true;
+    });
+    for (auto& asked : body->resources) {
+        metadata::AlteredResource& resource = alteration.resources.emplace_back();
+        resource.type = static_cast<metadata::ConfigResource>(asked.resource_type);
+        resource.name = asked.resource_name;
+        if (resource.type == metadata::ConfigResource::kRole) note_role(request, resource.name);
+        for (auto& config : asked.configs) {
+            resource.changes.push_back({.name = std::move(config.name),
+                                        .operation = operation_of(config),
+                                        .value = std::move(config.value)});
+        }
+    }
+    auto reply = co_await alter_after_conflicts(&request, std::move(alteration));
+    for (std::size_t i = 0; i < reply.size(); ++i) {
+        auto& answer = response.responses.emplace_back();
+        answer.resource_type = body->resources[i].resource_type;
+        answer.resource_name = std::move(body->resources[i].resource_name);
+        answer.error_code = reply[i].code;
+        answer.error_message = std::nullopt;
+        if (reply[i].code != protocol::ErrorCode::kNone) {
+            answer.error_message = std::move(reply[i].message);
+        }
+    }
+    co_return respond(request, response);
+}
+
+}  // namespace
+
+port::Task<Response> handle_alter_configs(Request request) {
+    return handle<AlterConfigsRequest>(std::move(request), true);
+}
+
+port::Task<Response> handle_incremental_alter_configs(Request request) {
+    return handle<IncrementalAlterConfigsRequest>(std::move(request), false);
+}
+
+}  // namespace dlog::kafka

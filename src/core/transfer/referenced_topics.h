@@ -1,0 +1,33 @@
+/// Extracts topic names from the SQL queries that are stored in topic settings.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/sql_lexer.h"
+#include "transfer/topics.h"
+
+namespace dlog::transfer {
+
+/// Reads a name and the token after it. Returns the name's last part: `public.orders` is the topic
+/// orders.
+[[nodiscard]] std::string take_relation(SqlLexer& lexer);
+
+/// Returns the topic that a continuous query appends to, or an empty string for any other topic.
+[[nodiscard]] std::string target_of(const TopicDefinition& definition);
+
+/// Whether the topic has the packed samples of `dlog_metrics`. A copy of it must not end earlier
+/// than at the pack that precedes the log start offset of that topic. Later packs are harmless.
+[[nodiscard]] bool is_pack_topic(const TopicDefinition& definition);
+
+/// Returns true if `needed`, a dependency of `topic`, belongs to it: it is one of its
+/// `attached_topics`, its pack topic, or the sequence of one of its columns. Other dependencies
+/// must not be selected automatically, because a topic's owner can name any topic in its settings,
+/// without a privilege on it.
+[[nodiscard]] bool is_part_of(const TopicDefinition& needed, const std::string& topic);
+
+/// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.
+[[nodiscard]] std::vector<std::string> relations_in(std::string_view query);
+
+}  // namespace dlog::transfer

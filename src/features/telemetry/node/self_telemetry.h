@@ -1,0 +1,24 @@
+/// Builds the node's observer from the `observe.*` settings.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "port/task.h"
+#include "server/config.h"
+#include "telemetry/node/observe/log_tap.h"
+#include "telemetry/node/observe/observer.h"
+#include "telemetry/node/otlp/store.h"
+
+namespace dlog::telemetry {
+
+/// Returns null unless `observe` is enabled.
+[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const server::Config& config);
+
+/// Returns null if `log` is null. `home` and `store` must outlive the observer.
+[[nodiscard]] std::unique_ptr<observe::Observer> make_observer(
+    const server::Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
+    otlp::Store& store, std::function<port::Task<std::string>()> metrics);
+
+}  // namespace dlog::telemetry

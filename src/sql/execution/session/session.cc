@@ -1,0 +1,245 @@
+#include "session/session.h"
+
+#include <duckdb/main/settings.hpp>
+#include <duckdb/main/valid_checker.hpp>
+#include <duckdb/transaction/meta_transaction.hpp>
+
+#include "base/result.h"
+#include "base/sql_lexer.h"
+#include "base/sqlstate.h"
+#include "contract/cluster_time.h"
+#include "contract/node.h"
+#include "contract/staged_log.h"
+#include "ddl/syntax.h"
+#include "ddl/user_types.h"
+#include "duck/errors.h"
+#include "duck/types/literals.h"
+#include "operators/row_locks.h"
+#include "rowstore/row_store.h"
+#include "session/postgres_names.h"
+#include "session/statement.h"
+#include "session/transaction_block.h"
+#include "syscatalog/namespaces/bound_statement.h"
+#include "translate/expansion_limit.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
+#include "translate/statement_rules.h"
+
+namespace dlog::duck {
+
+using contract::Result;
+
+namespace {
+
+/// Returns null unless the statement is a CALL of a function.
+duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& context,
+                                                     const std::string& text) {
+    if (!SqlLexer(text).next().is("call")) return nullptr;
+    duckdb::Parser parser(context.GetParserOptions());
+    parse_with_keyword_retry(parser, text);
+    if (parser.statements.size() != 1 ||
+        parser.statements[0]->type != duckdb::StatementType::CALL_STATEMENT)
+        return nullptr;
+    auto call = duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::CallStatement>(
+        std::move(parser.statements[0]));
+    // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
+    if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
+    ExpansionMeter().add(*call->function);
+    return call;
+}
+
+/// Reapplies PostgreSQL's NULL ordering after RESET, which would restore DuckDB's default.
+struct NullOrderDefault : duckdb::ClientContextState {
+    static void apply(duckdb::ClientContext& context) {
+        auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
+        constexpr auto kIndex = duckdb::DefaultNullOrderSetting::SettingIndex;
+        if (!settings.IsSet(kIndex))
+            settings.SetUserSetting(kIndex, duckdb::Value("NULLS_LAST_ON_ASC_FIRST_ON_DESC"));
+    }
+    using ClientContextState::QueryEnd;
+    void QueryEnd(duckdb::ClientContext& context) override { apply(context); }
+};
+
+/// Makes `now()` the cluster's time.
+struct TransactionClock : duckdb::ClientContextState {
+    void TransactionBegin(duckdb::MetaTransaction& transaction,
+                          duckdb::ClientContext& /*context*/) override {
+        transaction.start_timestamp = duckdb::timestamp_t(contract::cluster_time_us());
+    }
+};
+
+/// Selects PostgreSQL's integer division and NULL ordering. These are not database defaults,
+/// because built-in functions are defined in DuckDB's dialect.
+void use_postgres_semantics(duckdb::ClientContext& context) {
+    auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
+    settings.SetUserSetting(duckdb::IntegerDivisionSetting::SettingIndex,
+                            duckdb::Value::BOOLEAN(true));
+    NullOrderDefault::apply(context);
+    context.registered_state->GetOrCreate<NullOrderDefault>("dlog_null_order");
+}
+
+}  // namespace
+
+DuckSession::DuckSession(const StatementHandlers& handlers,
+                         std::shared_ptr<duckdb::DuckDB> database, std::shared_ptr<RowStores> views,
+                         std::shared_ptr<contract::Log> log, std::string_view user)
+    : handlers_(handlers),
+      database_(std::move(database)),
+      connection_(*database_),
+      state_(duckdb::make_shared_ptr<SessionState>()),
+      block_(std::make_unique<TransactionBlock>(*this)) {
+    state_->block = block_.get();
+    state_->log = std::move(log);
+    state_->views = std::move(views);
+    state_->user = user;
+    context().registered_state->Insert(SessionState::kName, state_);
+    context().registered_state->GetOrCreate<TransactionClock>("dlog_clock");
+    define_types(context(), TEMP_CATALOG);
+    use_postgres_semantics(context());
+}
+
+DuckSession::~DuckSession() {
+    state_->block = nullptr;
+}
+
+Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
+    try {
+        duckdb::Parser parser(context().GetParserOptions());
+        const std::string expanded =
+            mark_row_locks(expand_models(std::string(text), handlers_.rewrite_property_graph));
+        const PostgresSql sql(expanded);
+        check_parser_copies(sql.for_parser());
+        parser.ParseQuery(sql.for_parser());
+        return sql.texts_of(parser.statements);
+    } catch (const std::exception& thrown) {
+        note_failure();
+        return std::unexpected(error_from(duckdb::ErrorData(thrown), text));
+    }
+}
+
+Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_view text) {
+    // A cancel request that arrived after the previous statement ended must not affect this one.
+    context().ClearInterrupt();
+    const auto create_type = ddl::guarded_create_type(text);
+    const auto prepare_checked = [this](std::string_view sql) {
+        auto statement = prepare_resolved(sql);
+        try {
+            if (statement && (ddl::mentions(sql, "from") || ddl::mentions(sql, "table")))
+                check_tables_bound(context(), sql);
+        } catch (const std::exception& thrown) {
+            note_failure();
+            statement = std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+        return statement;
+    };
+    return prepare_bound(context(), create_type ? *create_type : text,
+                         {.prepare = prepare_checked,
+                          .expect_no_failure = [this] { expect_no_failure(); },
+                          .note_failure = [this] { note_failure(); }});
+}
+
+Result<std::unique_ptr<contract::Statement>> DuckSession::prepare_resolved(std::string_view text) {
+    try {
+        if (auto control = prepare_transaction_statement(*this, text)) return control;
+        if (!state_->statement.is_running) block_->expire_definitions();
+        // Rewrite first, because DuckDB's parser would reject or misread the original text.
+        const std::string sql =
+            mark_row_locks(expand_models(normalized(text), handlers_.rewrite_property_graph));
+        reject_long_numbers(sql);
+        handlers_.reset_limits(context());
+        for (const auto handler : handlers_.for_text)
+            if (auto statement = handler(*this, sql)) return statement;
+        if (const auto call = parse_call(context(), sql))
+            for (const auto handler : handlers_.for_call)
+                if (auto statement = handler(*this, *call, sql)) return statement;
+        return DuckStatement::prepare(*this, sql);
+    } catch (const std::exception& thrown) {
+        note_failure();
+        contract::Error error = error_from(duckdb::ErrorData(thrown), text);
+        if (error.sqlstate == sqlstate::kSyntaxError && error.hint.empty())
+            error.hint = handlers_.syntax_hint(text);
+        return std::unexpected(std::move(error));
+    }
+}
+
+contract::TransactionState DuckSession::transaction() const {
+    return block_->state();
+}
+
+duckdb::ErrorData DuckSession::cause_of(const duckdb::ErrorData& thrown) {
+    return std::exchange(state_->commit_error, std::nullopt).value_or(thrown);
+}
+
+void DuckSession::discard_corrupt_stores(const duckdb::ErrorData& error) {
+    const auto views = std::exchange(state_->read_stores, {});
+    if (error.Type() != duckdb::ExceptionType::IO || views.empty()) return;
+    for (const auto& view : views) view->distrust();
+    ++corruption_count_;
+}
+
+void DuckSession::note_failure() {
+    block_->note_failure();
+}
+
+Result<std::string> DuckSession::run(const duckdb::TransactionStatement& statement) {
+    using Kind = contract::TransactionCommand::Kind;
+    using Mode = duckdb::TransactionModifierType;
+    const auto asked = statement.info->type;
+    contract::TransactionCommand command{.kind = Kind::kBegin, .tag = "BEGIN"};
+    if (asked == duckdb::TransactionType::COMMIT)
+        command = {.kind = Kind::kCommit, .tag = "COMMIT"};
+    if (asked == duckdb::TransactionType::ROLLBACK)
+        command = {.kind = Kind::kRollback, .tag = "ROLLBACK"};
+    if (const Mode mode = statement.info->modifier; mode != Mode::TRANSACTION_DEFAULT_MODIFIER)
+        command.modes.is_read_only = mode == Mode::TRANSACTION_READ_ONLY;
+    DLOG_TRY_ASSIGN(const std::string_view tag, block_->run(command));
+    return std::string(tag);
+}
+
+Result<std::vector<contract::Error>> DuckSession::change_access(
+    const contract::AccessChange& change) {
+    if (block_->is_open()) {
+        try {
+            return LogTransaction::of(context()).staged().change_access(change);
+        } catch (const std::exception& thrown) {
+            return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
+        }
+    }
+    contract::StagedLog transaction(state_->log);
+    DLOG_TRY_ASSIGN(std::vector<contract::Error> warnings, transaction.change_access(change));
+    DLOG_TRY(transaction.commit({}));
+    return warnings;
+}
+
+void DuckSession::interrupt() {
+    ++interrupt_count_;
+    block_->interrupt();
+    const std::lock_guard lock(inner_mutex_);
+    for (const auto& weak : inner_)
+        if (const auto inner = weak.lock()) inner->interrupt();
+}
+
+std::shared_ptr<DuckSession> DuckSession::open_inner(std::shared_ptr<contract::Log> log) {
+    auto inner = std::make_shared<DuckSession>(handlers_, database_, state_->views, std::move(log),
+                                               state_->user);
+    inner->state().columns = state_->columns;
+    const std::lock_guard lock(inner_mutex_);
+    std::erase_if(inner_, [](const auto& weak) { return weak.expired(); });
+    inner_.push_back(inner);
+    if (context().IsInterrupted()) inner->interrupt();
+    return inner;
+}
+
+void DuckSession::expect_no_failure() const {
+    if (duckdb::ValidChecker::IsInvalidated(*database_->instance)) raise(engine_restart_error());
+    if (transaction() == contract::TransactionState::kFailed)
+        raise(sqlstate::kInFailedSqlTransaction,
+              "current transaction is aborted, commands ignored until end of "
+              "transaction block");
+}
+
+void DuckSession::expect_writable(const std::string& command) const {
+    block_->expect_writable(command);
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,606 @@
+#include "translate/postgres_sql.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <span>
+#include <utility>
+
+#include <duckdb/function/scalar_macro_function.hpp>
+#include <duckdb/function/table_macro_function.hpp>
+#include <duckdb/parser/expression/list.hpp>
+#include <duckdb/parser/parsed_data/create_macro_info.hpp>
+#include <duckdb/parser/parsed_data/create_view_info.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
+#include <duckdb/parser/query_node/list.hpp>
+#include <duckdb/parser/statement/list.hpp>
+#include <duckdb/parser/tableref/list.hpp>
+
+#include "base/ascii.h"
+#include "base/sql_reader.h"
+#include "builtins/operator_syntax.h"
+#include "duck/sql_trees.h"
+#include "duck/statement_walk.h"
+#include "duck/types/decimals.h"
+#include "duck/types/literals.h"
+#include "functions/builtin.h"
+#include "translate/chain_limit.h"
+#include "translate/column_names.h"
+#include "translate/expansion_limit.h"
+#include "translate/hidden_columns.h"
+#include "translate/postgres_calls.h"
+#include "translate/row_constructors.h"
+#include "translate/set_functions.h"
+
+namespace dlog::duck {
+namespace {
+
+using duckdb::ExpressionClass;
+using duckdb::QueryNodeType;
+using duckdb::StatementType;
+using duckdb::TableReferenceType;
+
+/// Translates all expressions of a statement, innermost first.
+class Translator {
+  public:
+    explicit Translator(std::string_view text) : text_(text) {}
+
+    void visit(duckdb::SQLStatement& statement) {
+        switch (statement.type) {
+            case StatementType::SELECT_STATEMENT:
+                return visit(*statement.Cast<duckdb::SelectStatement>().node);
+            case StatementType::INSERT_STATEMENT:
+                return visit_insert(statement.Cast<duckdb::InsertStatement>());
+            case StatementType::UPDATE_STATEMENT: {
+                auto& update = statement.Cast<duckdb::UpdateStatement>();
+                visit(update.cte_map);
+                visit(update.from_table);
+                visit(update.set_info.get());
+                return visit_outputs(update.returning_list);
+            }
+            case StatementType::DELETE_STATEMENT: {
+                auto& remove = statement.Cast<duckdb::DeleteStatement>();
+                visit(remove.cte_map);
+                for (auto& table : remove.using_clauses) visit(table);
+                visit(remove.condition, Place::kFilter);
+                return visit_outputs(remove.returning_list);
+            }
+            case StatementType::MERGE_INTO_STATEMENT:
+                return visit_merge(statement.Cast<duckdb::MergeIntoStatement>());
+            case StatementType::CREATE_STATEMENT:
+                return visit_created(*statement.Cast<duckdb::CreateStatement>().info);
+            case StatementType::EXPLAIN_STATEMENT:
+                return visit(*statement.Cast<duckdb::ExplainStatement>().stmt);
+            case StatementType::PREPARE_STATEMENT:
+                return visit(*statement.Cast<duckdb::PrepareStatement>().statement);
+            case StatementType::EXECUTE_STATEMENT:
+                for (auto& [name, value] : statement.Cast<duckdb::ExecuteStatement>().named_values)
+                    visit(value);
+                return;
+            case StatementType::SET_STATEMENT:
+                if (statement.Cast<duckdb::SetStatement>().set_type == duckdb::SetType::SET)
+                    visit(statement.Cast<duckdb::SetVariableStatement>().value);
+                return;
+            default:
+                return;
+        }
+    }
+
+    void visit(ParsedPtr& expression, Place place = Place::kElsewhere) {
+        if (!expression) return;
+        if (expression->GetExpressionClass() == ExpressionClass::CONSTANT) {
+            auto& literal = expression->Cast<duckdb::ConstantExpression>();
+            make_literal_exact(literal.value);
+            return translate_bit_string(literal, text_);
+        }
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) {
+            auto& column = expression->Cast<duckdb::ColumnRefExpression>();
+            name_value(column);
+            if (!column.IsQualified() && is_visible_alias(column.column_names[0]))
+                alias_uses_.insert(column.column_names[0]);
+            return;
+        }
+        const std::size_t beside = std::exchange(growth_, 1);
+        ++depth_;
+        if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node,
+                             Outer::kVisible);
+        const Place inner = child_context(*expression, place);
+        const ParsedPtr* const filter =
+            expression->GetExpressionClass() == ExpressionClass::FUNCTION
+                ? &expression->Cast<duckdb::FunctionExpression>().filter
+                : nullptr;
+        duckdb::ParsedExpressionIterator::EnumerateChildren(*expression, [&](ParsedPtr& child) {
+            visit(child, &child == filter ? Place::kElsewhere : inner);
+        });
+        const std::string alias = expression->GetAlias();
+        std::size_t growth = translate_row_comparison(expression, place == Place::kFilter);
+        if (growth == 0)
+            growth = unnest_set_function(expression, place, text_)
+                         ? 1
+                         : translate_expression(expression, text_);
+        if (growth > 0) ++change_count_;
+        if (growth > 0 && !alias.empty()) expression->SetAlias(alias);
+        growth_ = std::max(beside, growth_ * std::max<std::size_t>(growth, 1));
+        expect_growth(growth_);
+        if (--depth_ == 0) expansion_.add(*expression);
+    }
+
+  private:
+    /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
+    using ColumnAliases = duckdb::vector<std::string>;
+
+    /// Whether PostgreSQL would let the visited query refer to an outer one.
+    enum class Outer : std::uint8_t {
+        kNone,
+        kVisible,
+        /// Yes, but not to the left side of its join, which DuckDB would search first.
+        kBehindJoin,
+    };
+
+    void visit(ParsedArguments& expressions) {
+        for (ParsedPtr& expression : expressions) visit(expression);
+    }
+
+    /// A result column keeps the name of the function as the user wrote it. `aliases` is set for a
+    /// derived table, whose outputs all need PostgreSQL's names: a reference to the `a` of
+    /// `(SELECT a::INT ...)` would otherwise bind to a column of an outer query.
+    void visit_outputs(ParsedArguments& outputs, ColumnAliases* aliases = nullptr) {
+        const auto is_named = [](const ParsedPtr& output) {
+            return output->HasAlias() ||
+                   output->GetExpressionClass() == ExpressionClass::COLUMN_REF;
+        };
+        duckdb::case_insensitive_set_t taken;
+        for (const ParsedPtr& output : outputs)
+            if (aliases != nullptr && is_named(output)) taken.insert(output->GetName());
+        bool has_position = true;
+        for (ParsedPtr& output : outputs) {
+            if (&output != outputs.data()) show_alias(**(&output - 1));
+            const std::string name = is_named(output) ? "" : column_name(*output);
+            const std::size_t before = change_count_;
+            if (is_array_sort_key(*output))
+                visit_key(output);
+            else
+                visit(output, Place::kOutput);
+            has_position = has_position && aliases != nullptr && !may_expand(*output);
+            const bool is_changed = change_count_ > before;
+            if (name.empty() || name == "regexp_full_match") continue;
+            if (!is_changed && (aliases == nullptr || taken.contains(name))) continue;
+            call_keyword(output, name);
+            // Unlike a positional alias, an output's alias hides an outer column from its query.
+            const bool may_hide =
+                is_changed ? may_hide_outer_column(*output, name) : may_be_correlated_;
+            if (may_hide && has_position)
+                name_last({outputs.data(), &output + 1}, name, *aliases);
+            else if (!may_hide || aliases != nullptr)
+                output->SetAlias(name);
+        }
+        if (!outputs.empty()) show_alias(*outputs.back());
+    }
+
+    /// A key of ORDER BY, GROUP BY or DISTINCT ON that is only a name may refer to an output.
+    void visit_key(ParsedPtr& key) {
+        if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return visit(key);
+        name_value(key->Cast<duckdb::ColumnRefExpression>());
+    }
+
+    void show_alias(const duckdb::ParsedExpression& output) {
+        if (outer_ != Outer::kNone && output.HasAlias())
+            visible_aliases_.back().insert(output.GetAlias());
+    }
+
+    [[nodiscard]] bool is_visible_alias(const std::string& name) const {
+        return std::ranges::any_of(visible_aliases_,
+                                   [&](const auto& aliases) { return aliases.contains(name); });
+    }
+
+    /// In ORDER BY and DISTINCT ON, the name of an output hides an input column (PostgreSQL 15
+    /// §7.5), as in `SELECT a::INT ... ORDER BY a`. DuckDB knows only explicit aliases.
+    void name_sorted_outputs(duckdb::SelectNode& select) {
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(select, [&](ParsedPtr& key) {
+            if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+            const auto& names = key->Cast<duckdb::ColumnRefExpression>().column_names;
+            if (names.size() != 1) return;
+            const auto has_name = [&](const ParsedPtr& output) {
+                return duckdb::StringUtil::CIEquals(column_name(*output), names[0]);
+            };
+            if (std::ranges::count_if(select.select_list, has_name) != 1) return;
+            const auto output = std::ranges::find_if(select.select_list, has_name);
+            if ((*output)->HasAlias() ||
+                (*output)->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+                return;
+            ++change_count_;
+            const auto is_open = [](const ParsedPtr& one) { return may_expand(*one); };
+            if (std::any_of(select.select_list.begin(), output, is_open))
+                return (*output)->SetAlias(column_name(**output));
+            key = duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value::INTEGER(
+                static_cast<std::int32_t>(output - select.select_list.begin() + 1)));
+        });
+    }
+
+    /// Returns whether an output may expand to several columns.
+    static bool may_expand(const duckdb::ParsedExpression& output) {
+        return has_part(output, [](const duckdb::ParsedExpression& part) {
+            return part.GetExpressionClass() == ExpressionClass::STAR ||
+                   (part.GetExpressionClass() == ExpressionClass::FUNCTION &&
+                    part.Cast<duckdb::FunctionExpression>().function_name == "unnest");
+        });
+    }
+
+    /// Names the last of these outputs through the positional `aliases`. Each must be one column.
+    void name_last(std::span<const ParsedPtr> outputs, const std::string& name,
+                   ColumnAliases& aliases) const {
+        for (std::size_t i = aliases.size(); i < outputs.size(); ++i) {
+            const duckdb::optional_idx at = outputs[i]->GetQueryLocation();
+            std::string own = i + 1 == outputs.size() ? name : outputs[i]->GetName();
+            if (outputs[i]->GetExpressionClass() == ExpressionClass::COLUMN_REF &&
+                !outputs[i]->HasAlias() && at.IsValid() && at.GetIndex() < text_.size())
+                own = written_column(text_.substr(at.GetIndex()), own);
+            aliases.push_back(std::move(own));
+        }
+    }
+
+    /// Returns `name` in lower case, unless the column reference at the start of `text` quotes it.
+    static std::string written_column(std::string_view text, const std::string& name) {
+        SqlReader reader(text);
+        bool is_quoted = false;
+        do {
+            is_quoted = reader.peek().kind != SqlToken::Kind::kWord;
+            reader.skip();
+        } while (reader.take_sign('.'));
+        return is_quoted ? name : lower_ascii(name);
+    }
+
+    /// DuckDB rejects `(SELECT a::TEXT AS a)` if `a` is a column of an outer query.
+    bool may_hide_outer_column(const duckdb::ParsedExpression& output,
+                               const std::string& alias) const {
+        const duckdb::ColumnRefExpression column(alias);
+        return may_be_correlated_ &&
+               has_part(output, [&](const auto& part) { return part.Equals(column); });
+    }
+
+    template <class Part>
+    void visit_correlated(Part& part, Outer outer) {
+        const bool was_correlated = std::exchange(may_be_correlated_, true);
+        std::swap(outer_, outer);
+        visit(part);
+        may_be_correlated_ = was_correlated;
+        outer_ = outer;
+    }
+
+    void visit_derived(duckdb::SubqueryRef& table) {
+        const Outer outer = outer_;
+        if (may_be_correlated_ && outer != Outer::kVisible) {
+            if (!lateral_tables_) lateral_tables_.emplace(text_);
+            if (lateral_tables_->contains(*table.subquery)) outer_ = Outer::kVisible;
+        }
+        visit(*table.subquery->node, &table.column_name_alias);
+        outer_ = outer;
+    }
+
+    /// In WHERE, DuckDB prefers an output's alias to a column of an outer query, which makes
+    /// `(SELECT u.id AS user_id FROM u WHERE u.id = user_id)` uncorrelated. Such an alias is
+    /// removed or made positional, unless another clause may need it.
+    void uncover_outer_columns(duckdb::SelectNode& select, ColumnAliases* aliases) {
+        if (outer_ != Outer::kVisible || !select.where_clause ||
+            std::ranges::none_of(select.select_list,
+                                 [](const auto& one) { return one->HasAlias(); }))
+            return;
+        duckdb::case_insensitive_set_t hiding;
+        bool is_in_where = true;
+        StatementWalk walk;
+        walk.at_expression = [&](const ParsedPtr& part) {
+            if (part->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
+            const auto& names = part->Cast<duckdb::ColumnRefExpression>().column_names;
+            if (names.size() == 1 && is_in_where) hiding.insert(names[0]);
+            if (names.size() == 1 && !is_in_where) hiding.erase(names[0]);
+        };
+        walk.visit(select.where_clause);
+        is_in_where = false;
+        for (ParsedPtr& key : select.groups.group_expressions) walk.visit(key);
+        walk.visit(select.having);
+        walk.visit(select.qualify);
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            select, [&](ParsedPtr& key) { walk.visit(key); });
+        for (ParsedPtr& output : select.select_list) {
+            if (aliases != nullptr && may_expand(*output)) return;
+            if (!hiding.contains(output->GetAlias())) continue;
+            if (aliases != nullptr)
+                name_last({select.select_list.data(), &output + 1}, output->GetAlias(), *aliases);
+            visible_aliases_.back().erase(output->GetAlias());
+            output->ClearAlias();
+            ++change_count_;
+        }
+    }
+
+    /// DuckDB names the columns of VALUES `col0`, `col1` and so on.
+    static void name_values(const duckdb::SelectNode& select, ColumnAliases& aliases) {
+        if (!select.from_table || select.from_table->type != TableReferenceType::EXPRESSION_LIST)
+            return;
+        const auto& rows = select.from_table->Cast<duckdb::ExpressionListRef>().values;
+        while (aliases.size() < rows.at(0).size())
+            aliases.push_back("column" + std::to_string(aliases.size() + 1));
+    }
+
+    /// DuckDB parses CURRENT_DATE as a column, which an alias of that name would hide. Without an
+    /// `alias`, all such keywords are replaced by calls.
+    void call_keyword(ParsedPtr& output, const std::string& alias = {}) const {
+        static const duckdb::case_insensitive_map_t<const char*> functions = {
+            {"current_catalog", "current_catalog"},
+            {"current_date", "current_date"},
+            {"current_role", "current_role"},
+            {"current_schema", "current_schema"},
+            {"current_time", "get_current_time"},
+            {"current_timestamp", "get_current_timestamp"},
+            {"current_user", "current_user"},
+            {"localtime", "current_localtime"},
+            {"localtimestamp", "current_localtimestamp"},
+            {"session_user", "session_user"},
+            {"user", "user"}};
+        if (!alias.empty() && !functions.contains(alias)) return;
+        replace_parts(output, [&](const duckdb::ParsedExpression& part) -> ParsedPtr {
+            if (part.GetExpressionClass() != ExpressionClass::COLUMN_REF) return nullptr;
+            const auto& names = part.Cast<duckdb::ColumnRefExpression>().column_names;
+            const duckdb::optional_idx at = part.GetQueryLocation();
+            const bool is_quoted =
+                at.IsValid() && at.GetIndex() < text_.size() && text_[at.GetIndex()] == '"';
+            const auto function = functions.find(names[0]);
+            if (is_quoted || names.size() != 1 || function == functions.end() ||
+                (!alias.empty() && !duckdb::StringUtil::CIEquals(names[0], alias)))
+                return nullptr;
+            return call_of(function->second);
+        });
+    }
+
+    /// After `FROM jsonb_array_elements(x) AS e`, a reference to `e` means `e.value`.
+    void name_value(duckdb::ColumnRefExpression& column) const {
+        const auto is_it = [&](const std::string& table) {
+            return duckdb::StringUtil::CIEquals(table, column.column_names[0]);
+        };
+        if (column.IsQualified() || std::ranges::none_of(value_tables_, is_it)) return;
+        if (!column.HasAlias()) column.SetAlias(column.column_names[0]);
+        column.column_names.emplace_back("value");
+    }
+
+    void visit(duckdb::CommonTableExpressionMap& tables) {
+        for (const auto& [name, table] : tables.map) {
+            if (!table->query) continue;
+            visit(*table->query->node, &table->aliases);
+            chains_.add_cte(name, *table->query->node);
+        }
+    }
+
+    /// With `keeps_aliases`, an enclosing set operation refers to the aliases of the outputs.
+    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr,
+               bool keeps_aliases = false) {
+        const std::size_t outer_count = value_tables_.size();
+        std::set<std::string> outer_uses = std::exchange(alias_uses_, {});
+        visible_aliases_.emplace_back();
+        visit(query.cte_map);
+        if (query.type == QueryNodeType::SELECT_NODE) {
+            auto& select = query.Cast<duckdb::SelectNode>();
+            visit(select.from_table);
+            name_sorted_outputs(select);
+            visit_outputs(select.select_list, aliases);
+            for (ParsedPtr& key : select.groups.group_expressions) visit_key(key);
+            for (ParsedPtr* const condition :
+                 {&select.where_clause, &select.having, &select.qualify})
+                visit(*condition, Place::kFilter);
+            chains_.add_select(select);
+            if (!keeps_aliases) uncover_outer_columns(select, aliases);
+            if (aliases != nullptr) name_values(select, *aliases);
+        } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
+            auto& operation = query.Cast<duckdb::SetOperationNode>();
+            // BY NAME matches the names of all operands, so the first must not get other ones.
+            const bool is_by_name = operation.setop_type == duckdb::SetOperationType::UNION_BY_NAME;
+            if (is_by_name) aliases = nullptr;
+            for (const auto& part : operation.children)
+                visit(*part, std::exchange(aliases, nullptr),
+                      keeps_aliases || is_by_name || !query.modifiers.empty());
+        } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
+            auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
+            visit(*recursive.left, &recursive.aliases);
+            visit(*recursive.right);
+        }
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
+            query, [this](ParsedPtr& key) { visit_key(key); });
+        for (const std::string& name : alias_uses_)
+            if (query.type == QueryNodeType::SELECT_NODE && is_visible_alias(name))
+                expect_no_hidden_column(query.Cast<duckdb::SelectNode>(), name);
+        visible_aliases_.pop_back();
+        alias_uses_ = std::move(outer_uses);
+        value_tables_.resize(outer_count);
+    }
+
+    void visit(duckdb::unique_ptr<duckdb::TableRef>& table) {
+        if (!table) return;
+        switch (table->type) {
+            case TableReferenceType::JOIN: {
+                auto& join = table->Cast<duckdb::JoinRef>();
+                visit(join.left);
+                // DuckDB makes the right side of every join lateral.
+                visit_correlated(join.right, outer_ == Outer::kNone ? outer_ : Outer::kBehindJoin);
+                return visit(join.condition, Place::kFilter);
+            }
+            case TableReferenceType::SUBQUERY:
+                return visit_derived(table->Cast<duckdb::SubqueryRef>());
+            case TableReferenceType::EXPRESSION_LIST:
+                for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
+                return;
+            case TableReferenceType::PIVOT:
+                visit(table->Cast<duckdb::PivotRef>().source);
+                for (const auto& pivot : table->Cast<duckdb::PivotRef>().pivots) {
+                    for (const auto& value : pivot.pivot_expressions) expansion_.add(*value);
+                    for (const auto& entry : pivot.entries)
+                        if (entry.expr) expansion_.add(*entry.expr);
+                }
+                return visit(table->Cast<duckdb::PivotRef>().aggregates);
+            case TableReferenceType::SHOW_REF:
+                if (const auto& query = table->Cast<duckdb::ShowRef>().query) visit(*query);
+                return;
+            case TableReferenceType::BASE_TABLE:
+                if (const auto& at = table->Cast<duckdb::BaseTableRef>().at_clause)
+                    visit(at->ExpressionMutable());
+                return;
+            case TableReferenceType::TABLE_FUNCTION:
+                duckdb::ParsedExpressionIterator::EnumerateChildren(
+                    *table->Cast<duckdb::TableFunctionRef>().function,
+                    [this](ParsedPtr& argument) { visit(argument); });
+                if (translate_table_function(table, text_)) value_tables_.push_back(table->alias);
+                return;
+            default:
+                return;
+        }
+    }
+
+    void visit(duckdb::UpdateSetInfo* assigned) {
+        if (assigned == nullptr) return;
+        visit(assigned->expressions);
+        visit(assigned->condition, Place::kFilter);
+    }
+
+    void visit_insert(duckdb::InsertStatement& insert) {
+        visit(insert.cte_map);
+        if (insert.select_statement) visit(*insert.select_statement->node);
+        if (insert.on_conflict_info) {
+            duckdb::UpdateSetInfo* const assigned = insert.on_conflict_info->set_info.get();
+            visit(assigned);
+            // DuckDB would qualify the keywords with the table's name.
+            if (assigned != nullptr) {
+                for (ParsedPtr& value : assigned->expressions) call_keyword(value);
+                if (assigned->condition) call_keyword(assigned->condition);
+            }
+            visit(insert.on_conflict_info->condition);
+        }
+        visit_outputs(insert.returning_list);
+    }
+
+    void visit_merge(duckdb::MergeIntoStatement& merge) {
+        visit(merge.cte_map);
+        visit(merge.source);
+        visit(merge.join_condition);
+        for (const auto& [when, actions] : merge.actions) {
+            for (const auto& action : actions) {
+                visit(action->condition);
+                visit(action->update_info.get());
+                visit(action->expressions);
+            }
+        }
+        visit_outputs(merge.returning_list);
+    }
+
+    /// Gives the outputs of a new table or temporary view PostgreSQL's names. Where PostgreSQL
+    /// would reject a duplicate name, DuckDB's remains.
+    void visit_stored(duckdb::QueryNode& query) {
+        duckdb::QueryNode* first = &query;
+        while (first->type == QueryNodeType::SET_OPERATION_NODE)
+            first = first->Cast<duckdb::SetOperationNode>().children.at(0).get();
+        if (first->type != QueryNodeType::SELECT_NODE) return visit(query);
+        ParsedArguments& outputs = first->Cast<duckdb::SelectNode>().select_list;
+        const auto name_of = [](const ParsedPtr& output) {
+            const std::string name = column_name(*output);
+            return name.empty() && !may_expand(*output) ? "?column?" : name;
+        };
+        duckdb::case_insensitive_map_t<std::size_t> counts;
+        for (const ParsedPtr& output : outputs) ++counts[name_of(output)];
+        const bool has_star = counts.contains("");
+        for (ParsedPtr& output : outputs) {
+            const std::string name = name_of(output);
+            if (output->HasAlias() || output->GetExpressionClass() == ExpressionClass::COLUMN_REF ||
+                name.empty() || name == "regexp_full_match" || counts[name] > 1 ||
+                (has_star && output->GetExpressionClass() == ExpressionClass::CAST))
+                continue;
+            call_keyword(output, name);
+            output->SetAlias(name);
+        }
+        visit(query);
+    }
+
+    void visit_created(duckdb::CreateInfo& info) {
+        using duckdb::CatalogType;
+        if (info.type == CatalogType::VIEW_ENTRY)
+            return visit_stored(*info.Cast<duckdb::CreateViewInfo>().query->node);
+        if (info.type == CatalogType::TABLE_ENTRY) {
+            if (const auto& query = info.Cast<duckdb::CreateTableInfo>().query)
+                visit_stored(*query->node);
+            return;
+        }
+        if (info.type != CatalogType::MACRO_ENTRY && info.type != CatalogType::TABLE_MACRO_ENTRY)
+            return;
+        for (const auto& macro : info.Cast<duckdb::CreateMacroInfo>().macros) {
+            if (macro->type == duckdb::MacroType::SCALAR_MACRO)
+                visit(macro->Cast<duckdb::ScalarMacroFunction>().expression);
+            else
+                visit(*macro->Cast<duckdb::TableMacroFunction>().query_node);
+        }
+    }
+
+    std::string_view text_;
+    /// The table aliases in scope that also refer to their column `value`.
+    std::vector<std::string> value_tables_;
+    std::size_t change_count_ = 0;
+    bool may_be_correlated_ = false;
+    Outer outer_ = Outer::kNone;
+    std::optional<LateralTables> lateral_tables_;
+    /// For the visited query and each one around it, the aliases that could hide an outer column.
+    std::vector<duckdb::case_insensitive_set_t> visible_aliases_;
+    /// The names in the visited query that DuckDB may bind to one of these aliases.
+    std::set<std::string> alias_uses_;
+    /// The largest factor by which rewriting has enlarged an expression visited so far at this
+    /// level.
+    std::size_t growth_ = 1;
+    /// The number of expressions around the one that is being visited.
+    std::size_t depth_ = 0;
+    ExpansionMeter expansion_;
+    ChainMeter chains_;
+};
+
+/// `parse_with_keyword_retry` may have quoted keywords in `parsed`. Returns the user's text with
+/// the same quotes added, so that positions match.
+std::string with_quotes_of(std::string_view parsed, std::string_view text) {
+    std::string quoted;
+    for (const char c : parsed) {
+        const bool is_added = text.empty() || (c == '"' && text[0] != '"');
+        quoted += is_added ? c : text[0];
+        if (!is_added) text.remove_prefix(1);
+    }
+    return quoted;
+}
+
+}  // namespace
+
+PostgresSql::PostgresSql(const std::string& text)
+    : text_(normalized(text)), spelt_(builtins::with_placeholders(text_)) {}
+
+std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
+    return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
+}
+
+void PostgresSql::translate(duckdb::SQLStatement& statement) const {
+    statement.query = located_text(statement);
+    Translator(statement.query).visit(statement);
+}
+
+std::vector<std::string> PostgresSql::texts_of(
+    const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const {
+    std::vector<std::string> texts;
+    std::size_t end = 0;
+    for (const auto& statement : statements) {
+        const std::size_t start = for_parser().find(statement->query, end);
+        const bool is_found = start != std::string::npos;
+        if (is_found) end = start + statement->query.size();
+        texts.push_back(is_found ? text_.substr(start, end - start) : statement->query);
+    }
+    return texts;
+}
+
+void PostgresSql::translate(ParsedPtr& expression) const {
+    Translator(text_).visit(expression);
+}
+
+bool is_postgres_function(const std::string& name) {
+    return find_builtin(name) != nullptr || has_sql_expansion(name) ||
+           builtins::makes_records(name);
+}
+
+}  // namespace dlog::duck

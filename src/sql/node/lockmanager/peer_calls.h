@@ -1,0 +1,20 @@
+/// Sends the RPCs of schema/lock_calls.kafka.
+#pragma once
+
+#include <expected>
+
+#include "base/buffer.h"
+#include "base/ids.h"
+#include "node/core.h"
+#include "port/task.h"
+#include "replicas/peers/call_error.h"
+
+namespace dlog::lockmanager {
+
+/// Returns within a second, so that the caller can honour a cancel request before the node would
+/// kill its engine.
+[[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> call_node(node::Core* core,
+                                                                            NodeId node,
+                                                                            Buffer body);
+
+}  // namespace dlog::lockmanager
