@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # build_rest.sh MARKER PID: builds the SQL engine and the dlog command while the node started by ./run is serving, and
-# stops if that node exits. ./run passes MARKER already locked; while it stays locked, the node reports that SQL is still
-# compiling.
+# stops if that node exits. ./run passes MARKER already locked; while it stays locked, the node reports that SQL is
+# still compiling.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 marker=${1:?usage: build_rest.sh MARKER PID} node=${2:?usage: build_rest.sh MARKER PID}

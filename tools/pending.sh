@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# pending.sh PROGRAM ARGUMENT...: stands in for a program that the first ./run has not built yet. Its path is a link to a
-# call of this script until the linker replaces it. Waits for the build with its progress, or resumes an interrupted
+# pending.sh PROGRAM ARGUMENT...: stands in for a program that the first ./run has not built yet. Its path is a link to
+# a call of this script until the linker replaces it. Waits for the build with its progress, or resumes an interrupted
 # one, and then runs the program.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)

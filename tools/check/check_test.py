@@ -291,7 +291,7 @@ def tidy_tree(tree, monkeypatch):
 def compiled(tree, name, text):
     """A tree with one file and the compile database that a build would leave."""
     write(tree, name, text)
-    command = f"clang++-19 -std=c++23 -I{tree}/src -c {tree / name}"
+    command = f"clang++-19 -std=c++23 -I{tree}/src -I{tree}/src/core -c {tree / name}"
     entry = f'[{{"directory": "{tree}", "file": "{tree / name}", "command": "{command}"}}]'
     write(tree, "build/release/compile_commands.json", entry)
 
@@ -325,7 +325,7 @@ def test_clang_tidy_finds_breaches_and_missing_includes_within_a_unit(tidy_tree)
     write(tidy_tree, "src/core/upper/log/crc32.cc",
           "#include <cstddef>\n" + TIDY_BREACHES["readability-identifier-naming"])
     write(tidy_tree, "src/core/upper/log/second.cc", "std::size_t size();\n")
-    unit = '#include "upper/log/crc32.cc"\n#include "upper/log/second.cc"\n'
+    unit = '#include "core/upper/log/crc32.cc"\n#include "core/upper/log/second.cc"\n'
     compiled(tidy_tree, "build/release/units/log_0.cc", unit)
     naming, include = tidy.check(tidy_tree)
     assert "crc32.cc:2" in naming and "second.cc:1" in include

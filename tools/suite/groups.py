@@ -147,7 +147,7 @@ def python_slice(purpose: str, minutes: float, *arguments: str, setup: str = "fu
 def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **options: str) -> Group:
     return Group(purpose, minutes, lambda: programs.doctests(preset, *modules, **options),
                  build=(preset, *(f"test_{name}" for name in modules)),
-                 setup="test" if preset == "release" else "sanitize")
+                 setup="test" if preset in ("release", "core") else "sanitize")
 
 
 def asan_slice(number: int) -> Group:
@@ -173,6 +173,8 @@ def tidy_slice(number: int) -> Group:
 
 
 MODULES = programs.tested_modules()
+CORE = [name for name, files in programs.module_files("_test.cc").items()
+        if files[0].is_relative_to(programs.ROOT / "src/core")]
 ENGINE = ("engine", "subprocess", "runner")
 CLIENTS = ("tests/core/kafka", "tests/core/cluster", "tests/core/security", "tests/sql/postgres", "tests/sql/tables",
            "tests/sql/files", "tests/features/graphs", "tests/features/proofs", "tests/cli", "tests/sdk/cpp")
@@ -214,6 +216,7 @@ GROUPS = {
     **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
     "tsan": unit_slice("event loops, the C++ client, a node of two cores and what threads share, under TSan", 9, "tsan",
                        *THREADED),
+    "featureless": unit_slice("the core's unit tests in a build without any feature", 4, "core", *CORE),
     "new_seeds": Group("1,000 seeds of the simulator, and 30 of Raft, that no earlier commit has run", 8, new_seeds,
                        build=EVERYTHING),
     "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",

@@ -126,6 +126,7 @@ def test_the_names_of_test_modules_are_unique():
 
 
 def test_every_fuzz_target_has_seeds():
-    directories = programs.module_directories()
     targets = [name.split("_", 1) for name in programs.fuzz_targets()]
-    assert [name for module, name in targets if not any(directories[module].glob(f"testdata/fuzz/{name}/*"))] == []
+    seeds = programs.git("ls-files", "*/testdata/fuzz/*")
+    assert [name for directory, name in targets if f"/{directory}/testdata/fuzz/{name}/" not in seeds] == []
+    assert len(set(programs.fuzz_targets())) == len(targets)

@@ -239,7 +239,7 @@ def test_the_scripts_of_prometheus_pass():
     pinned = ROOT / "tests/features/telemetry/prometheus"
     module = json.loads(subprocess.check_output(download, cwd=pinned, timeout=600))
     scripts = pathlib.Path(module["Dir"]) / "promql/promqltest/testdata"
-    command = [BINARY.parent / "src/test_promql", "--test-case=Prometheus' scripts pass"]
+    command = [BINARY.parent / "src/test_telemetry_promql", "--test-case=Prometheus' scripts pass"]
     environment = os.environ | {"DLOG_PROMQL_SCRIPTS": str(scripts)}
     done = subprocess.run(command, env=environment, cwd=ROOT, capture_output=True, text=True, timeout=600)
     assert done.returncode == 0, done.stdout

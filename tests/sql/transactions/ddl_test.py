@@ -1,4 +1,4 @@
-"""DDL commits on real nodes. src/core/servers/server/sql_ddl_test.cc crashes a node at each step of one."""
+"""DDL commits on real nodes. src/sql/node/sqlnode/sql_ddl_test.cc crashes a node at each step of one."""
 
 import concurrent.futures
 import contextlib

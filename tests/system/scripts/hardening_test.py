@@ -23,7 +23,7 @@ def test_the_program_lies_anywhere_and_its_tables_are_read_only(words, sign):
 
 
 def test_a_function_notices_that_its_frame_was_overwritten():
-    library = BINARY.parent / "src/libdlog_tls.a"
+    library = BINARY.parent / "src/core/libdlog_tls.a"
     wanted = subprocess.run(["nm", "-u", library], check=True, capture_output=True, text=True).stdout
     assert "__stack_chk_fail" in wanted
 

@@ -55,6 +55,6 @@ def test_the_header_is_plain_c(tmp_path, language):
     source.write_text('#include <dlog/verify.h>\nint main(void) { return DLOG_PROVEN; }\n')
     subprocess.run(
         ["clang-19", "-x", language, "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
-         "-I", ROOT / "include", source],
+         "-I", ROOT / "sdk/cpp/include", source],
         check=True, timeout=PATIENCE_S,
     )

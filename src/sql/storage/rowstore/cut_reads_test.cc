@@ -29,10 +29,11 @@ std::string as_of_now(TestingLog& log) {
 struct CutTable {
     struct HookedLog : TestingLog {
         std::unique_ptr<Cursor> read(Scan scan) override {
-            std::exchange(before_read, [] {})();
+            // Concurrent readers never have a hook, and so must not write this member.
+            if (before_read) std::exchange(before_read, nullptr)();
             return TestingLog::read(std::move(scan));
         }
-        std::function<void()> before_read = [] {};
+        std::function<void()> before_read;
     };
 
     explicit CutTable(Topic topic = {.history_ms = kHourMs}, Options options = {.threads = 1})
