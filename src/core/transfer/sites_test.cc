@@ -22,6 +22,7 @@
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/import_secrets.h"
 #include "protocol/messages/rotate_log_key.h"
+#include "server/testing_features.h"
 #include "sim/run_task.h"
 #include "transfer/cluster_state.h"
 #include "transfer/describe_configs.h"
@@ -356,7 +357,8 @@ void fill_state(Sites& sites) {
                                {{"consumer.session.timeout.ms", "50000"}}, false, sites.soon()));
 }
 
-TEST_CASE("a state arrives whole, changes nothing the second time, and its removals follow") {
+TEST_CASE("a state arrives whole, changes nothing the second time, and its removals follow" *
+          server::needs_features()) {
     Sites sites;
     fill_state(sites);
     const std::string text =

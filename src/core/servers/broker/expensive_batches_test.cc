@@ -14,6 +14,7 @@
 #include "protocol/messages/prove_record.h"
 #include "protocol/messages/renew_delegation_token.h"
 #include "record/expectation.h"
+#include "server/testing_features.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -203,7 +204,8 @@ TEST_CASE("anonymous clients on different hosts have a compute slot each") {
     CHECK(cluster.world.run_until([&] { return is_done; }, seconds(60)));
 }
 
-TEST_CASE("only large batches are encrypted and decrypted in the compute pool") {
+TEST_CASE("only large batches are encrypted and decrypted in the compute pool" *
+          server::needs_features()) {
     SlowPool().run([](Wire& wire) -> Task<void> {
         JobCounter jobs{wire.ports.clock};
         for (const int count : {10, 5'000}) {
@@ -221,7 +223,8 @@ TEST_CASE("only large batches are encrypted and decrypted in the compute pool") 
     });
 }
 
-TEST_CASE("a batch is encrypted again if its key is forgotten while it is in the compute pool") {
+TEST_CASE("a batch is encrypted again if its key is forgotten while it is in the compute pool" *
+          server::needs_features()) {
     SlowPool cluster;
     cluster.world.options().core.offload = {seconds(30), seconds(30)};
     cluster.run([](Wire& wire) -> Task<void> {

@@ -8,6 +8,7 @@
 
 #include "server/config_keys.h"
 #include "server/node_config.h"
+#include "server/testing_features.h"
 
 namespace dlog::server {
 
@@ -196,7 +197,8 @@ TEST_CASE("a list grows by each flag of its name, and may be one in the file") {
     CHECK(!apply_toml(file, "rack = [\"a\"]\n", "node.toml"));
 }
 
-TEST_CASE("a list of node ids gives each node its own loopback ports, unless they are set") {
+TEST_CASE("a list of node ids gives each node its own loopback ports, unless they are set" *
+          needs_features()) {
     const NamedValue flags[] = {
         {"node-id", "2"}, {"cluster-nodes", "1,2,3"}, {"postgres", "127.0.0.1:5432"}};
     const Config config = load_config(flags, {}).value();
