@@ -572,5 +572,21 @@ TEST_CASE("a leader that may have been deposed reports no sequence gap") {
     }
 }
 
+TEST_CASE("a replica that has left its group neither commits nor expires records by itself") {
+    storage::LogConfig config = small_segments();
+    config.retention_bytes = 1;
+    CutterHarness harness(1, config);
+    harness.fill(40, 0);
+    const Offset committed = harness.end();
+    harness.partition->set_committed(committed);
+    REQUIRE(harness.append("uncommitted", 0));
+    harness.partition->leave();
+    harness.world.run_for(seconds(1));
+    REQUIRE(harness.partition->synced_offset() > committed);
+    CHECK(harness.partition->high_watermark() == committed);
+    harness.run(harness.partition->apply_retention());
+    CHECK(harness.partition->log_start_offset() == Offset{0});
+}
+
 }  // namespace
 }  // namespace dlog::partition

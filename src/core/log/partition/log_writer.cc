@@ -261,7 +261,8 @@ Task<void> LogWriter::sync_later() {
 void LogWriter::note_stored() {
     if (state_.consensus != nullptr) {
         state_.consensus->stored();
-    } else {
+    } else if (state_.leadership.is_here) {
+        // An unreplicated partition always leads. A replica that has left its group does not.
         state_.set_committed(state_.stored_offset());
     }
 }
