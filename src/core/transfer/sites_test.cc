@@ -394,7 +394,8 @@ TEST_CASE("a state arrives whole, changes nothing the second time, and its remov
     CHECK(cluster_state_json(copy) == cluster_state_json(empty));
 }
 
-TEST_CASE("a key that is not its chain's, and a credential that cannot be, are refused") {
+TEST_CASE("a key that is not its chain's, and a credential that cannot be, are refused" *
+          server::needs_features()) {
     Sites sites;
     ClusterState state = sites.must(read_cluster_state(sites.source, sites.soon()));
     const auto own = sites.must(read_cluster_state(sites.target, sites.soon())).signing_keys;
@@ -406,7 +407,8 @@ TEST_CASE("a key that is not its chain's, and a credential that cannot be, are r
     CHECK(has_note(applied.notes, "its private key does not match its newest public key"));
 }
 
-TEST_CASE("only super users get secrets, or have a topic signed under another's name") {
+TEST_CASE("only super users get secrets, or have a topic signed under another's name" *
+          server::needs_features()) {
     Sites sites(false);
     sites.create({{"encryption", "per-key"}, {"verification", "true"}});
     ClusterState state = sites.must(read_cluster_state(sites.source, sites.soon()));
@@ -458,7 +460,8 @@ std::vector<ErrorCode> ask_for_secrets(Sites& sites) {
         sites.outcome(import_keyring(cluster, "t", kSource, keyring, sites.soon())).error().code};
 }
 
-TEST_CASE("no rule gives secrets, and the reader of a topic gains nothing by the APIs of copies") {
+TEST_CASE("no rule gives secrets, and the reader of a topic gains nothing by the APIs of copies" *
+          server::needs_features()) {
     using access::Operation;
     using access::ResourceType;
     Sites sites(false);
@@ -499,7 +502,8 @@ void forget(Sites& sites, Cluster& cluster, const std::string& key) {
     sites.must(client::forget_keys(cluster, "t", keys, sites.soon()));
 }
 
-TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key back") {
+TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key back" *
+          server::needs_features()) {
     Sites sites;
     sites.create({{"encryption", "per-key"}});
     sites.put(sites.source, {{"ann", "in Rome"}, {"bob", "in Oslo"}});
@@ -543,7 +547,8 @@ TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key
     CHECK(sites.read(sites.target) == "ann=null bob=null ann=in Paris cem=in Bern ");
 }
 
-TEST_CASE("an old backup is not restored while the nodes that are up have lost an erasure") {
+TEST_CASE("an old backup is not restored while the nodes that are up have lost an erasure" *
+          server::needs_features()) {
     Sites sites;
     sites.create({{"encryption", "per-key"}});
     sites.put(sites.source, {{"ann", "in Rome"}});
@@ -606,7 +611,8 @@ merkle::Result<merkle::SignedCheckpoint> follow(Sites& sites, const merkle::Rece
     return merkle::verify_growth(old.checkpoint, merkle::parse_growth(now.growth).value(), trust);
 }
 
-TEST_CASE("records and saved leaves come to the root that the source has signed") {
+TEST_CASE("records and saved leaves come to the root that the source has signed" *
+          server::needs_features()) {
     Sites sites;
     fill_with_gaps(sites);
     const Offset end(120);
@@ -636,7 +642,8 @@ TEST_CASE("records and saved leaves come to the root that the source has signed"
     CHECK(check(flipped, end).error().text().contains("root differs"));
 }
 
-TEST_CASE("the copy of a verified topic goes on as the same log, also with another key") {
+TEST_CASE("the copy of a verified topic goes on as the same log, also with another key" *
+          server::needs_features()) {
     Sites sites;
     const merkle::Receipt receipt = fill_with_gaps(sites);
     sites.must(create_copy(sites.target, sites.definition(), kSource, sites.soon()));
@@ -679,7 +686,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
                    "rotated both here and at its source"));
 }
 
-TEST_CASE("a promotion says so if a tree lacks leaves") {
+TEST_CASE("a promotion says so if a tree lacks leaves" * server::needs_features()) {
     Sites sites;
     fill_with_gaps(sites);
     sites.must(create_copy(sites.target, sites.definition(), kSource, sites.soon()));

@@ -285,7 +285,8 @@ Task<std::int64_t> count_serial_jobs(Wire& wire, std::int16_t version, Request r
     co_return jobs();
 }
 
-TEST_CASE("searches and receipts take their user's compute slot, and ledgers share one") {
+TEST_CASE("searches and receipts take their user's compute slot, and ledgers share one" *
+          server::needs_features()) {
     SlowPool().run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "proven", 3, {{"verification", "true"}});
         const Buffer batch = SlowPool::records(20'000);

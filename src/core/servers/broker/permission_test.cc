@@ -76,6 +76,7 @@
 #include "protocol/messages/update_features.h"
 #include "protocol/messages/update_lease.h"
 #include "protocol/messages/write_txn_markers.h"
+#include "server/testing_features.h"
 
 namespace dlog::broker {
 namespace {
@@ -591,7 +592,8 @@ Task<void> expect(Wire* wire, const Case* one, ErrorCode code) {
     CHECK(co_await one->ask(wire) == code);
 }
 
-TEST_CASE("without a rule every API refuses a client, in the words of what it lacks") {
+TEST_CASE("without a rule every API refuses a client, in the words of what it lacks" *
+          server::needs_features()) {
     Cluster cluster = node_with(false, false);
     for (const Case& one : kCases) {
         CAPTURE(one.api);
@@ -600,7 +602,8 @@ TEST_CASE("without a rule every API refuses a client, in the words of what it la
     cluster.stop();
 }
 
-TEST_CASE("no API refuses anything to a super user, or to anybody while there are no rules") {
+TEST_CASE("no API refuses anything to a super user, or to anybody while there are no rules" *
+          server::needs_features()) {
     for (const bool is_open : {true, false}) {
         CAPTURE(is_open);
         Cluster cluster = node_with(is_open, !is_open);
