@@ -56,9 +56,7 @@ storage::SwapFileName swap_name(const Segment& segment) {
 /// Tombstones and markers stay until every copy of the log has them: the replicas and the tier.
 Offset deletions_end(const PartitionState& state) {
     const Offset end = state.owner.tier().is_writable() ? state.kept_for_tier : Offset(INT64_MAX);
-    if (state.consensus != nullptr) return std::min(end, state.consensus->held_by_all());
-    // A replica that has left its group no longer knows what the others have.
-    return state.leadership.is_here ? end : Offset{0};
+    return state.consensus == nullptr ? end : std::min(end, state.consensus->held_by_all());
 }
 
 }  // namespace
@@ -80,7 +78,6 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     if (state_.config().write_caching) {
         end = std::min(end, log_.persisted_offset());
         if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());
-        if (state_.consensus == nullptr && !state_.leadership.is_here) end = Offset{0};
     }
     return storage::segments_before(log_.sealed_segments(), end);
 }

@@ -588,5 +588,21 @@ TEST_CASE("a replica that has left its group neither commits nor expires records
     CHECK(harness.partition->log_start_offset() == Offset{0});
 }
 
+TEST_CASE("a replica that leaves its group confirms no log start offset and no read") {
+    CutterHarness harness(1);
+    harness.fill(10, 0);
+    harness.partition->set_leadership({.epoch = LeaderEpoch(1), .is_here = true});
+    std::optional<Result<void>> outcome;
+    harness.start([](Partition* partition, std::optional<Result<void>>* result) -> Task<void> {
+        *result = co_await partition->start_committed(Offset{5}, kNever);
+    }(harness.partition.get(), &outcome));
+    harness.world.run_for(seconds(1));
+    REQUIRE_FALSE(outcome);
+    harness.partition->leave();
+    harness.world.run_for(seconds(1));
+    CHECK(outcome == Result<void>(std::unexpected(Error::kNotLeader)));
+    CHECK_FALSE(harness.partition->may_serve_reads());
+}
+
 }  // namespace
 }  // namespace dlog::partition

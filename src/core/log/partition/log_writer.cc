@@ -261,8 +261,7 @@ Task<void> LogWriter::sync_later() {
 void LogWriter::note_stored() {
     if (state_.consensus != nullptr) {
         state_.consensus->stored();
-    } else if (state_.leadership.is_here) {
-        // An unreplicated partition always leads. A replica that has left its group does not.
+    } else {
         state_.set_committed(state_.stored_offset());
     }
 }

@@ -159,6 +159,29 @@ struct Partition::Parts {
     LogTruncator cutter;
 };
 
+namespace {
+
+/// The consensus of a replica that has not joined its group yet, or has left it. It knows nothing
+/// about the other replicas, so it commits, confirms and promises nothing.
+class Detached final : public Consensus {
+  public:
+    void appended() override {}
+    void stored() override {}
+    void lost() override {}
+    void trimmed() override {}
+    [[nodiscard]] Offset start_of_quorum() const override { return Offset{0}; }
+    [[nodiscard]] Offset held_by_all() const override { return Offset{0}; }
+    [[nodiscard]] Offset synced_by_quorum() const override { return Offset{0}; }
+    [[nodiscard]] bool has_other_replicas() const override { return true; }
+    [[nodiscard]] bool may_serve_reads() const override { return false; }
+    [[nodiscard]] std::size_t live_replicas() const override { return 1; }
+};
+
+/// Has no state, so all cores share it.
+constinit Detached detached;
+
+}  // namespace
+
 Partition::Partition(ShardServices& services, PartitionKey key, PartitionDirectory dir,
                      std::unique_ptr<storage::Log> log, LeaderEpoch epoch)
     : state_(*this, services, std::move(key), std::move(dir), std::move(log)),
@@ -166,6 +189,7 @@ Partition::Partition(ShardServices& services, PartitionKey key, PartitionDirecto
       log_(*state_.log),
       parts_(std::make_unique<Parts>(state_)) {
     if (epoch == kNoEpoch) {
+        state_.consensus = &detached;
         // Only committed records are dropped, but a remote batch in the log may be uncommitted.
         state_.high_watermark =
             std::clamp(first_offset(), log_.log_start_offset(), log_.local_log_start_offset());
@@ -521,13 +545,14 @@ Task<Result<void>> Partition::start_committed(Offset start, Instant deadline) {
 // The functions below connect the partition to its Raft replica.
 
 void Partition::join(Consensus& consensus) {
-    DLOG_ASSERT(state_.consensus == nullptr);
+    DLOG_ASSERT(state_.consensus == &detached);
     DLOG_ASSERT(!state_.leadership.is_here && !state_.is_closed);
     state_.consensus = &consensus;
 }
 
 void Partition::leave() {
-    state_.consensus = nullptr;
+    DLOG_ASSERT(state_.consensus != nullptr);
+    state_.consensus = &detached;
     set_leadership({.epoch = state_.leadership.epoch});
 }
 

@@ -205,7 +205,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// Lets `consensus` control the high watermark and the leadership. The partition must have been
     /// opened with kNoEpoch, so nothing is committed and there is no leader yet.
     void join(Consensus& consensus);
-    /// Detaches the consensus.
+    /// Detaches the consensus. Afterwards nothing is committed, and no read is current.
     void leave();
     void set_leadership(const Leadership& leadership);
     /// Advances the high watermark to `end`. A lower value is ignored.

@@ -34,7 +34,8 @@ struct PartitionState {
     PartitionDirectory dir;
     const std::unique_ptr<storage::Log> log;
     Leadership leadership;
-    Consensus* consensus = nullptr;  ///< Null for an unreplicated partition.
+    /// Null only for an unreplicated partition, never for a replica outside its group.
+    Consensus* consensus = nullptr;
     Offset high_watermark;
     LostAppends lost_appends;
     /// See `Partition::progress`. The components also use it to wait for each other.

@@ -32,8 +32,8 @@ Task<void> LogRetention::apply() {
         // The settings may predate the remote range, so they must not move the log start past it.
         const Offset uploaded = std::min(state_.kept_for_tier, state_.kept_for_ledger);
         retired = log_.apply_local_retention(now, state_.high_watermark, uploaded);
-    } else if (state_.leadership.is_here &&
-               (state_.consensus == nullptr || services_.has_current_settings())) {
+    } else if (state_.consensus == nullptr ||
+               (state_.leadership.is_here && services_.has_current_settings())) {
         // Only the leader applies retention, so that one clock decides for all replicas. With stale
         // settings it could delete records under a legal hold.
         const Offset end = std::min(state_.high_watermark, state_.kept_for_ledger);
