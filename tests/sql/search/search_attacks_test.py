@@ -35,7 +35,7 @@ def produce(node, topic: str, values: list[dict]) -> None:
 
 
 def expect_cancellation(sql, statement: str) -> None:
-    """The node terminates the engine of a statement that ignores its timeout."""
+    """Fails if the statement ignores its timeout, because the node then terminates its engine."""
     sql.execute("SET statement_timeout = 500")
     with pytest.raises(psycopg.errors.QueryCanceled):
         sql.execute(statement)

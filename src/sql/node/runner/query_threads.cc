@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "wire/ipc/start_options.h"
 
 namespace dlog::runner {
 
@@ -38,9 +37,9 @@ void QueryThreads::add(const std::string& user, Job job) {
     if (!is_in_handler) sockets_.wake();
 }
 
-bool QueryThreads::begin_wait(const std::string& user) {
+bool QueryThreads::begin_wait(const std::string& user, std::size_t blocked_max) {
     std::unique_lock lock(mutex_);
-    if (blocked_ == ipc::kWaitingStatementsMax) return false;
+    if (blocked_ >= blocked_max) return false;
     ++users_[user].blocked;
     ++blocked_;
     const bool has_job = next_user() != users_.end();

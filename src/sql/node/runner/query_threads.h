@@ -14,6 +14,7 @@
 
 #include "base/assert.h"
 #include "runner/ready_sockets.h"
+#include "wire/ipc/start_options.h"
 
 namespace dlog::runner {
 
@@ -39,8 +40,9 @@ class QueryThreads {
     void add(const std::string& user, Job job);
     /// Marks one of the user's jobs as blocked on another session until `end_wait`. A blocked job
     /// does not count as running, because the other session might otherwise get no thread. Returns
-    /// false if `ipc::kWaitingStatementsMax` jobs are already blocked.
-    [[nodiscard]] bool begin_wait(const std::string& user);
+    /// false if `blocked_max` jobs are already blocked.
+    [[nodiscard]] bool begin_wait(const std::string& user,
+                                  std::size_t blocked_max = ipc::kWaitingStatementsMax);
     void end_wait(const std::string& user);
     /// Waits until no job is queued or running. Returns false after a timeout of `most`.
     [[nodiscard]] bool finish(std::chrono::milliseconds most);

@@ -121,6 +121,7 @@ TEST_CASE("a blocked job gives its place to a queued job, or to the next one") {
     REQUIRE(jobs.threads.begin_wait("ann"));
     jobs.begun.acquire();
     REQUIRE(jobs.threads.begin_wait("ann"));
+    CHECK_FALSE(jobs.threads.begin_wait("ann", 2));
     jobs.add("ann", 1);
     jobs.begun.acquire();
     for (int i = 0; i < 2; ++i) jobs.threads.end_wait("ann");

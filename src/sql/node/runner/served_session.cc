@@ -15,6 +15,9 @@ namespace {
 
 /// The node repeats an interrupt at least ten times a second.
 constexpr int kIgnoredInterruptsMax = 20;
+/// The most statements that ignore interrupts outside the pool's limit. Each can occupy a CPU.
+/// Further ones keep their place, and so count against their user's share.
+constexpr std::size_t kOverdueMax = 16;
 constexpr std::size_t kDenialBytesMax = 1024;
 
 /// A user's view refreshes get a separate thread quota. Otherwise slow views could prevent their
@@ -115,8 +118,8 @@ void ServedSession::interrupt(wire::Interrupt reason) {
     if (session_ != nullptr) session_->interrupt();
     ipc::Interrupted message;
     // The node may let the statement run on, so it must not keep others from running.
-    if (is_running_ && ++ignored_interrupts_ == kIgnoredInterruptsMax)
-        is_overdue_ = home_.threads.begin_wait(queue_);
+    if (is_running_ && !is_overdue_ && ++ignored_interrupts_ >= kIgnoredInterruptsMax)
+        is_overdue_ = home_.threads.begin_wait(queue_, kOverdueMax);
     message.is_running = is_running_;
     (void)home_.clients.send({.session = number_}, message);
 }

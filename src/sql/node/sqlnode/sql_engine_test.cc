@@ -120,22 +120,30 @@ TEST_CASE("a statement that cannot be cancelled ends with its engine") {
     node.run(session->close());
 }
 
-TEST_CASE("a statement that ignores its timeout ends no other session") {
+TEST_CASE("statements that ignore their timeouts end no other session") {
     Node node([](Engine* engine) -> Task<void> {
         while (co_await engine->await<ipc::Interrupt>()) {
         }
     });
-    const std::unique_ptr<Session> session = node.open();
     const std::unique_ptr<Session> other = node.open();
-    node.ports().spawn.spawn(node.advance(session.get()));
-    node.cluster.world.run_for(seconds(1));
-    session->interrupt(wire::Interrupt::kTimedOut);
+    std::vector<std::unique_ptr<Session>> stuck;
+    SUBCASE("statement_timeout") {
+        for (int i = 0; i < 40; ++i) stuck.push_back(node.open());
+        for (const auto& session : stuck) node.ports().spawn.spawn(node.advance(session.get()));
+        node.cluster.world.run_for(seconds(1));
+        for (const auto& session : stuck) session->interrupt(wire::Interrupt::kTimedOut);
+    }
+    SUBCASE("the time limit of an API request") {
+        stuck.push_back(node.open(wire::ApiRequest{.time_limit = seconds(1)}));
+        node.ports().spawn.spawn(node.advance(stuck.back().get()));
+    }
     node.cluster.world.run_for(seconds(60));
     CHECK_FALSE(other->has_ended());
+    CHECK(node.cluster.host.log().has("a statement ignores its timeout"));
     node.run(other->close());
     node.cluster.world.run_for(seconds(1));
-    CHECK(has(node.answer, "a statement of User:ann could not be cancelled"));
-    node.run(session->close());
+    CHECK(node.engine->is_dead);
+    for (const auto& session : stuck) node.run(session->close());
 }
 
 TEST_CASE("an engine without sessions ends after five minutes") {

@@ -232,15 +232,19 @@ struct Node {
 
     /// Returns null if no session opens; the error is then in `answer`.
     std::unique_ptr<Session> open() {
-        std::unique_ptr<Session> session;
-        run(connect(this, &session));
-        return session;
-    }
-    static Task<void> connect(Node* self, std::unique_ptr<Session>* session) {
         wire::PostgresClient client;
         client.cancel_key.process = kProcess;
+        return open(std::move(client));
+    }
+    std::unique_ptr<Session> open(wire::SessionKind kind) {
+        std::unique_ptr<Session> session;
+        run(connect(this, std::move(kind), &session));
+        return session;
+    }
+    static Task<void> connect(Node* self, wire::SessionKind kind,
+                              std::unique_ptr<Session>* session) {
         auto opened = co_await self->service->connect(
-            self->ports().spawn, {.principal = {.name = "ann"}}, std::move(client));
+            self->ports().spawn, {.principal = {.name = "ann"}}, std::move(kind));
         if (opened) {
             *session = *std::move(opened);
         } else {

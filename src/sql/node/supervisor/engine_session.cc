@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/log.h"
 #include "base/sqlstate.h"
 #include "contract/role_oid.h"
 #include "port/clock.h"
@@ -28,8 +29,6 @@ namespace {
 
 /// The interval for resending an interrupt, because a starting statement clears earlier ones.
 constexpr Duration kInterruptAgain = milliseconds(100);
-/// The most statements that may run on in one engine after their timeout. Each can occupy a CPU.
-constexpr int kOverdueMax = 16;
 /// The limit on unread input returned by the engine, which reads less than this at a time.
 constexpr std::size_t kUnreadBytesMax = 64 << 10;
 
@@ -166,7 +165,6 @@ port::Task<wire::Response> EngineSession::next_piece(Buffer input) {
     const Instant deadline = std::exchange(deadline_, kNever);
     while (deadline != kNever && is_owed()) {
         if (co_await changed_.wait_until(lane_->core().ports.clock, deadline)) continue;
-        is_cancelled_ = true;  // Callers such as alert rules never disconnect.
         interrupt(wire::Interrupt::kTimedOut);
         break;
     }
@@ -385,14 +383,17 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         const bool is_starved = cpu > Duration{} && cpu - cpu_before < kInterruptCpuMin;
         const bool is_late = core.ports.clock.now() - self->interrupted_at_ >=
                              (is_starved ? kStarvedInterruptMax : kInterruptMax);
-        if (std::exchange(is_overdue, is_late) != is_late)
-            process.overdue_sessions += is_late ? 1 : -1;
-        if (is_late &&
-            (self->is_cancelled_ ||
-             process.overdue_sessions >= std::min(process.sessions.load(), kOverdueMax))) {
+        const bool was_late = std::exchange(is_overdue, is_late);
+        if (was_late != is_late) process.overdue_sessions += is_late ? 1 : -1;
+        if (is_late && (self->is_cancelled_ || process.overdue_sessions >= process.sessions)) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
             break;
+        }
+        if (is_late && !was_late) {
+            core.ports.log.warn(
+                "a statement ignores its timeout; pg_cancel_backend ends it with its SQL engine",
+                {{"user", self->info_.user}, {"pid", self->info_.process}});
         }
         ipc::Interrupt message;
         message.reason = static_cast<std::int8_t>(*self->interrupt_);
