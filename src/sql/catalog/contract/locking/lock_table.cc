@@ -98,6 +98,27 @@ void LockTable::withdraw(Owner owner, OwnerState& state, std::vector<Owner>& gra
     advance_queue(lock, granted);
 }
 
+void LockTable::revoke(Owner owner, Grant grant, std::vector<Owner>& granted) {
+    std::vector<Holder>& holders = grant.lock->second.holders;
+    const auto holder = std::ranges::find(holders, owner, &Holder::owner);
+    DLOG_ASSERT(holder != holders.end() && (holder->modes & bit_of(grant.mode)) != 0, owner);
+    holder->modes ^= bit_of(grant.mode);
+    if (holder->modes == 0) holders.erase(holder);
+    --held_count_;
+    advance_queue(grant.lock, granted);
+}
+
+void LockTable::release_one(Owner owner, Sequence sequence, std::vector<Owner>& granted) {
+    OwnerState& state = owners_.at(owner);
+    if (const auto grant = state.grants.extract(sequence)) {
+        revoke(owner, grant.mapped(), granted);
+    } else {
+        DLOG_ASSERT(state.awaited.has_value(), owner, sequence);
+        withdraw(owner, state, granted);
+    }
+    if (state.grants.empty() && !state.awaited) owners_.erase(owner);
+}
+
 bool LockTable::release(Owner owner, Sequence from, std::vector<Owner>& granted,
                         std::size_t count_max) {
     const auto found = owners_.find(owner);
@@ -111,14 +132,7 @@ bool LockTable::release(Owner owner, Sequence from, std::vector<Owner>& granted,
     // The latest go first, so a table's intention lock outlasts its row locks.
     for (; !state.grants.empty() && state.grants.rbegin()->first >= from; --count_max) {
         if (count_max == 0) return false;
-        const auto [lock, mode] = state.grants.extract(std::prev(state.grants.end())).mapped();
-        std::vector<Holder>& holders = lock->second.holders;
-        const auto holder = std::ranges::find(holders, owner, &Holder::owner);
-        DLOG_ASSERT(holder != holders.end() && (holder->modes & bit_of(mode)) != 0, owner);
-        holder->modes ^= bit_of(mode);
-        if (holder->modes == 0) holders.erase(holder);
-        --held_count_;
-        advance_queue(lock, granted);
+        revoke(owner, state.grants.extract(std::prev(state.grants.end())).mapped(), granted);
     }
     if (state.grants.empty() && !state.awaited) owners_.erase(found);
     return true;

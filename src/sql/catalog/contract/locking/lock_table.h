@@ -1,4 +1,4 @@
-/// Row and table locks, and their wait queues.
+/// Row, table and advisory locks, and their wait queues.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace dlog::locking {
 
-/// Identifies a transaction.
+/// Identifies a transaction. An advisory lock belongs to a session or a node instead.
 using Owner = std::int64_t;
 /// Numbers an owner's requests in ascending order, so that the later ones can be undone.
 using Sequence = std::int64_t;
@@ -71,9 +71,14 @@ class LockTable {
     /// Returns false if it stopped after `count_max` of them.
     bool release(Owner owner, Sequence from, std::vector<Owner>& granted,
                  std::size_t count_max = kNoLimit);
+    /// Undoes the one request with this sequence number, which must be granted or queued.
+    void release_one(Owner owner, Sequence sequence, std::vector<Owner>& granted);
 
     /// Returns true if the owner holds or awaits any lock.
     [[nodiscard]] bool contains(Owner owner) const { return owners_.contains(owner); }
+    [[nodiscard]] bool is_waiting(Owner owner) const {
+        return contains(owner) && owners_.at(owner).awaited.has_value();
+    }
     [[nodiscard]] Modes modes_of(Owner owner, const Resource& resource) const;
     /// The number of granted requests.
     [[nodiscard]] std::size_t held_count() const { return held_count_; }
@@ -112,6 +117,7 @@ class LockTable {
     [[nodiscard]] static bool is_held_against(const Lock& lock, Owner owner, Mode mode);
     static void add_edges(const Lock& lock, std::size_t count_max, std::vector<Blocking>& edges);
     void grant(Locks::iterator lock, const Waiter& request);
+    void revoke(Owner owner, Grant grant, std::vector<Owner>& granted);
     void withdraw(Owner owner, OwnerState& state, std::vector<Owner>& granted);
     /// Grants all queued requests that can be granted, and erases the lock if it is unused.
     void advance_queue(Locks::iterator lock, std::vector<Owner>& granted);

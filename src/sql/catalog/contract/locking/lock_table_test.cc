@@ -36,6 +36,22 @@ struct Locker {
     Owners granted;
 };
 
+TEST_CASE("one request can be undone while later ones stay") {
+    Locker locks;
+    CHECK(locks.take(1, kExclusive, 1));
+    CHECK(locks.take(1, kExclusive, 2));
+    CHECK(!locks.take(2, kShared, 1));
+    CHECK(!locks.take(3, kShared, 1));
+    CHECK(locks.table.is_waiting(3));
+    locks.table.release_one(3, 4, locks.granted);
+    CHECK(!locks.table.contains(3));
+    locks.table.release_one(1, 1, locks.granted);
+    CHECK(locks.granted == Owners{2});
+    CHECK(!locks.table.is_waiting(2));
+    CHECK(locks.table.modes_of(1, row(1)) == 0);
+    CHECK(locks.table.modes_of(1, row(2)) == bit_of(kExclusive));
+}
+
 TEST_CASE("modes conflict as in Gray's table") {
     const char* const compatible[] = {"yyyyn", "yynnn", "ynynn", "ynnnn", "nnnnn"};
     for (std::size_t held = 0; held < kModeCount; ++held) {
