@@ -172,8 +172,8 @@ port::Task<WaitReport> DeadlockDetector::report() {
         });
     }
     co_await node::on(&core_, &core_.other(replicas::kHomeCore), [&report](node::Core& first) {
-        const AddAdvisoryLocks& add = detector_of(first).add_advisory_locks_;
-        if (add && !report.waits.empty()) add(report);
+        if (!report.waits.empty())
+            first.part<LockManager>().advisory_locks().table().add_to(report);
     });
     co_return report;
 }

@@ -21,9 +21,6 @@
 
 namespace dlog::lockmanager {
 
-/// The sequence number of every wait for an advisory lock.
-inline constexpr locking::Sequence kAdvisorySequence = 0;
-
 /// Belongs to its core, and knows the waits on that core. The first core's instance runs the
 /// searches, each for all of the node's waits, and only while one of them is overdue.
 class DeadlockDetector {
@@ -59,13 +56,8 @@ class DeadlockDetector {
         bool goes_ahead_ = false;
     };
 
-    /// Adds the node's advisory locks and the edges between them to a report that has all `waits`.
-    using AddAdvisoryLocks = std::function<void(WaitReport& report)>;
-
     explicit DeadlockDetector(node::Core& core) : core_(core) {}
 
-    /// Only for the first core.
-    void set_advisory_locks(AddAdvisoryLocks add) { add_advisory_locks_ = std::move(add); }
     /// Returns this node's part of the graph.
     [[nodiscard]] port::Task<WaitReport> report();
     void measure(node::MetricSums& sums) const;
@@ -84,7 +76,6 @@ class DeadlockDetector {
     std::map<std::pair<locking::Process, locking::Sequence>, Watch*> watches_;
     std::uint64_t wait_count_ = 0;
     std::uint64_t victim_count_ = 0;
-    AddAdvisoryLocks add_advisory_locks_;
     Instant next_search_;  ///< kNever during a search
 };
 

@@ -1,8 +1,11 @@
 /// The items of a lock request, and their outcomes.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <string>
 
 #include "base/ids.h"
 #include "base/time.h"
@@ -19,8 +22,21 @@ using consensus::raft::GroupId;
 
 /// The most keys in one request, which a leader processes without yielding.
 inline constexpr std::size_t kKeysMax = 1024;
+/// The most blockers of one wait, and the most wait-for edges, that a lock table reports.
+inline constexpr std::size_t kBlockersMax = 32;
+inline constexpr std::size_t kEdgesMax = 65'536;
+/// The sequence number of every wait for an advisory lock.
+inline constexpr locking::Sequence kAdvisorySequence = 0;
 /// A waiting transaction repeats its request after this time, even if nothing woke it.
 inline constexpr Duration kRepeatInterval = milliseconds(500);
+
+/// The session that requests a lock.
+struct Requester {
+    std::int32_t process = 0;
+    std::string user;
+    /// While it is set, waits fail with 57014. Call `Transaction::wake` after setting it.
+    std::shared_ptr<const std::atomic<bool>> is_interrupted;
+};
 
 /// The values of these two types are sent between nodes and must not change.
 enum class ItemKind : std::int8_t {

@@ -20,8 +20,6 @@ namespace {
 
 /// The limit on one core's locks, whichever nodes they come from.
 constexpr std::size_t kHeldMax = 2 * LockBudget::kPerNodeMax;
-constexpr std::size_t kBlockersMax = 32;
-constexpr std::size_t kEdgesMax = 65'536;
 /// Most key indexes are built within this time, which is well below the deadline of an RPC.
 constexpr Duration kKeyIndexPatience = milliseconds(100);
 constexpr Duration kWatchInterval = milliseconds(50);

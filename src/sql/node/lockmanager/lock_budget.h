@@ -1,4 +1,4 @@
-/// Bounds the memory for the row locks of one node's sessions.
+/// Bounds the memory for the row locks, or the advisory locks, of one node's sessions.
 #pragma once
 
 #include <algorithm>
@@ -20,17 +20,21 @@ class LockBudget {
     /// take less memory than its session does.
     static constexpr std::size_t kUncountedRows = 128;
 
-    /// Changes a transaction's reservation from `before` to `after` rows. Returns false, and
+    explicit LockBudget(std::size_t per_user_max = kPerUserMax,
+                        std::size_t uncounted = kUncountedRows)
+        : per_user_max_(per_user_max), uncounted_(uncounted) {}
+
+    /// Changes an owner's reservation from `before` to `after` locks. Returns false, and
     /// changes nothing, if that would exceed a limit.
     [[nodiscard]] bool resize(const std::string& user, std::size_t before, std::size_t after) {
-        before -= std::min(before, kUncountedRows);
-        after -= std::min(after, kUncountedRows);
+        before -= std::min(before, uncounted_);
+        after -= std::min(after, uncounted_);
         if (before == after) return true;
         const std::lock_guard lock(mutex_);
         const auto entry = users_.try_emplace(user).first;
         DLOG_ASSERT(before <= entry->second && entry->second <= total_, before, total_);
-        const bool fits =
-            entry->second - before + after <= kPerUserMax && total_ - before + after <= kPerNodeMax;
+        const bool fits = entry->second - before + after <= per_user_max_ &&
+                          total_ - before + after <= kPerNodeMax;
         if (fits) {
             entry->second = entry->second - before + after;
             total_ = total_ - before + after;
@@ -40,6 +44,8 @@ class LockBudget {
     }
 
   private:
+    const std::size_t per_user_max_;
+    const std::size_t uncounted_;
     std::mutex mutex_;
     std::map<std::string, std::size_t> users_;
     std::size_t total_ = 0;

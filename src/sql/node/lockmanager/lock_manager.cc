@@ -154,9 +154,9 @@ port::Task<void> LockManager::wake(const Wake* request) {
 }
 
 port::Task<std::optional<Buffer>> LockManager::serve(Buffer body) {
-    const auto request = protocol::read_record<
-        std::variant<Acquire, Release, Wake, CheckOwners, ListWaits, Confirm, CheckCommits>>(
-        body.view());
+    const auto request =
+        protocol::read_record<std::variant<Acquire, Release, Wake, CheckOwners, ListWaits, Confirm,
+                                           CheckCommits, LockClaims>>(body.view());
     if (!request) co_return std::nullopt;
     co_return co_await std::visit([this](const auto& one) { return respond(&one); }, *request);
 }
@@ -206,6 +206,12 @@ port::Task<std::optional<Buffer>> LockManager::respond(const Confirm* request) {
 port::Task<std::optional<Buffer>> LockManager::respond(const CheckCommits* request) {
     if (!co_await send_check(core_.config.node_id, request)) co_return std::nullopt;
     co_return Buffer();
+}
+
+port::Task<std::optional<Buffer>> LockManager::respond(const LockClaims* request) {
+    co_return co_await node::on(&core_, &core_.other(replicas::kHomeCore), [&](node::Core& first) {
+        return first.part<LockManager>().advisory_locks_.answer(*request);
+    });
 }
 
 }  // namespace dlog::lockmanager

@@ -9,6 +9,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "contract/locking/lock_table.h"
+#include "lockmanager/advisory_locks.h"
 #include "lockmanager/deadlock_detector.h"
 #include "lockmanager/items.h"
 #include "lockmanager/leader_cache.h"
@@ -27,7 +28,11 @@ class Transaction;
 class LockManager final : public node::Part {
   public:
     explicit LockManager(node::Core& core)
-        : core_(core), leaders_(core), leader_locks_(core), deadlocks_(core) {}
+        : core_(core),
+          leaders_(core),
+          leader_locks_(core),
+          deadlocks_(core),
+          advisory_locks_(core) {}
 
     void close() override { leaders_.close(); }
     void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override {
@@ -40,6 +45,8 @@ class LockManager final : public node::Part {
     [[nodiscard]] LeaderCache& leaders() { return leaders_; }
     [[nodiscard]] LeaderLocks& leader_locks() { return leader_locks_; }
     [[nodiscard]] DeadlockDetector& deadlocks() { return deadlocks_; }
+    /// Only the first core's are used.
+    [[nodiscard]] AdvisoryLocks& advisory_locks() { return advisory_locks_; }
     /// The node's budget, which all cores share.
     [[nodiscard]] LockBudget& budget() const;
 
@@ -74,11 +81,13 @@ class LockManager final : public node::Part {
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const ListWaits* request);
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const Confirm* request);
     [[nodiscard]] port::Task<std::optional<Buffer>> respond(const CheckCommits* request);
+    [[nodiscard]] port::Task<std::optional<Buffer>> respond(const LockClaims* request);
 
     node::Core& core_;
     LeaderCache leaders_;
     LeaderLocks leader_locks_;
     DeadlockDetector deadlocks_;
+    AdvisoryLocks advisory_locks_;
     LockBudget budget_;  ///< Only the first core's is used.
     std::map<locking::Owner, Transaction*> transactions_;
     std::optional<locking::Owner> last_owner_;

@@ -15,7 +15,7 @@ port::Task<std::expected<Buffer, peers::CallError>> call_node(node::Core* core, 
     const port::Gate::Hold hold = core->work.enter();
     peers::Links& links = core->shared.cluster->at(core->id()).links();
     co_return co_await links.call(node, replicas::kLocksCall, std::move(body),
-                                  core->ports.clock.now() + seconds(1));
+                                  core->ports.clock.now() + kCallMax);
 }
 
 }  // namespace dlog::lockmanager

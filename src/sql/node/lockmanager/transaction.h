@@ -23,12 +23,10 @@
 ///    snapshot is then after that timestamp, and waits for the outcome.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -47,14 +45,6 @@
 #include "port/task.h"
 
 namespace dlog::lockmanager {
-
-/// The session that runs a transaction.
-struct Requester {
-    std::int32_t process = 0;
-    std::string user;
-    /// While it is set, waits fail with 57014. Call `Transaction::wake` after setting it.
-    std::shared_ptr<const std::atomic<bool>> is_interrupted;
-};
 
 /// One request of the engine. See `contract::Locks` for the semantics.
 struct LockCall {

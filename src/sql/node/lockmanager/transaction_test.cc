@@ -1,4 +1,4 @@
-/// Tests row and table locks on three complete nodes in the simulator.
+/// Tests row, table and advisory locks on three complete nodes in the simulator.
 #include "lockmanager/transaction.h"
 
 #include <doctest/doctest.h>
@@ -28,6 +28,8 @@ constexpr LockOptions kNoWait{.wait = LockWait::kFail};
 /// One session's transaction, and the outcome of its last call.
 struct Client {
     node::Core* core = nullptr;
+    std::int32_t process = 0;
+    bool has_ended = false;
     std::shared_ptr<std::atomic<bool>> is_interrupted = std::make_shared<std::atomic<bool>>();
     std::optional<Transaction> locks = {};
     std::optional<contract::Result<LockProgress>> result = {};
@@ -35,6 +37,9 @@ struct Client {
     /// "waiting", "granted", or the SQLSTATE.
     [[nodiscard]] std::string state() const {
         return !result ? "waiting" : *result ? "granted" : result->error().sqlstate;
+    }
+    [[nodiscard]] AdvisoryLocks& advisory_locks() const {
+        return core->part<LockManager>().advisory_locks();
     }
     [[nodiscard]] std::int64_t latest() const { return result->value().grants.at(0).latest; }
 };
@@ -55,6 +60,21 @@ Task<void> run_confirm(Client* client) {
     if (!confirmed) client->result = std::unexpected(confirmed.error());
 }
 
+Task<void> run_take(Client* client, std::int64_t key) {
+    AdvisoryRequest request{.requester = {client->process, "user", client->is_interrupted},
+                            .lock = {.key = key},
+                            .wait = seconds(60)};
+    const auto is_taken = co_await client->advisory_locks().take(std::move(request));
+    client->result = LockProgress();
+    if (!is_taken) client->result = std::unexpected(is_taken.error());
+    CHECK(is_taken.value_or(true));
+}
+
+Task<void> end_session(Client* client) {
+    client->has_ended = true;
+    co_await client->advisory_locks().release_all(client->process, false);
+}
+
 /// Has the keyed topic "t".
 struct LockCluster : Nodes {
     explicit LockCluster(std::int32_t partitions = 1) : Nodes(3) {
@@ -69,13 +89,15 @@ struct LockCluster : Nodes {
         third = follower % 3 + 1;
     }
 
-    Client& begin(std::int32_t node) {
+    Client& begin(std::int32_t node) { return begin(node, (clients.size() + 1) % 2); }
+    /// Advisory locks need core 0.
+    Client& begin(std::int32_t node, std::size_t core) {
         world.run_for(milliseconds(2));
         Client& added = clients.emplace_back();
-        added.core = program(node).node->cores()[clients.size() % 2];
-        added.locks.emplace(
-            added.core->part<LockManager>(),
-            Requester{static_cast<std::int32_t>(clients.size()), "user", added.is_interrupted});
+        added.core = program(node).node->cores()[core];
+        added.process = static_cast<std::int32_t>(clients.size());
+        added.locks.emplace(added.core->part<LockManager>(),
+                            Requester{added.process, "user", added.is_interrupted});
         return added;
     }
     /// Runs a task on the client's core, for less time than a waiter needs to repeat its request.
@@ -96,6 +118,14 @@ struct LockCluster : Nodes {
     std::string lock_table(Client& client, LockOptions options = {}) {
         client.result.reset();
         start(client, run_lock_table(&client, {topic, options}));
+        return client.state();
+    }
+    std::string take(Client& client, std::int64_t key) {
+        client.advisory_locks().on_loss([this](std::int32_t process) {
+            return end_session(&clients.at(static_cast<std::size_t>(process - 1)));
+        });
+        client.result.reset();
+        start(client, run_take(&client, key));
         return client.state();
     }
     std::string confirm(Client& client) {
@@ -378,6 +408,52 @@ TEST_CASE("a wait ends when its table is dropped, and when its node stops") {
         (void)co_await call(wire, 5, request);
     });
     CHECK(cluster.await(waiter, seconds(2)) == "40001");
+}
+
+TEST_CASE("a deadlock of a row lock and an advisory lock across nodes aborts one session") {
+    LockCluster cluster;
+    for (sim::Host* const host : cluster.hosts) host->set_wall_skew({});
+    Client& first = cluster.begin(cluster.follower, 0);
+    Client& second = cluster.begin(cluster.third, 0);
+    CHECK(cluster.lock(first, {"a"}) == "granted");
+    CHECK(cluster.take(second, 7) == "granted");
+    CHECK(cluster.lock(second, {"a"}) == "waiting");
+    CHECK(cluster.take(first, 7) == "waiting");
+    REQUIRE(cluster.await(first, seconds(2)) == "40P01");
+    cluster.end(first);
+    CHECK(second.state() == "granted");
+    cluster.start(second, end_session(&second));
+}
+
+TEST_CASE("an advisory lock survives a leader change") {
+    LockCluster cluster;
+    Client& holder = cluster.begin(cluster.follower, 0);
+    Client& waiter = cluster.begin(cluster.third, 0);
+    CHECK(cluster.take(holder, 7) == "granted");
+    CHECK(cluster.take(waiter, 7) == "waiting");
+    cluster.world.crash(cluster.host(cluster.leader));
+    CHECK(cluster.await(waiter, seconds(15)) == "waiting");
+    CHECK_FALSE(holder.has_ended);
+    cluster.start(holder, end_session(&holder));
+    CHECK(cluster.await(waiter, seconds(1)) == "granted");
+    cluster.start(waiter, end_session(&waiter));
+}
+
+TEST_CASE("an isolated node ends a session before another node grants its advisory lock") {
+    LockCluster cluster;
+    Client& holder = cluster.begin(cluster.follower, 0);
+    Client& waiter = cluster.begin(cluster.third, 0);
+    CHECK(cluster.take(holder, 7) == "granted");
+    CHECK(cluster.take(waiter, 7) == "waiting");
+    const std::uint32_t isolated = cluster.host(cluster.follower).number();
+    for (const std::int32_t other : {cluster.leader, cluster.third}) {
+        cluster.world.network().set_blocked(isolated, cluster.host(other).number(), true);
+        cluster.world.network().set_blocked(cluster.host(other).number(), isolated, true);
+    }
+    CHECK(cluster.await(waiter, seconds(8)) == "waiting");
+    CHECK(holder.has_ended);
+    CHECK(cluster.await(waiter, seconds(4)) == "granted");
+    cluster.start(waiter, end_session(&waiter));
 }
 
 TEST_CASE("the budget limits a user and a node, and a rejected reservation changes nothing") {

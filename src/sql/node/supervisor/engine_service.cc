@@ -235,11 +235,6 @@ port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
 }
 
 port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffer question) {
-    if (const auto claims = replicas::decode_body<ipc::LockClaims>(question.view())) {
-        co_return co_await node::on(
-            settings_.cores.at(home.core().value), &first(),
-            [&](node::Core& /*first*/) { return services_.locks().answer(*claims); });
-    }
     const auto wrapped = replicas::decode_body<ipc::EngineCall>(question.view());
     if (!wrapped) co_return std::nullopt;
     if (wrapped->privileges == columnar::kBuilderName) {

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/sqlstate.h"
+#include "lockmanager/lock_manager.h"
 #include "supervisor/backend_pids.h"
 #include "supervisor/session_list.h"
 
@@ -15,13 +16,14 @@ SharedServices::SharedServices(const std::vector<node::Core*>& cores, const Inte
       service_(service),
       find_lanes_(std::move(find_lanes)),
       objects_(cores, std::move(objects)),
-      locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
+      locks_(first_.part<lockmanager::LockManager>().advisory_locks()),
       access_(access),
       notifications_(cores.size()),
       suspended_(cores.size()),
       names_(first_.shared),
       observed_(cores.size()),
       last_serial_(kClientSerialsMax) {
+    locks_.on_loss([this](std::int32_t process) { return end_lock_holder(process); });
     for (node::Core* const core : cores) {
         committers_.push_back(std::make_unique<Committer>(*core, access, names_, observed_));
     }

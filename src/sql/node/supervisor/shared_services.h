@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "lockmanager/advisory_locks.h"
 #include "node/core.h"
 #include "port/task.h"
 #include "subprocess/subprocess.h"
@@ -17,7 +18,6 @@
 #include "supervisor/commits/transaction_names.h"
 #include "supervisor/gateway/gateway.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"
 #include "supervisor/suspended_session.h"
 
@@ -41,7 +41,7 @@ class SharedServices {
     /// The core to which `locks` belongs.
     [[nodiscard]] node::Core& first() const { return first_; }
     [[nodiscard]] Service& service() const { return service_; }
-    [[nodiscard]] AdvisoryLocks& locks() { return locks_; }
+    [[nodiscard]] lockmanager::AdvisoryLocks& locks() { return locks_; }
     [[nodiscard]] gateway::Gateway& objects() { return objects_; }
     [[nodiscard]] const gateway::Gateway& objects() const { return objects_; }
     [[nodiscard]] ObservedTimes& observed() { return observed_; }
@@ -72,7 +72,7 @@ class SharedServices {
     Service& service_;
     const FindLanes find_lanes_;
     gateway::Gateway objects_;
-    AdvisoryLocks locks_;
+    lockmanager::AdvisoryLocks& locks_;
     const InternalAccess& access_;
     std::vector<std::map<std::string, Notifications>> notifications_;  ///< by core and tenant
     std::vector<SuspendedSessions> suspended_;                         ///< by core

@@ -129,12 +129,13 @@ port::Task<void> NodeCalls::return_from_locks() {
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
-    LockRequest request{.process = info_.process,
-                        .user = access::charged_principal(log_.privileges().caller()),
-                        .lock = masked(ipc::lock_in(question)),
-                        .is_for_transaction = question.is_for_transaction,
-                        .wait = milliseconds(std::max(question.wait_ms, 0)),
-                        .is_interrupted = log_.interruption()};
+    lockmanager::AdvisoryRequest request{
+        .requester = {.process = info_.process,
+                      .user = access::charged_principal(log_.privileges().caller()),
+                      .is_interrupted = log_.interruption()},
+        .lock = masked(ipc::lock_in(question)),
+        .is_for_transaction = question.is_for_transaction,
+        .wait = milliseconds(std::max(question.wait_ms, 0))};
     holds_locks_ = true;  // It may be granted at any moment.
     co_await go_to_locks();
     const auto is_taken = co_await lane_.services().locks().take(std::move(request));

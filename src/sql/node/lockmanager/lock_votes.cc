@@ -1,43 +1,30 @@
-#include "supervisor/locks/lock_votes.h"
+#include "lockmanager/lock_votes.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/assert.h"
 
-namespace dlog::supervisor {
+namespace dlog::lockmanager {
 
 using contract::Lock;
 
-std::optional<Vote> LockVotes::vote(std::int64_t run, std::int64_t round,
-                                    std::span<const Lock> claims, Instant now) {
-    std::erase_if(others_, [&](const auto& other) { return other.second.end <= now; });
-    if (const auto known = others_.find(run); known != others_.end()) {
-        if (known->second.round >= round) return std::nullopt;
-        others_.erase(known);
-    }
-    Vote vote{.is_mature = now - start_ >= kLease};
-    Claims accepted{.round = round, .end = now + kLease, .locks = {}};
-    for (std::size_t i = 0; i < claims.size(); ++i) {
-        if (table_.is_in_the_way(claims[i]) || is_claimed(claims[i], now)) {
-            vote.refused.push_back(static_cast<std::int32_t>(i));
-        } else {
-            accepted.locks.push_back(claims[i]);
-        }
-    }
-    std::ranges::sort(accepted.locks);
-    others_.emplace(run, std::move(accepted));
+std::optional<LockVote> LockVotes::vote(std::int64_t run, std::int64_t round,
+                                        std::span<const Lock> claims, Instant now) {
+    expire(now);
+    if (leases_.contains(run) && leases_.at(run).round >= round) return std::nullopt;
+    leases_[run] = {.round = round, .end = now + kLease};
+    LockVote vote;
+    vote.is_mature = now - start_ >= kLease;
+    vote.refused = table_.replace_claims(run, claims);
     return vote;
 }
 
-bool LockVotes::is_claimed(const Lock& lock, Instant now) const {
-    for (const auto& [run, claims] : others_) {
-        if (claims.end <= now) continue;
-        for (const Lock& other : conflicts_of(lock)) {
-            if (std::ranges::binary_search(claims.locks, other)) return true;
-        }
-    }
-    return false;
+void LockVotes::expire(Instant now) {
+    std::erase_if(leases_, [&](const auto& lease) {
+        if (now < lease.second.end) return false;
+        table_.replace_claims(lease.first, {});
+        return true;
+    });
 }
 
 std::vector<Lock> LockVotes::begin_round(Instant now) {
@@ -49,13 +36,13 @@ std::vector<Lock> LockVotes::begin_round(Instant now) {
     return claimed_;
 }
 
-void LockVotes::end_round(std::span<const Vote> votes, std::size_t node_count) {
+void LockVotes::end_round(std::span<const LockVote> votes, std::size_t node_count) {
     DLOG_ASSERT(votes.size() < node_count, votes.size(), node_count);
     rejected_.clear();
     for (std::size_t i = 0; i < claimed_.size(); ++i) {
         std::size_t accepted = 1;
         std::size_t by_mature = round_start_ - start_ >= kLease ? 1 : 0;
-        for (const Vote& vote : votes) {
+        for (const LockVote& vote : votes) {
             if (std::ranges::binary_search(vote.refused, static_cast<std::int32_t>(i))) continue;
             ++accepted;
             if (vote.is_mature) ++by_mature;
@@ -84,4 +71,4 @@ std::vector<Lock> LockVotes::take_lost(Instant now) {
     return lost;
 }
 
-}  // namespace dlog::supervisor
+}  // namespace dlog::lockmanager

@@ -21,14 +21,10 @@
 
 #include "base/time.h"
 #include "contract/node.h"
-#include "supervisor/locks/lock_table.h"
+#include "lockmanager/advisory_table.h"
+#include "lockmanager/messages/lock_calls.h"
 
-namespace dlog::supervisor {
-
-struct Vote {
-    bool is_mature = false;
-    std::vector<std::int32_t> refused = {};  ///< sorted indexes of the rejected claims
-};
+namespace dlog::lockmanager {
 
 /// One node's protocol state. It reads no clock and does no I/O.
 class LockVotes {
@@ -42,38 +38,37 @@ class LockVotes {
         kWon,
     };
 
-    /// `table` holds the node's own locks, and must outlive this object.
-    LockVotes(const LockTable& table, Instant start) : table_(table), start_(start) {}
+    /// `table` holds the node's own locks and the accepted claims. It must outlive this object.
+    LockVotes(AdvisoryTable& table, Instant start) : table_(table), start_(start) {}
 
     /// Accepts or rejects each lock that another node claims in one round. `run` is the random id
     /// of that node's process. These claims replace its earlier ones. Returns nullopt if a later
     /// round has already arrived.
-    [[nodiscard]] std::optional<Vote> vote(std::int64_t run, std::int64_t round,
-                                           std::span<const contract::Lock> claims, Instant now);
-    /// Whether another node has claimed a lock that conflicts with this one.
-    [[nodiscard]] bool is_claimed(const contract::Lock& lock, Instant now) const;
+    [[nodiscard]] std::optional<LockVote> vote(std::int64_t run, std::int64_t round,
+                                               std::span<const contract::Lock> claims, Instant now);
+    /// Drops the claims whose lease has ended.
+    void expire(Instant now);
 
     /// Starts a voting round and returns the locks to claim at the other nodes. Only one round runs
     /// at a time.
     [[nodiscard]] std::vector<contract::Lock> begin_round(Instant now);
     /// `votes` come from the other nodes that responded. `node_count` includes this node.
-    void end_round(std::span<const Vote> votes, std::size_t node_count);
+    void end_round(std::span<const LockVote> votes, std::size_t node_count);
     [[nodiscard]] Standing standing(const contract::Lock& lock) const;
-    /// Removes and returns the locks that a majority of nodes no longer confirms. Their sessions
-    /// must be terminated.
+    /// Removes and returns the locks that a majority of nodes no longer confirms, sorted. Their
+    /// sessions must be terminated.
     [[nodiscard]] std::vector<contract::Lock> take_lost(Instant now);
 
   private:
-    struct Claims {
+    struct Lease {
         std::int64_t round = 0;
         Instant end;
-        std::vector<contract::Lock> locks;  ///< sorted
     };
 
-    const LockTable& table_;
+    AdvisoryTable& table_;
     const Instant start_;
-    /// Other nodes' claims, keyed by the random id of their process.
-    std::map<std::int64_t, Claims> others_;
+    /// The leases of other nodes' claims, keyed by the random id of their process.
+    std::map<std::int64_t, Lease> leases_;
 
     std::vector<contract::Lock> claimed_;  ///< the locks claimed in the latest round
     Instant round_start_;
@@ -82,4 +77,4 @@ class LockVotes {
     std::vector<contract::Lock> rejected_;  ///< sorted
 };
 
-}  // namespace dlog::supervisor
+}  // namespace dlog::lockmanager

@@ -1,20 +1,19 @@
-#include "supervisor/locks/advisory_locks.h"
+#include "lockmanager/advisory_locks.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/sqlstate.h"
 #include "lockmanager/lock_manager.h"
+#include "lockmanager/peer_calls.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
-#include "wire/ipc/node_messages.h"
 
-namespace dlog::supervisor {
+namespace dlog::lockmanager {
 
 using Standing = LockVotes::Standing;
 
@@ -24,20 +23,20 @@ namespace {
 /// time.
 constexpr Duration kLockPollInterval = milliseconds(50);
 constexpr Duration kRoundInterval = seconds(1);
-constexpr Duration kVoteMax = seconds(1);
 /// Two nodes that claim a lock simultaneously may both be rejected, so each retries.
 constexpr int kAttemptsMin = 4;
 constexpr std::uint64_t kPauseMaxMs = 30;
 
 // A node detects that it has lost a lock only at the end of a voting round. It must then terminate
 // the lock's session before the lease expires on the other nodes.
-static_assert(LockVotes::kValid + kRoundInterval + kVoteMax + seconds(2) < LockVotes::kLease);
+static_assert(LockVotes::kValid + kRoundInterval + kCallMax + seconds(2) < LockVotes::kLease);
 
 contract::Error too_many_locks() {
     return {.sqlstate = sqlstate::kOutOfMemory,  // as in PostgreSQL for a full lock table
             .message = "too many advisory locks",
-            .detail = "A session may hold " + std::to_string(LockTable::kOfSessionMax) +
-                      ", and all sessions of a user " + std::to_string(LockTable::kPerUserMax) +
+            .detail = "A session may hold " + std::to_string(AdvisoryTable::kPerSessionMax) +
+                      ", all sessions of a user " + std::to_string(AdvisoryTable::kPerUserMax) +
+                      ", and all sessions of a node " + std::to_string(LockBudget::kPerNodeMax) +
                       "."};
 }
 
@@ -54,13 +53,6 @@ contract::Error no_majority() {
 
 }  // namespace
 
-AdvisoryLocks::AdvisoryLocks(node::Core& core, const InternalAccess& access, EndSession end_session)
-    : core_(core),
-      access_(access),
-      end_session_(std::move(end_session)),
-      votes_(table_, core.ports.clock.exact_now()),
-      run_(static_cast<std::int64_t>(core.ports.entropy.next())) {}
-
 std::vector<NodeId> AdvisoryLocks::other_nodes() const {
     if (core_.shared.cluster == nullptr) return {};
     // The cluster's initial members count even before they have registered.
@@ -74,84 +66,47 @@ std::vector<NodeId> AdvisoryLocks::other_nodes() const {
     return nodes;
 }
 
-lockmanager::DeadlockDetector& AdvisoryLocks::deadlocks() const {
-    return core_.part<lockmanager::LockManager>().deadlocks();
-}
-
-void AdvisoryLocks::add_to(lockmanager::WaitReport& report) const {
-    constexpr std::size_t kReportedLocksMax = 100'000;
-    std::set<std::int32_t> waiting;
-    for (const auto& wait : report.waits) waiting.insert(wait.process);
-    for (const auto& [lock, process, waits_since_ms] : table_.list(kReportedLocksMax)) {
-        if (!waiting.contains(process)) continue;
-        report.advisory.push_back(
-            {process, lock.key, lock.is_pair, lock.is_shared, waits_since_ms == 0});
-    }
-    // These queues cannot be reordered, so an earlier waiter counts as a holder.
-    for (const auto& [waiter, blockers] : table_.waits()) {
-        for (const std::int32_t blocker : blockers)
-            report.edges.push_back({waiter, lockmanager::kAdvisorySequence, blocker, true});
-    }
-}
-
-port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* request,
+port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const Requester* requester,
                                                              Instant deadline) {
     port::Clock& clock = core_.ports.clock;
-    const auto is_free = [&] {
-        return table_.blockers(request->process, request->lock).empty() &&
-               !votes_.is_claimed(request->lock, clock.now());
-    };
-    if (is_free()) co_return true;
+    const locking::Process process = requester->process;
+    if (!table_.is_waiting(process)) co_return true;
     if (clock.now() >= deadline) co_return false;
-    table_.begin_wait(request->process, request->lock, clock.wall_now().ms);
-    contract::Result<bool> outcome = true;
-    if (table_.is_deadlocked(request->process)) {
-        outcome = std::unexpected(contract::Error{
-            .sqlstate = sqlstate::kDeadlockDetected,
-            .message = "deadlock detected",
-            .detail =
-                "The holder of this advisory lock is waiting for a lock that this session holds."});
-    }
-    lockmanager::DeadlockDetector::Watch watch(
-        deadlocks(), {request->process, lockmanager::kAdvisorySequence, clock.wall_now().ms});
-    while (outcome.value_or(false) && !is_free()) {
+    DeadlockDetector::Watch watch(core_.part<LockManager>().deadlocks(),
+                                  {process, kAdvisorySequence, clock.wall_now().ms});
+    do {
         watch.poll();
         (void)co_await freed_.wait_until(clock,
                                          std::min(deadline, clock.now() + kLockPollInterval));
-        if (*request->is_interrupted) {
-            outcome = std::unexpected(canceled());
-        } else if (watch.is_victim()) {
-            outcome = std::unexpected(watch.abort("an advisory lock"));
-        } else if (clock.now() >= deadline && !is_free()) {
-            outcome = false;
-        }
-    }
-    co_return outcome;
+        if (*requester->is_interrupted) co_return std::unexpected(canceled());
+        if (watch.is_victim()) co_return std::unexpected(watch.abort("an advisory lock"));
+        votes_.expire(clock.now());
+        if (watch.goes_ahead() && table_.is_waiting(process)) table_.move_ahead(process);
+    } while (table_.is_waiting(process) && clock.now() < deadline);
+    co_return !table_.is_waiting(process);
 }
 
-port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
+port::Task<contract::Result<bool>> AdvisoryLocks::take(AdvisoryRequest request) {
     port::Clock& clock = core_.ports.clock;
-    deadlocks().set_advisory_locks([this](lockmanager::WaitReport& report) { add_to(report); });
+    const auto& [process, user, is_interrupted] = request.requester;
     const bool has_limit = request.wait.ms() < contract::Node::kNoTimeLimit;
     const Instant deadline = has_limit ? clock.now() + request.wait : kNever;
     for (int attempt = 1;; ++attempt) {
-        contract::Result<bool> outcome = co_await await_turn(&request, deadline);
-        if (outcome.value_or(false)) {
-            if (table_.has_room(request.process, request.user, request.lock)) {
-                table_.take(request.process, request.user, request.lock,
-                            request.is_for_transaction);
-            } else {
-                outcome = std::unexpected(too_many_locks());
-            }
+        votes_.expire(clock.now());
+        if (!table_.request(process, user, request.lock, request.is_for_transaction,
+                            clock.wall_now().ms))
+            co_return std::unexpected(too_many_locks());
+        const contract::Result<bool> outcome = co_await await_turn(&request.requester, deadline);
+        if (!outcome.value_or(false)) {
+            (void)co_await release(process, request.lock, request.is_for_transaction);
+            co_return outcome;
         }
-        // Leave the wait queue only now, because the queue position gave the session its priority.
-        table_.end_wait(request.process);
-        if (!outcome.value_or(false) || core_.shared.cluster == nullptr) co_return outcome;
+        if (core_.shared.cluster == nullptr) co_return true;
         if (votes_.standing(request.lock) != Standing::kWon) co_await await_round();
         const Standing standing = votes_.standing(request.lock);
         if (standing == Standing::kWon) co_return true;
-        (void)co_await release(request.process, request.lock, request.is_for_transaction);
-        if (*request.is_interrupted) co_return std::unexpected(canceled());
+        (void)co_await release(process, request.lock, request.is_for_transaction);
+        if (*is_interrupted) co_return std::unexpected(canceled());
         if (attempt >= kAttemptsMin && clock.now() >= deadline) {
             if (standing == Standing::kUndecided) co_return std::unexpected(no_majority());
             co_return false;
@@ -164,9 +119,10 @@ port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
 
 port::Task<bool> AdvisoryLocks::release(std::int32_t process, contract::Lock lock,
                                         bool is_for_transaction) {
+    const bool was_granted = !table_.is_waiting(process);
     if (!table_.release(process, lock, is_for_transaction)) co_return false;
     freed_.notify_all();
-    if (table_.holders(lock).empty()) co_await await_round();
+    if (was_granted) co_await await_round();
     co_return true;
 }
 
@@ -195,14 +151,16 @@ port::Task<void> AdvisoryLocks::run_rounds() {
     while (rounds_wanted_ > rounds_ended_ || !table_.is_empty()) {
         const Instant next = clock.now() + kRoundInterval;
         co_await run_round();
-        std::vector<std::int32_t> losers;
-        for (const contract::Lock& lock : votes_.take_lost(clock.now())) {
-            for (const std::int32_t process : table_.holders(lock)) losers.push_back(process);
+        const std::vector<contract::Lock> lost = votes_.take_lost(clock.now());
+        std::vector<locking::Process> losers;
+        for (const auto& [lock, process, waits_since_ms] : table_.list(SIZE_MAX)) {
+            if (waits_since_ms == 0 && std::ranges::binary_search(lost, lock))
+                losers.push_back(process);
         }
         rounds_ended_ = rounds_begun_;
         rounds_changed_.notify_all();
         sort_unique(losers);
-        for (const std::int32_t process : losers) co_await end_session_(process);
+        for (const locking::Process process : losers) co_await end_session_(process);
         while (rounds_wanted_ <= rounds_ended_ && !table_.is_empty() &&
                co_await rounds_changed_.wait_until(clock, next)) {
         }
@@ -210,47 +168,42 @@ port::Task<void> AdvisoryLocks::run_rounds() {
 }
 
 port::Task<void> AdvisoryLocks::run_round() {
-    ipc::LockClaims call;
+    if (rounds_begun_ == 0) run_ = static_cast<std::int64_t>(core_.ports.entropy.next());
+    LockClaims call;
     call.run = run_;
     call.round = ++rounds_begun_;
     for (const contract::Lock& lock : votes_.begin_round(core_.ports.clock.now())) {
-        call.claims.push_back(ipc::lock_as<ipc::LockClaims::ClaimData>(lock));
+        call.claims.push_back({lock.key, lock.is_pair, lock.is_shared});
     }
     const Buffer body = replicas::encode_body(std::move(call));
     const std::vector<NodeId> nodes = other_nodes();
     round_votes_.clear();
-    for (const NodeId node : nodes) {
-        if (!core_.stopping.is_raised())
-            core_.ports.spawn.spawn(ask_vote(node, body, asking_.enter()));
-    }
+    for (const NodeId node : nodes) core_.ports.spawn.spawn(ask_vote(node, body, asking_.enter()));
     while (asking_.held() > 0) co_await asking_.left().wait();
     votes_.end_round(round_votes_, nodes.size() + 1);
 }
 
 port::Task<void> AdvisoryLocks::ask_vote(NodeId node, Buffer call, port::Gate::Hold /*hold*/) {
-    const auto answer =
-        co_await access_.ask(core_.id(), node, std::move(call), core_.ports.clock.now() + kVoteMax);
+    const auto answer = co_await call_node(&core_, node, std::move(call));
     if (!answer) co_return;
-    auto vote = replicas::decode_body<ipc::LockVote>(answer->view());
+    auto vote = replicas::decode_body<LockVote>(answer->view());
     if (!vote) co_return;
     std::ranges::sort(vote->refused);
-    round_votes_.push_back({.is_mature = vote->is_mature, .refused = std::move(vote->refused)});
+    round_votes_.push_back(*std::move(vote));
 }
 
-std::optional<Buffer> AdvisoryLocks::answer(const ipc::LockClaims& call) {
+std::optional<Buffer> AdvisoryLocks::answer(const LockClaims& call) {
     std::vector<contract::Lock> claims;
-    for (const auto& claim : call.claims) claims.push_back(ipc::lock_in(claim));
+    for (const auto& claim : call.claims)
+        claims.push_back({claim.key, claim.is_pair, claim.is_shared});
     auto vote = votes_.vote(call.run, call.round, claims, core_.ports.clock.now());
     if (!vote) return std::nullopt;
-    ipc::LockVote message;
-    message.is_mature = vote->is_mature;
-    message.refused = std::move(vote->refused);
     freed_.notify_all();
-    return replicas::encode_body(std::move(message));
+    return replicas::encode_body(*std::move(vote));
 }
 
 port::Task<void> AdvisoryLocks::stop() {
     while (running_.held() > 0) co_await running_.left().wait();
 }
 
-}  // namespace dlog::supervisor
+}  // namespace dlog::lockmanager
