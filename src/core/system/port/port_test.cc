@@ -9,6 +9,7 @@
 #include "port/clock.h"
 #include "port/disk.h"
 #include "port/net.h"
+#include "port/retry.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -171,6 +172,15 @@ Task<void> time_out_then_notify(Notifier* notifier, Clock* clock, Instant deadli
 Task<void> pause_and_note(StopSignal* stopping, Clock* clock, Instant time,
                           std::vector<int>* results) {
     results->push_back(co_await stopping->pause_until(*clock, time) ? 1 : 0);
+}
+
+/// Notes the time of each attempt, and then the time at which the loop ends.
+Task<void> retry_and_note(Retry retry, Task<bool> (Retry::*pause)(Instant), Instant deadline,
+                          Clock* clock, std::vector<std::int64_t>* times) {
+    do {
+        times->push_back(clock->now().ns);
+    } while (co_await (retry.*pause)(deadline));
+    times->push_back(clock->now().ns);
 }
 
 Task<void> wait_until_left(Gate* gate, bool* is_empty) {
@@ -478,6 +488,31 @@ TEST_CASE("a pause ends at its time or at the stop, and at once when the stop ca
     CHECK(results == std::vector<int>{1, 0});
     start_detached(pause_and_note(&stopping, &clock, Instant{20}, &results));
     CHECK(results == std::vector<int>{1, 0, 0});
+    CHECK(clock.armed_count() == 0);
+}
+
+TEST_CASE("a retry loop backs off until its deadline or the stop") {
+    FakeClock clock;
+    StopSignal stopping;
+    const Retry retry(clock, stopping, {Duration{10}, Duration{30}});
+    std::vector<std::int64_t> times;
+    SUBCASE("no attempt begins at the deadline") {
+        start_detached(retry_and_note(retry, &Retry::pause_within, Instant{90}, &clock, &times));
+        clock.advance_to(Instant{1000});
+        CHECK(times == std::vector<std::int64_t>{0, 10, 30, 60, 60});
+    }
+    SUBCASE("the loop does not give up before the deadline") {
+        start_detached(
+            retry_and_note(retry, &Retry::pause_unless_past, Instant{61}, &clock, &times));
+        clock.advance_to(Instant{1000});
+        CHECK(times == std::vector<std::int64_t>{0, 10, 30, 60, 90, 90});
+    }
+    SUBCASE("the stop interrupts a pause") {
+        start_detached(retry_and_note(retry, &Retry::pause_within, kNever, &clock, &times));
+        clock.advance_to(Instant{15});
+        stopping.raise();
+        CHECK(times == std::vector<std::int64_t>{0, 10, 15});
+    }
     CHECK(clock.armed_count() == 0);
 }
 
