@@ -195,7 +195,8 @@ class ActorCaller final : public Part, private client::DeliveryListener {
 };
 
 Result<void> ActorCaller::admit(const std::string& key, std::int64_t max_lag, Instant deadline) {
-    for (Duration delay = {};; delay = std::min(delay * 2 + milliseconds(5), milliseconds(250))) {
+    constexpr RetryPolicy kLagRetry{milliseconds(5), milliseconds(250)};
+    for (Duration delay = {};; delay = kLagRetry.after(delay)) {
         std::unique_lock lock(mutex_);
         const auto count = static_cast<std::int32_t>(lags_.size());
         const auto shard = count == 0 ? 0 : partition_for_key(as_bytes(key), count);

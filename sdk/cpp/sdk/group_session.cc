@@ -63,8 +63,7 @@ bool GroupSession::is_over() {
 
 /// Retries until it succeeds, because nothing can be read without start offsets.
 port::Task<void> GroupSession::find_starts(Event* event) {
-    client::Backoff backoff(cluster_.config(), cluster_.random());
-    for (;;) {
+    for (Backoff backoff;;) {
         auto found = co_await find_committed(event);
         if (found) found = co_await find_missing(event);
         if (found) co_return;
@@ -73,7 +72,7 @@ port::Task<void> GroupSession::find_starts(Event* event) {
             const std::lock_guard lock(mutex_);
             if (is_cancelled_) co_return;
         }
-        if (!co_await cluster_.wait(backoff.next(), kNever)) co_return;
+        if (!co_await cluster_.pause(backoff, kNever)) co_return;
     }
 }
 

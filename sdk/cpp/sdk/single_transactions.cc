@@ -37,11 +37,12 @@ struct SharedOutcome final : DeliveryObserver {
 port::Task<client::Result<void>> await_marker(client::Cluster* cluster, std::string topic,
                                               Delivery written, Instant deadline) {
     const std::vector<std::int32_t> partitions(1, written.partition);
-    for (Duration pause = milliseconds(1);; pause = std::min(pause + pause, milliseconds(50))) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const auto ends, co_await client::list_offsets(
                                                 *cluster, topic, partitions, client::kLatestOffset,
                                                 deadline, client::Isolation::kReadCommitted));
         if (ends.empty() || ends[0].offset.value != written.offset) co_return {};
+        const Duration pause = backoff.next({milliseconds(1), milliseconds(50)});
         if (!co_await cluster->wait(pause, deadline)) co_return {};
     }
 }

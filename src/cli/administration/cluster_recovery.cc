@@ -36,7 +36,6 @@ constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 constexpr std::string_view kTransactionsTopic = "__transaction_state";
 /// A controller election that can succeed finishes well within this time.
 constexpr Duration kControllerPatience = seconds(3);
-constexpr Duration kRecoveryRetryInterval = milliseconds(200);
 /// Limits the time to read group offsets, during which the partitions stay leaderless.
 constexpr Duration kGroupsPatience = seconds(10);
 
@@ -66,7 +65,7 @@ Task<std::expected<Lines, int>> request_recovery(Session* session,
             co_return unexpected(tell(
                 client::broker_error(response.error_code, response.error_message.value_or(""))));
         }
-        if (!co_await session->cluster.wait(kRecoveryRetryInterval, patience)) {
+        if (!co_await session->cluster.wait(kRemoteRetryPause, patience)) {
             co_return unexpected(
                 tell(kFailed, "the cluster has no controller" + std::string(kWithoutController)));
         }
@@ -128,7 +127,7 @@ Task<client::Result<GroupOffsets>> read_groups(Session* session) {
     while (true) {
         auto groups = co_await read_groups_once(session, deadline);
         if (groups || !groups.error().is_retriable()) co_return groups;
-        if (!co_await session->cluster.wait(kRecoveryRetryInterval, deadline)) co_return groups;
+        if (!co_await session->cluster.wait(kRemoteRetryPause, deadline)) co_return groups;
     }
 }
 

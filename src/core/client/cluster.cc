@@ -55,13 +55,6 @@ std::int32_t wire_ms(Duration span, std::int32_t least) {
     return static_cast<std::int32_t>(std::clamp<std::int64_t>(span.ms(), least, INT32_MAX));
 }
 
-Duration Backoff::next() {
-    next_ns_ =
-        next_ns_ == 0 ? config_.backoff_min.ns : std::min(next_ns_ * 2, config_.backoff_max.ns);
-    const std::int64_t half = next_ns_ / 2;
-    return {half + random_.between(0, half)};
-}
-
 Cluster::Cluster(const port::Ports& ports, ClusterConfig config)
     : ports_(ports), config_(std::move(config)), random_(ports.entropy.next()) {
     DLOG_ASSERT(!config_.bootstrap.empty());
@@ -250,7 +243,7 @@ port::Task<Result<TopicInfoPtr>> Cluster::shape_of(std::string name, Instant dea
 
 port::Task<Result<TopicInfoPtr>> Cluster::find_topic(std::string name, bool may_create,
                                                      bool needs_leader, Instant deadline) {
-    Backoff backoff(config_, random_);
+    Backoff backoff;
     for (int tries = 1;; ++tries) {
         if (TopicInfoPtr known = needs_leader ? known_topic(name) : known_shape(name)) {
             co_return known;
@@ -262,7 +255,7 @@ port::Task<Result<TopicInfoPtr>> Cluster::find_topic(std::string name, bool may_
         if (info || !info.error().is_retriable()) co_return info;
         const bool is_unknown = info.error().code == ErrorCode::kUnknownTopicOrPartition;
         if (is_unknown && tries >= config_.unknown_topic_tries) co_return info;
-        const bool is_in_time = co_await wait(backoff.next(), deadline);
+        const bool is_in_time = co_await pause(backoff, deadline);
         if (!is_in_time) co_return info;
     }
 }

@@ -8,8 +8,10 @@
 #include <numeric>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/hash_ranges.h"
 #include "base/ids.h"
 #include "base/random.h"
@@ -76,20 +78,6 @@ using TopicNames = std::map<TopicId, std::string>;
 /// Converts `span` to whole milliseconds for a request field, clamped to [`least`, INT32_MAX].
 [[nodiscard]] std::int32_t wire_ms(Duration span, std::int32_t least = 1);
 
-/// Computes exponential backoff with jitter.
-class Backoff {
-  public:
-    Backoff(const ClusterConfig& config, Random& random) : config_(config), random_(random) {}
-    [[nodiscard]] Duration next();
-    /// Resets the backoff to its minimum. Call it after a success.
-    void reset() { next_ns_ = 0; }
-
-  private:
-    const ClusterConfig& config_;
-    Random& random_;
-    std::int64_t next_ns_ = 0;
-};
-
 /// Responses on a connection arrive in order, so requests that a broker may delay, such as
 /// long-polling fetches, use a separate connection.
 enum class Lane : std::uint8_t { kCalls, kWaits };
@@ -148,8 +136,7 @@ class Cluster {
     template <class Request>
     [[nodiscard]] port::Task<Result<RawResponse<typename Request::Response>>> call_any(
         Request request, Instant deadline) {
-        Backoff backoff(config_, random_);
-        for (;;) {
+        for (Backoff backoff;;) {
             Result<ConnectionPtr> connection = co_await any_connection();
             if (connection) {
                 auto answer = co_await (*connection)->call(request, {.deadline = deadline});
@@ -157,7 +144,7 @@ class Cluster {
                 connection = unexpected(std::move(answer).error());
             }
             const bool is_worth_it = connection.error().is_retriable();
-            const bool is_in_time = is_worth_it && co_await wait(backoff.next(), deadline);
+            const bool is_in_time = is_worth_it && co_await pause(backoff, deadline);
             if (!is_in_time) co_return unexpected(std::move(connection).error());
         }
     }
@@ -165,6 +152,14 @@ class Cluster {
     /// Waits for `span`. Returns false at once if that would pass the deadline or the cluster is
     /// closed.
     [[nodiscard]] port::Task<bool> wait(Duration span, Instant deadline);
+    /// Counts a failure, and returns the configured pause with jitter.
+    [[nodiscard]] Duration next_pause(Backoff& backoff) {
+        return with_jitter(backoff.next({config_.backoff_min, config_.backoff_max}), random_);
+    }
+    /// Like `wait`, for the next pause of `backoff`.
+    [[nodiscard]] port::Task<bool> pause(Backoff& backoff, Instant deadline) {
+        return wait(next_pause(backoff), deadline);
+    }
 
     /// Ends all pending calls with kClosed.
     void close();
@@ -205,5 +200,19 @@ class Cluster {
     std::map<NodeId, std::unique_ptr<Node>> nodes_;
     std::map<std::string, TopicInfoPtr, std::less<>> topics_;
 };
+
+/// Retries `attempt`, which returns a `Task<Result<T>>`, with backoff while its error is retriable.
+/// Evicts the metadata of `topic`, if any, before each retry. Returns the last result once the
+/// deadline passes or the cluster is closed.
+template <class Attempt>
+[[nodiscard]] std::invoke_result_t<Attempt&> retry(Cluster& cluster, Instant deadline,
+                                                   Attempt attempt, std::string_view topic = {}) {
+    for (Backoff backoff;;) {
+        auto result = co_await attempt();
+        if (result || !result.error().is_retriable()) co_return result;
+        if (!topic.empty()) cluster.forget_topic(topic);
+        if (!co_await cluster.pause(backoff, deadline)) co_return result;
+    }
+}
 
 }  // namespace dlog::client

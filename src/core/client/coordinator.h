@@ -52,8 +52,7 @@ template <class Request, class ErrorOf>
     Cluster& cluster, std::string key, Request request, CallOptions options, ErrorOf error_of,
     CoordinatorKind kind = CoordinatorKind::kGroup) {
     const Instant deadline = options.deadline;
-    Backoff backoff(cluster.config(), cluster.random());
-    for (;;) {
+    for (Backoff backoff;;) {
         Error failure;
         auto coordinator = co_await find_coordinator(cluster, key, deadline, kind);
         if (coordinator) {
@@ -69,7 +68,7 @@ template <class Request, class ErrorOf>
             failure = std::move(coordinator).error();
         }
         const bool is_worth_it = failure.is_retriable();
-        const bool is_in_time = is_worth_it && co_await cluster.wait(backoff.next(), deadline);
+        const bool is_in_time = is_worth_it && co_await cluster.pause(backoff, deadline);
         if (!is_in_time) co_return unexpected(std::move(failure));
     }
 }

@@ -178,12 +178,12 @@ port::Task<std::vector<Result<CopyRange>>> append_copies(Cluster& cluster,
                                                          std::vector<CopyAppend> appends,
                                                          Instant deadline) {
     std::vector<Pending> all = pending_of(std::move(appends));
-    Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     do {
         co_await send_round(&cluster, &all, deadline);
         if (std::ranges::all_of(all, &Pending::is_done)) break;
         forget_unfinished(cluster, all);
-    } while (co_await cluster.wait(backoff.next(), deadline));
+    } while (co_await cluster.pause(backoff, deadline));
     co_return results_of(std::move(all));
 }
 

@@ -57,7 +57,7 @@ Result<RawResponse<Response>> check(Result<RawResponse<Response>> answer,
 template <class Request>
 port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request request,
                                                       Instant deadline) {
-    Backoff backoff(cluster->config(), cluster->random());
+    Backoff backoff;
     const std::string place = partition_text(request.topic, request.partition);
     const bool is_topic = request.topic != kMetadataLog;
     while (true) {
@@ -71,7 +71,7 @@ port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request 
                             place);
         if (answer || !answer.error().is_retriable()) co_return answer;
         cluster->forget_topic(request.topic);
-        if (!co_await cluster->wait(backoff.next(), deadline)) co_return answer;
+        if (!co_await cluster->pause(backoff, deadline)) co_return answer;
     }
 }
 

@@ -84,7 +84,7 @@ Result<void> take_ranges(TopicRanges& ranges, const protocol::ListRangesResponse
 
 port::Task<Result<TopicRanges>> query_ranges(Cluster& cluster, RangesQuery query,
                                              Instant deadline) {
-    Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     for (int tries = 1;; ++tries) {
         auto ranges = co_await query_once(cluster, &query, deadline);
         if (ranges || !ranges.error().is_retriable()) co_return ranges;
@@ -92,7 +92,7 @@ port::Task<Result<TopicRanges>> query_ranges(Cluster& cluster, RangesQuery query
         const bool is_absent = ranges.error().code == ErrorCode::kUnknownTopicOrPartition;
         if (is_absent && tries >= cluster.config().unknown_topic_tries) co_return ranges;
         for (const auto& [name, count] : query.topics) cluster.forget_topic(name);
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return ranges;
+        if (!co_await cluster.pause(backoff, deadline)) co_return ranges;
     }
 }
 

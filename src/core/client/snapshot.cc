@@ -77,7 +77,7 @@ port::Task<Result<Cuts>> request_cuts(Cluster& cluster, protocol::ListRangesRequ
 
 port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
                                    std::optional<Snapshot> snapshot, Instant deadline) {
-    Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     std::optional<NodeId> broker;
     for (int tries = 1;; ++tries) {
         auto cuts =
@@ -92,7 +92,7 @@ port::Task<Result<Cuts>> list_cuts(Cluster& cluster, TopicSizes topics,
         // A partition that was just added may be unknown for a moment.
         const bool is_absent = cuts.error().code == protocol::ErrorCode::kUnknownTopicOrPartition;
         if (is_absent && tries >= cluster.config().unknown_topic_tries) co_return cuts;
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return cuts;
+        if (!co_await cluster.pause(backoff, deadline)) co_return cuts;
         // The broker may be cut off from the rest of the cluster.
         const std::vector<NodeId> brokers = cluster.known_brokers();
         broker.reset();

@@ -95,7 +95,7 @@ Task<Result<DescribeCatalogResponse>> read_catalog_pages(client::Cluster* cluste
     DescribeCatalogResponse all;
     const auto request_page = [&] { return request_catalog_page(cluster, request, deadline); };
     for (;;) {
-        DLOG_CO_TRY_ASSIGN(auto page, co_await retry(*cluster, deadline, request_page));
+        DLOG_CO_TRY_ASSIGN(auto page, co_await client::retry(*cluster, deadline, request_page));
         if (!std::exchange(request.probed_ids, {}).empty()) all.dropped_ids = page.dropped_ids;
         for (auto& topic : page.topics) {
             if (topic.topic_id <= request.after || topic.versions.empty() ||
@@ -217,7 +217,7 @@ Task<Result<void>> alter_copies(client::Cluster& cluster, std::vector<CopyChange
         }
     }
     const auto send = [&] { return send_alter_copies(&cluster, request, deadline); };
-    DLOG_CO_TRY(co_await retry(cluster, deadline, send));
+    DLOG_CO_TRY(co_await client::retry(cluster, deadline, send));
     co_return Result<void>();
 }
 
@@ -230,7 +230,7 @@ Task<Result<TopicId>> create_hidden_copy(client::Cluster& cluster, client::NewTo
         request.new_topics.back().settings.push_back({name, value});
     }
     const auto send = [&] { return send_alter_copies(&cluster, request, deadline); };
-    DLOG_CO_TRY_ASSIGN(const auto ids, co_await retry(cluster, deadline, send));
+    DLOG_CO_TRY_ASSIGN(const auto ids, co_await client::retry(cluster, deadline, send));
     if (ids.size() != 1) co_return invalid_catalog_response();
     co_return ids.front();
 }

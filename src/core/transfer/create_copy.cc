@@ -246,7 +246,7 @@ class CopyMaker {
             if (is_new) return client::check_new_topic(cluster_, new_topic(changes), deadline_);
             return client::alter_settings(cluster_, target(), changes, true, deadline_);
         };
-        co_return co_await retry(cluster_, deadline_, ask);
+        co_return co_await client::retry(cluster_, deadline_, ask);
     }
 
     /// Returns the changes that the target accepts, and adds a note for each of the others.
@@ -307,11 +307,11 @@ class CopyMaker {
         std::int16_t& factor = wanted_.replication_factor;
         std::string name = wanted_.name;
         const auto read = [&] { return read_default_replicas(name); };
-        auto least = co_await retry(cluster_, deadline_, read);
+        auto least = co_await client::retry(cluster_, deadline_, read);
         if (!least && least.error().code == ErrorCode::kTopicAlreadyExists &&
             options_.creates_hidden) {
             name = name.substr(0, 200) + '.' + metadata::topic_id_hex(wanted_.id);
-            least = co_await retry(cluster_, deadline_, read);
+            least = co_await client::retry(cluster_, deadline_, read);
             // The caller's privileges may cover only the exact name.
             if (!least && least.error().code == ErrorCode::kTopicAuthorizationFailed) {
                 note("it has its source's number of replicas, even if the default here is higher");
@@ -406,7 +406,7 @@ class CopyMaker {
             co_return Result<void>();
         }
         const auto send = [&] { return send_creation_once(topic); };
-        co_return co_await retry(cluster_, deadline_, send);
+        co_return co_await client::retry(cluster_, deadline_, send);
     }
 
     Task<Result<void>> set_name_and_owner(TopicId id) {

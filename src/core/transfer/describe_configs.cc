@@ -63,14 +63,14 @@ Task<Result<std::map<std::string, Described>>> describe_all(client::Cluster& clu
 
 Task<Result<Described>> describe_topic(client::Cluster& cluster, std::string topic,
                                        Instant deadline) {
-    client::Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     const std::vector<std::string> names(1, topic);
     for (int tries = 1;; ++tries) {
         DLOG_CO_TRY_ASSIGN(auto found, co_await describe_all(cluster, ConfigTarget::Kind::kTopic,
                                                              names, deadline));
         if (found.contains(topic)) co_return std::move(found.at(topic));
         if (tries >= cluster.config().unknown_topic_tries ||
-            !co_await cluster.wait(backoff.next(), deadline)) {
+            !co_await cluster.pause(backoff, deadline)) {
             co_return unexpected(
                 client::broker_error(ErrorCode::kUnknownTopicOrPartition, "topic " + topic));
         }

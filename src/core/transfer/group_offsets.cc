@@ -83,13 +83,13 @@ Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& clus
                                                            Instant deadline) {
     const std::set<std::string> wanted(topics.begin(), topics.end());
     const auto list_groups = [&] { return client::list_groups(cluster, {}, deadline); };
-    DLOG_CO_TRY_ASSIGN(const auto groups, co_await retry(cluster, deadline, list_groups));
+    DLOG_CO_TRY_ASSIGN(const auto groups, co_await client::retry(cluster, deadline, list_groups));
     std::vector<GroupOffsets> found;
     for (const client::GroupSummary& group : groups) {
         // Two brokers may both list a group while its coordinator moves.
         if (!found.empty() && found.back().group == group.id) continue;
         const auto read = [&] { return client::committed_offsets(cluster, group.id, deadline); };
-        auto offsets = co_await retry(cluster, deadline, read);
+        auto offsets = co_await client::retry(cluster, deadline, read);
         if (!offsets) {
             // Apache Kafka returns GROUP_ID_NOT_FOUND for share groups, which have no committed
             // offsets.

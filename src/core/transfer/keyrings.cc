@@ -38,7 +38,7 @@ client::Error error_of(const CopyKeyringResponse& response, const std::string& t
 Task<Result<client::RawResponse<CopyKeyringResponse>>> ask(client::Cluster* cluster,
                                                            CopyKeyringRequest request,
                                                            Instant deadline) {
-    client::Backoff backoff(cluster->config(), cluster->random());
+    Backoff backoff;
     for (int tries = 1;; ++tries) {
         request.timeout_ms = client::wire_ms(deadline - cluster->ports().clock.now());
         DLOG_CO_TRY_ASSIGN(auto answer, co_await cluster->call_any(request, deadline));
@@ -48,7 +48,7 @@ Task<Result<client::RawResponse<CopyKeyringResponse>>> ask(client::Cluster* clus
             code == ErrorCode::kUnknownTopicOrPartition || code == ErrorCode::kPolicyViolation;
         const bool may_pass = may_be_late ? tries < cluster->config().unknown_topic_tries
                                           : protocol::is_retriable(code);
-        if (!may_pass || !co_await cluster->wait(backoff.next(), deadline)) {
+        if (!may_pass || !co_await cluster->pause(backoff, deadline)) {
             co_return std::unexpected(error_of(answer.message, request.topic));
         }
     }

@@ -267,13 +267,8 @@ Result<std::string> TreeCheck::check(const SignedTree& signed_tree) const {
 }
 
 Task<Result<TreeState>> offer_leaves(client::Cluster& cluster, LeafOffer offer, Instant deadline) {
-    client::Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
-        auto state = co_await offer_once(&cluster, &offer, deadline);
-        if (state || !state.error().is_retriable()) co_return state;
-        cluster.forget_topic(offer.place.topic);
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return state;
-    }
+    const auto send = [&] { return offer_once(&cluster, &offer, deadline); };
+    co_return co_await client::retry(cluster, deadline, send, offer.place.topic);
 }
 
 Task<Result<merkle::TreeHead>> complete_tree(client::Cluster& target, TreePlace place,

@@ -58,7 +58,7 @@ class Promotion {
         const auto alter = [&] {
             return client::alter_settings(cluster_, target, changes, false, deadline_);
         };
-        co_return co_await retry(cluster_, deadline_, alter);
+        co_return co_await client::retry(cluster_, deadline_, alter);
     }
 
     Task<Result<std::vector<Result<client::CopyRange>>>> ask_leaders() {
@@ -74,8 +74,7 @@ class Promotion {
     /// Waits until all leaders have the new `mirror.source`, after which no mirror can append.
     /// Returns the end offsets.
     Task<Result<std::vector<Offset>>> read_ends() {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
-        while (true) {
+        for (Backoff backoff;;) {
             DLOG_CO_TRY_ASSIGN(const auto ranges, co_await ask_leaders());
             std::vector<Offset> ends;
             for (const Result<client::CopyRange>& range : ranges) {
@@ -85,7 +84,7 @@ class Promotion {
             if (ends.size() == ranges.size()) co_return ends;
             const client::Error& error = ranges[ends.size()].error();
             const bool is_late = error.code == ErrorCode::kPolicyViolation;
-            if (!is_late || !co_await cluster_.wait(backoff.next(), deadline_)) {
+            if (!is_late || !co_await cluster_.pause(backoff, deadline_)) {
                 co_return unexpected(error);
             }
         }
@@ -117,8 +116,7 @@ class Promotion {
     /// No coordinator in this cluster knows the copied transactions, so they would otherwise stay
     /// open forever.
     Task<Result<void>> abort_transactions(std::vector<Offset> ends) {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
-        while (true) {
+        for (Backoff backoff;;) {
             const auto open = co_await client::open_transactions(cluster_, topic_, deadline_);
             if (open && open->empty()) co_return Result<void>();
             if (!open && !open.error().is_retriable()) co_return unexpected(open.error());
@@ -130,7 +128,7 @@ class Promotion {
                 if (!is_ended) break;
                 ++outcome_.aborted_transactions;
             }
-            if (!co_await cluster_.wait(backoff.next(), deadline_)) {
+            if (!co_await cluster_.pause(backoff, deadline_)) {
                 co_return unexpected(timed_out("the transactions of topic " + topic_));
             }
             DLOG_CO_TRY_ASSIGN(ends, co_await read_ends());
@@ -158,14 +156,14 @@ class Promotion {
 
     /// Waits until every leader rejects mirror appends, which means that it accepts producers.
     Task<Result<void>> await_leaders() {
-        client::Backoff backoff(cluster_.config(), cluster_.random());
+        Backoff backoff;
         const auto is_open = [](const Result<client::CopyRange>& range) {
             return !range && range.error().code == ErrorCode::kPolicyViolation;
         };
         while (true) {
             DLOG_CO_TRY_ASSIGN(const auto ranges, co_await ask_leaders());
             if (std::ranges::all_of(ranges, is_open)) co_return Result<void>();
-            if (!co_await cluster_.wait(backoff.next(), deadline_)) {
+            if (!co_await cluster_.pause(backoff, deadline_)) {
                 co_return unexpected(timed_out("the leaders of topic " + topic_));
             }
         }

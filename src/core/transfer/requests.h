@@ -1,4 +1,4 @@
-/// Small requests that backups and mirrors share, and their retry loop.
+/// Small requests that backups and mirrors share.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -19,19 +18,6 @@
 #include "transfer/results.h"
 
 namespace dlog::transfer {
-
-/// Retries `attempt`, which returns a `Task<Result<T>>`, with backoff while its error is retriable.
-/// Returns the last result once the deadline passes or the cluster is closed.
-template <class Attempt>
-[[nodiscard]] std::invoke_result_t<Attempt&> retry(client::Cluster& cluster, Instant deadline,
-                                                   Attempt attempt) {
-    client::Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
-        auto result = co_await attempt();
-        if (result || !result.error().is_retriable()) co_return result;
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return result;
-    }
-}
 
 /// Returns an empty string if the broker does not report a cluster id.
 [[nodiscard]] port::Task<Result<std::string>> read_cluster_id(client::Cluster& cluster,

@@ -154,13 +154,13 @@ Task<Result<IndexPage>> read_index_page(client::Cluster& cluster,
                                         const transfer::TopicDefinition* topic,
                                         std::int32_t partition, Offset from) {
     const Instant deadline = failover_deadline(cluster);
-    for (client::Backoff backoff(cluster.config(), cluster.random());;) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const auto shape, co_await cluster.shape_of(topic->address(), deadline));
         if (shape->id != topic->id) co_return failed("topic " + topic->name + " was deleted");
         auto page = co_await request_index_page(cluster, shape, partition, from);
         if (page) co_return *std::move(page);
         cluster.forget_topic(topic->address());
-        if (!page.error().is_retriable() || !co_await cluster.wait(backoff.next(), deadline)) {
+        if (!page.error().is_retriable() || !co_await cluster.pause(backoff, deadline)) {
             co_return unexpected(page.error());
         }
     }

@@ -390,7 +390,7 @@ port::Task<Result<std::vector<CopyAtRisk>>> inspect_copies(Reader* reader, Write
     if (copies.empty() || !uses_snapshots) co_return copies;
     const std::string source = site->topics.begin()->second.origin()->cluster;
     const auto read = [&] { return read_committed_cuts(*reader, *writer, source); };
-    auto cuts = co_await transfer::retry(target, target.default_deadline(), read);
+    auto cuts = co_await client::retry(target, target.default_deadline(), read);
     if (!cuts) cuts.error().detail += "; --no-snapshots fails over the tables as they are";
     if (!cuts) co_return unexpected(std::move(cuts).error());
     for (CopyAtRisk& copy : copies) add_snapshot(copy, site->topics.at(copy.topic), *cuts);

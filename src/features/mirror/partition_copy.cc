@@ -95,7 +95,7 @@ void PartitionCopy::start(const std::shared_ptr<PartitionCopy>& self, port::Gate
 port::Task<void> PartitionCopy::run([[maybe_unused]] port::Gate::Hold hold,
                                     std::shared_ptr<PartitionCopy> self) {
     client::Cluster& target = self->link_.sites.target;
-    client::Backoff backoff(target.config(), target.random());
+    Backoff backoff;
     while (!self->is_done_ && !self->stopping_.is_raised()) {
         auto followed = co_await self->follow();
         if (followed || self->stopping_.is_raised()) continue;
@@ -108,8 +108,8 @@ port::Task<void> PartitionCopy::run([[maybe_unused]] port::Gate::Hold hold,
         const bool is_late = self->now() - self->failing_since_ > target.config().request_timeout;
         self->has_given_up_ = self->link_.is_once && (!passes || is_late);
         if (self->has_given_up_) break;
-        static_cast<void>(co_await self->stopping_.pause_for(target.ports().clock,
-                                                             passes ? backoff.next() : kLongPause));
+        static_cast<void>(co_await self->stopping_.pause_for(
+            target.ports().clock, passes ? target.next_pause(backoff) : kLongPause));
     }
     self->is_running_ = false;
 }

@@ -169,7 +169,7 @@ Reader::ReadPtr Reader::begin(Place place, Offset from, ReadKind kind) {
 
 port::Task<Result<Page>> Reader::read(Place place, Offset from, ReadKind kind) {
     const auto read_once = [&] { return await_page(begin(place, from, kind)); };
-    co_return co_await transfer::retry(cluster_, cluster_.default_deadline(), read_once);
+    co_return co_await client::retry(cluster_, cluster_.default_deadline(), read_once);
 }
 
 port::Task<Result<Range>> Reader::range_of(Place place) {

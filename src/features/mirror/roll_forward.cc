@@ -114,10 +114,10 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
     for (const std::string& name : names) {
         Journal journal(reader_, writer_, name);
         const Instant deadline = target_.default_deadline();
-        client::Backoff backoff(target_.config(), target_.random());
+        Backoff backoff;
         Result<void> opened = co_await journal.open(true);
         while (!opened && is_transient_copy_error(opened.error()) &&
-               co_await target_.wait(backoff.next(), deadline)) {
+               co_await target_.pause(backoff, deadline)) {
             opened = co_await journal.open(true);
         }
         if (!opened) {
@@ -221,7 +221,7 @@ port::Task<Result<void>> RollForward::resolve(const Fence* fence, const Side* si
     topic.name = fence->topic;
     const auto attempt = [&] { return try_resolve(fence, &topic); };
     DLOG_CO_TRY_ASSIGN(const bool is_at_cuts,
-                       co_await transfer::retry(target_, target_.default_deadline(), attempt));
+                       co_await client::retry(target_, target_.default_deadline(), attempt));
     if (is_at_cuts) times_[topic.name] = topic.time;
     co_return Result<void>();
 }

@@ -150,7 +150,7 @@ port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
                              std::function<Work()> list_work, Duration interval) {
     client::Cluster& target = link_.sites.target;
     port::Clock& clock = target.ports().clock;
-    client::Backoff backoff(target.config(), target.random());
+    Backoff backoff;
     while (!stopping_.is_raised()) {
         Instant next = clock.now() + std::min(interval, kRoundInterval);
         const Result<bool> has_run = co_await attempt(list_work());
@@ -166,7 +166,7 @@ port::Task<void> Rounds::run([[maybe_unused]] port::Gate::Hold hold,
             const bool is_late = clock.now() - failing_since_ > target.config().request_timeout;
             if (link_.is_once && (is_late || needs_survey_ || !is_transient_copy_error(*error_)))
                 break;
-            next = clock.now() + backoff.next();
+            next = clock.now() + target.next_pause(backoff);
         }
         static_cast<void>(co_await stopping_.pause_until(clock, next));
     }

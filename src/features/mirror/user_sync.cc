@@ -223,7 +223,7 @@ port::Task<Result<void>> set_user_sync_paused(client::Cluster& target, std::stri
     JournalTopic topic = inventory_topic(reader, writer, source_cluster);
     const auto attempt = [&] { return try_set_paused(&target, &topic, is_paused); };
     const Result<void> done =
-        co_await transfer::retry(target, target.ports().clock.now() + kPauseRetryTime, attempt);
+        co_await client::retry(target, target.ports().clock.now() + kPauseRetryTime, attempt);
     co_await reader.close();
     co_await writer.close();
     // Either may have resumed this coroutine, and has to return before it is destroyed.

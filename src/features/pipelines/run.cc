@@ -7,14 +7,6 @@
 
 namespace dlog::pipelines {
 
-namespace {
-
-/// The backoff doubles after each attempt that has committed nothing.
-constexpr Duration kBackoffMin = milliseconds(100);
-constexpr Duration kBackoffMax = seconds(30);
-
-}  // namespace
-
 Run::Run(Context& context, TopicId topic, Assignment assignment)
     : context_(context),
       assignment_(std::move(assignment)),
@@ -43,7 +35,7 @@ port::Task<void> Run::run() {
 }
 
 port::Task<void> Run::repeat_attempts() {
-    for (Duration backoff = kBackoffMin; !stopping_.is_raised();) {
+    for (Duration backoff = kJobRetry.first; !stopping_.is_raised();) {
         Attempt attempt(context_, *assignment_.plan, reporter_);
         attempt_ = &attempt;
         const Attempt::Outcome outcome = co_await attempt.run();
@@ -55,7 +47,7 @@ port::Task<void> Run::repeat_attempts() {
         if (!outcome.error().is_fenced || !attempt.has_advanced())
             reporter_.set_status(outcome.error().kind, outcome.error().message);
         (void)co_await reporter_.flush();
-        backoff = attempt.has_advanced() ? kBackoffMin : std::min(backoff + backoff, kBackoffMax);
+        backoff = attempt.has_advanced() ? kJobRetry.first : kJobRetry.after(backoff);
         (void)co_await stopping_.pause_for(context_.core.ports.clock, backoff);
     }
 }

@@ -76,7 +76,7 @@ port::Task<confluent::Result<bool>> append_at(client::Cluster* cluster, std::str
                                               Offset end, std::vector<EncodedRecord> records,
                                               Instant deadline) {
     const Buffer batch = conditional_batch(records, end, cluster->ports().clock.wall_now());
-    client::Backoff backoff(cluster->config(), cluster->random());
+    Backoff backoff;
     for (bool is_retry = false;; is_retry = true) {
         auto written = co_await produce_once(cluster, topic, batch, deadline);
         if (is_retry && written && !*written) {
@@ -89,7 +89,7 @@ port::Task<confluent::Result<bool>> append_at(client::Cluster* cluster, std::str
                            "The topic _schemas rejected the change: " + error.text() + ".");
         }
         cluster->forget_topic(topic);
-        if (!error.is_retriable() || !co_await cluster->wait(backoff.next(), deadline)) {
+        if (!error.is_retriable() || !co_await cluster->pause(backoff, deadline)) {
             co_return fail(Code::kUnknownOutcome,
                            "The change may or may not have been made: " + error.text() + ".");
         }

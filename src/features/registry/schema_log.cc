@@ -362,10 +362,10 @@ Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant 
     if (!topic_ || propagated_ == progress()) co_return {};
     const port::Gate::Hold hold = core_.work.enter();
     client::Cluster* const cluster = &client().cluster;
-    for (client::Backoff backoff(cluster->config(), cluster->random());;) {
+    for (Backoff backoff;;) {
         const std::string failure = co_await try_propagate(subject, deadline);
         if (failure.empty()) co_return {};
-        if (co_await cluster->wait(backoff.next(), deadline)) continue;
+        if (co_await cluster->pause(backoff, deadline)) continue;
         co_return fail(Code::kUnknownOutcome,
                        "The change has been made, but has not reached all nodes: " + failure +
                            ". Retry the request.");

@@ -13,8 +13,7 @@ namespace dlog::tunnel {
 
 namespace {
 
-constexpr Duration kBackoffMin = milliseconds(250);
-constexpr Duration kBackoffMax = seconds(10);
+constexpr RetryPolicy kGatewayRetry{milliseconds(250), seconds(10)};
 constexpr Duration kExitTimeout = seconds(2);
 constexpr std::size_t kStatusLineBytesMax = 4096;
 
@@ -40,12 +39,11 @@ std::string_view take_word(std::string_view& text) {
 port::Task<void> GatewayProcess::supervise() {
     const port::Gate::Hold hold = core_.work.enter();
     port::Clock& clock = core_.ports.clock;
-    for (Duration backoff = kBackoffMin; !core_.stopping.is_raised(); ++restart_count_) {
+    for (Backoff backoff; !core_.stopping.is_raised(); ++restart_count_) {
         const Instant began = clock.now();
         co_await run_once();
-        if (clock.now() - began > kBackoffMax) backoff = kBackoffMin;
-        (void)co_await core_.stopping.pause_for(clock, backoff);
-        backoff = std::min(backoff * 2, kBackoffMax);
+        if (clock.now() - began > kGatewayRetry.max) backoff.reset();
+        (void)co_await core_.stopping.pause_for(clock, backoff.next(kGatewayRetry));
     }
 }
 

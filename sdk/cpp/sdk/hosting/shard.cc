@@ -4,6 +4,7 @@
 
 #include "actors/format.h"
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/json.h"
 #include "base/key_partition.h"
 
@@ -445,10 +446,8 @@ void Shard::fail(Now now, Cell& cell, std::string_view error) {
     restart_failed(cell, cell.queue.front(), cell.error);
     if (cell.attempts >= policy_.attempts)
         return give_up(now, cell, {"failed", cell.error}, cell.attempts);
-    std::int64_t delay = policy_.backoff.ms();
-    for (int i = 1; i < cell.attempts && i <= 40 && delay < policy_.backoff_max.ms(); ++i)
-        delay *= 2;
-    delay = std::min(delay, policy_.backoff_max.ms());
+    const RetryPolicy retry{milliseconds(policy_.backoff.ms()), Duration{policy_.backoff_max.ns}};
+    const std::int64_t delay = retry.pause(std::min<std::int64_t>(cell.attempts - 1, 40)).ms();
     cell.retry_at = now + delay;
     cell.failing_ms += delay;
     schedule(now, cell);

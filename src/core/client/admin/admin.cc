@@ -300,7 +300,7 @@ port::Task<Result<std::vector<ListedOffset>>> list_offsets(Cluster& cluster, std
                                                            Timestamp time, Instant deadline,
                                                            Isolation isolation) {
     OffsetRound round{.isolation = isolation, .open = std::move(partitions), .found = {}};
-    Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     for (int tries = 1; !round.open.empty(); ++tries) {
         DLOG_CO_TRY_ASSIGN(const TopicInfoPtr info, co_await cluster.topic(topic, false, deadline));
         const auto asked = co_await ask_leaders(cluster, round, info, time, deadline);
@@ -313,7 +313,7 @@ port::Task<Result<std::vector<ListedOffset>>> list_offsets(Cluster& cluster, std
             co_return unexpected(asked.error());
         }
         cluster.forget_topic(topic);
-        const bool is_in_time = co_await cluster.wait(backoff.next(), deadline);
+        const bool is_in_time = co_await cluster.pause(backoff, deadline);
         if (!is_in_time) {
             const std::string what = partition_text(topic, round.open.front()) + " has no leader";
             co_return unexpected(asked ? broker_error(ErrorCode::kLeaderNotAvailable, what)

@@ -48,13 +48,12 @@ port::Task<Result<void>> delete_records(Cluster& cluster, std::string topic, std
                                         std::optional<Offset> before, Instant deadline) {
     constexpr std::int64_t kAll = -1;
     const std::int64_t offset = before ? before->value : kAll;
-    Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const TopicInfoPtr info, co_await cluster.topic(topic, false, deadline));
         const auto done = co_await delete_at_leader(&cluster, info, partition, offset, deadline);
         if (done || !done.error().is_retriable()) co_return done;
         cluster.forget_topic(topic);
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return done;
+        if (!co_await cluster.pause(backoff, deadline)) co_return done;
     }
 }
 

@@ -80,8 +80,7 @@ port::Task<std::map<PartitionName, Offset>> list_available_offsets(Cluster* clus
 /// Sets only `topic`, `first` and `last`. Waits for each partition that has a majority.
 port::Task<Result<TopicDescription>> describe_partitions(Cluster* cluster, std::string name,
                                                          Instant deadline) {
-    Backoff backoff(cluster->config(), cluster->random());
-    while (true) {
+    for (Backoff backoff;;) {
         TopicDescription described;
         DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster->shape_of(name, deadline));
         const auto first =
@@ -99,7 +98,7 @@ port::Task<Result<TopicDescription>> describe_partitions(Cluster* cluster, std::
         }
         if (!awaited) co_return described;
         cluster->forget_topic(name);
-        if (!co_await cluster->wait(backoff.next(), deadline)) {
+        if (!co_await cluster->pause(backoff, deadline)) {
             co_return unexpected(
                 broker_error(protocol::ErrorCode::kLeaderNotAvailable,
                              "no leader reports the offsets of " + partition_text(name, *awaited)));

@@ -208,8 +208,7 @@ port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clus
                                                                    std::string group,
                                                                    Instant deadline,
                                                                    bool is_stable) {
-    Backoff backoff(cluster.config(), cluster.random());
-    for (;;) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection,
                            co_await find_coordinator(cluster, group, deadline));
         DLOG_CO_TRY_ASSIGN(
@@ -230,7 +229,7 @@ port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clus
         const bool is_of_groups = version >= kFirstFetchOfGroups && !answer->groups.empty();
         const ErrorCode code =
             is_of_groups ? answer->groups.front().error_code : answer->error_code;
-        if (is_coordinator_moving(code) && co_await cluster.wait(backoff.next(), deadline)) {
+        if (is_coordinator_moving(code) && co_await cluster.pause(backoff, deadline)) {
             continue;
         }
         DLOG_CO_TRY(outcome(code, std::nullopt, "group " + group));
@@ -240,7 +239,7 @@ port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clus
                                            : collect_offsets(answer->topics, offsets);
         if (!collected) {
             const bool is_unstable = collected.error().code == ErrorCode::kUnstableOffsetCommit;
-            if (is_unstable && co_await cluster.wait(backoff.next(), deadline)) continue;
+            if (is_unstable && co_await cluster.pause(backoff, deadline)) continue;
             co_return unexpected(collected.error());
         }
         std::ranges::sort(offsets, [](const CommittedOffset& a, const CommittedOffset& b) {

@@ -241,13 +241,8 @@ port::Task<Result<void>> write_abort_marker(Cluster* cluster, const OpenTransact
 
 port::Task<Result<void>> abort_transaction(Cluster& cluster, OpenTransaction open,
                                            Instant deadline) {
-    Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
-        const auto done = co_await write_abort_marker(&cluster, &open, deadline);
-        if (done || !done.error().is_retriable()) co_return done;
-        cluster.forget_topic(open.topic);
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return done;
-    }
+    const auto write = [&] { return write_abort_marker(&cluster, &open, deadline); };
+    co_return co_await retry(cluster, deadline, write, open.topic);
 }
 
 port::Task<Result<void>> terminate_transaction(Cluster& cluster, std::string id, Instant deadline) {
@@ -259,16 +254,14 @@ port::Task<Result<void>> terminate_transaction(Cluster& cluster, std::string id,
     const auto error_of = [](const protocol::InitProducerIdResponse& response) {
         return response.error_code;
     };
-    Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await call_coordinator(cluster, id, request, {.deadline = deadline},
                                                      error_of, CoordinatorKind::kTransaction));
         if (answer->error_code == ErrorCode::kNone) co_return Result<void>();
         Error error = broker_error(answer->error_code, "transactional id " + id);
         // The coordinator returns kConcurrentTransactions until the open transaction is aborted.
-        const bool goes_on =
-            error.is_retriable() && co_await cluster.wait(backoff.next(), deadline);
+        const bool goes_on = error.is_retriable() && co_await cluster.pause(backoff, deadline);
         if (!goes_on) co_return unexpected(std::move(error));
     }
 }

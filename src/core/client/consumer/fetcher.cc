@@ -85,8 +85,7 @@ bool Fetcher::has_work() const {
 }
 
 port::Task<Result<std::vector<Fetched>>> Fetcher::poll(Instant deadline) {
-    Backoff backoff(cluster_.config(), cluster_.random());
-    for (;;) {
+    for (Backoff backoff;;) {
         Result<void> asked = co_await fetch_from_idle_leaders(deadline);
         while (asked && !has_answer_ && !is_interrupted_ && !asked_.empty()) {
             static_cast<void>(co_await answered_.wait());
@@ -96,7 +95,7 @@ port::Task<Result<std::vector<Fetched>>> Fetcher::poll(Instant deadline) {
         if (asked && failure_) asked = unexpected(*std::exchange(failure_, std::nullopt));
         if (!fetched_.empty() || asked || is_wanted_back) co_return std::exchange(fetched_, {});
         if (!asked.error().is_retriable()) co_return unexpected(std::move(asked).error());
-        const bool is_in_time = co_await cluster_.wait(backoff.next(), deadline);
+        const bool is_in_time = co_await cluster_.pause(backoff, deadline);
         if (!is_in_time) co_return unexpected(std::move(asked).error());
     }
 }

@@ -33,8 +33,7 @@ GroupMember::GroupMember(Cluster& cluster, GroupMemberConfig config, GroupListen
     : cluster_(cluster),
       config_(std::move(config)),
       listener_(listener),
-      heartbeat_interval_(config_.heartbeat_interval),
-      backoff_(cluster.config(), cluster.random()) {
+      heartbeat_interval_(config_.heartbeat_interval) {
     DLOG_ASSERT(!config_.group.empty());
     DLOG_ASSERT(heartbeat_interval_.ns > 0 && config_.session_timeout.ns > 0);
 }
@@ -133,7 +132,7 @@ port::Task<void> GroupMember::beat(GroupMember* self, [[maybe_unused]] port::Gat
             if (!self->is_classic()) next = clock.now() + self->heartbeat_interval_;
             continue;
         }
-        next = std::min(next, clock.now() + self->backoff_.next());
+        next = std::min(next, clock.now() + self->cluster_.next_pause(self->backoff_));
         const Verdict verdict = self->judge(outcome.error());
         const bool is_too_long = clock.now() - self->last_heard_ > self->config_.session_timeout;
         if (verdict == Verdict::kLost || (self->generation_ >= 0 && is_too_long)) self->lose();

@@ -60,7 +60,7 @@ port::Task<void> GroupMember::join() {
     if (verdict == Verdict::kLost) lose();
     if (verdict == Verdict::kRejoin) co_return;
     port::Clock& clock = cluster_.ports().clock;
-    const Instant until = clock.now() + backoff_.next();
+    const Instant until = clock.now() + cluster_.next_pause(backoff_);
     static_cast<void>(co_await changed_.wait_until(clock, until));
 }
 

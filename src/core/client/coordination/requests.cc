@@ -21,8 +21,7 @@ namespace {
 
 /// A leader that does not respond in this time may have been replaced.
 constexpr Duration kLeaseAttemptTimeout = seconds(3);
-constexpr Duration kLeasePollMin = milliseconds(4);
-constexpr Duration kLeasePollMax = milliseconds(250);
+constexpr RetryPolicy kLeaseRetry{milliseconds(4), milliseconds(250)};
 
 template <class T, class Response>
 Decided<T> decision_in(const Response& response, T value, const std::string& subject) {
@@ -82,12 +81,8 @@ port::Task<Decided<std::int64_t>> generate_ids(Cluster& cluster, primitives::Ser
     const protocol::GenerateIdsRequest request{.kind = static_cast<std::int8_t>(series),
                                                .count = static_cast<std::int32_t>(count),
                                                .after = after};
-    Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
-        auto first = co_await request_ids(&cluster, node, request, deadline);
-        if (first || !first.error().is_retriable()) co_return first;
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return first;
-    }
+    const auto send = [&] { return request_ids(&cluster, node, request, deadline); };
+    co_return co_await retry(cluster, deadline, send);
 }
 
 port::Task<Result<bool>> create_lease_table(Cluster& cluster, std::string table,
@@ -126,7 +121,7 @@ port::Task<Decided<GrantedLease>> update_lease(Cluster& cluster, std::string tab
         .value = std::move(request.value),
         .token = request.token,
         .ttl_ms = static_cast<std::int32_t>(request.ttl.ms())};
-    Backoff backoff(cluster.config(), cluster.random());
+    Backoff backoff;
     bool has_created = false;
     for (bool is_retry = false;; is_retry = true) {
         auto lease = co_await request_lease(&cluster, &message, deadline);
@@ -145,7 +140,7 @@ port::Task<Decided<GrantedLease>> update_lease(Cluster& cluster, std::string tab
             if (operation != Operation::kAcquire || !may_create) co_return lease;
             has_created = true;
             DLOG_CO_TRY(co_await create_lease_table(cluster, message.table, 1, deadline));
-        } else if (!co_await cluster.wait(backoff.next(), deadline)) {
+        } else if (!co_await cluster.pause(backoff, deadline)) {
             co_return lease;
         }
     }
@@ -154,12 +149,12 @@ port::Task<Decided<GrantedLease>> update_lease(Cluster& cluster, std::string tab
 port::Task<Decided<GrantedLease>> await_lease(Cluster& cluster, std::string table,
                                               primitives::LeaseRequest request,
                                               Instant wait_until) {
-    for (Duration pause = kLeasePollMin;; pause = std::min(pause * 2, kLeasePollMax)) {
+    for (Backoff backoff;;) {
         auto lease = co_await update_lease(cluster, table, request, cluster.default_deadline());
         if (!lease || *lease || lease->error().kind != primitives::ErrorKind::kLeaseHeld)
             co_return lease;
         const Duration left = wait_until - cluster.ports().clock.now();
-        const Duration span{cluster.random().between(pause.ns / 2, pause.ns)};
+        const Duration span = with_jitter(backoff.next(kLeaseRetry), cluster.random());
         if (left <= Duration{} || !co_await cluster.wait(std::min(span, left), kNever))
             co_return lease;
     }

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/buffer.h"
 #include "base/hash_ranges.h"
 #include "base/ids.h"
@@ -73,7 +74,7 @@ struct BatchQueue {
     std::uint64_t next_number = 0;
     std::int32_t next_sequence = 0;
     Instant retry_at;
-    std::int64_t backoff_ns = 0;
+    Backoff backoff;
 
     /// Reinserts a sent batch at its original position, for a retry.
     void put_back(PendingBatchPtr batch);

@@ -791,10 +791,8 @@ void Producer::Impl::try_again(RequestBatches::Item item, Error error) {
     const ClusterConfig& waits = cluster_.config();
     // The brokers are still completing the previous transaction, which is quick.
     const bool is_soon = error.code == ErrorCode::kConcurrentTransactions;
-    const std::int64_t wait_min_ns = is_soon ? milliseconds(1).ns : waits.backoff_min.ns;
-    queue.backoff_ns =
-        queue.backoff_ns == 0 ? wait_min_ns : std::min(queue.backoff_ns * 2, waits.backoff_max.ns);
-    queue.retry_at = ports_.clock.now() + Duration{queue.backoff_ns};
+    const RetryPolicy policy{is_soon ? milliseconds(1) : waits.backoff_min, waits.backoff_max};
+    queue.retry_at = ports_.clock.now() + queue.backoff.next(policy);
     if (!is_soon) cluster_.forget_topic(queue.topic);
     ports_.log.debug("retrying a batch", {{"topic", queue.topic},
                                           {"partition", queue.partition},
@@ -805,7 +803,7 @@ void Producer::Impl::try_again(RequestBatches::Item item, Error error) {
 }
 
 void Producer::Impl::succeed(RequestBatches::Item& item, Offset base_offset) {
-    item.queue->backoff_ns = 0;
+    item.queue->backoff.reset();
     item.queue->is_begun = true;
     report(*item.queue, *item.batch, base_offset, nullptr);
 }

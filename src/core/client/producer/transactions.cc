@@ -36,8 +36,7 @@ constexpr std::int16_t kEndOfVersion2 = 5;
 constexpr std::int16_t kAddPartitionsOfClients = 3;
 
 /// The backoff while the broker completes the previous transaction, which is quick.
-constexpr Duration kShortWaitMin = milliseconds(1);
-constexpr Duration kShortWaitMax = milliseconds(20);
+constexpr RetryPolicy kCompletionRetry{milliseconds(1), milliseconds(20)};
 
 template <class Response>
 std::optional<Error> problem_of(const Response& response) {
@@ -196,8 +195,8 @@ template <class Request>
 port::Task<Result<RawResponse<typename Request::Response>>> Transactions::ask(
     TransactionStep step, Request request, std::int16_t version_max, std::string group,
     Instant deadline) {
-    Backoff backoff(cluster_.config(), cluster_.random());
-    Duration short_wait = kShortWaitMin;
+    Backoff backoff;
+    Backoff completion;
     for (;;) {
         const Instant answer_by = std::min(deadline, cluster_.default_deadline());
         auto connection = co_await coordinator_of(group, answer_by);
@@ -217,10 +216,9 @@ port::Task<Result<RawResponse<typename Request::Response>>> Transactions::ask(
         const bool is_over = step == TransactionStep::kAddPartitions && is_giving_up_;
         if (is_over) co_return unexpected(std::move(failure));
 
-        Duration wait = backoff.next();
+        Duration wait = cluster_.next_pause(backoff);
         if (failure.code == ErrorCode::kConcurrentTransactions) {
-            wait = short_wait;
-            short_wait = std::min(short_wait * 2, kShortWaitMax);
+            wait = completion.next(kCompletionRetry);
         } else if (failure.kind != ErrorKind::kBroker || is_coordinator_moving(failure.code)) {
             (group.empty() ? own_ : groups_).connection.reset();
         }

@@ -28,7 +28,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kCatalogRetryPause = milliseconds(20);
 /// Longer than the controller's commit timeout. An RPC fails sooner if its node is reported down.
 constexpr Duration kCatalogCallTimeout = seconds(7);
 
@@ -192,6 +191,7 @@ Task<std::optional<CatalogReply>> decide_catalog_call(node::Core* core, ByteView
 Task<CatalogReply> call_until_decided(node::Core* core, ByteView request, Instant deadline) {
     Controller& controller = *core->shared.controller;
     port::Clock& clock = core->ports.clock;
+    port::Retry retry = core->retry(kQuickRetryPause);
     do {
         const std::optional<NodeId> leader = controller.leader();
         std::optional<CatalogReply> reply;
@@ -208,8 +208,7 @@ Task<CatalogReply> call_until_decided(node::Core* core, ByteView request, Instan
         const Offset end(reply->offset);
         if (co_await controller.await_replay(end, std::min(deadline, clock.now() + seconds(1))))
             co_return *std::move(reply);
-    } while (clock.now() < deadline &&
-             co_await core->stopping.pause_for(clock, kCatalogRetryPause));
+    } while (co_await retry.pause_unless_past(deadline));
     co_return catalog_reply(
         {ErrorCode::kRequestTimedOut,
          "The controller did not respond in time; the change may still commit."});

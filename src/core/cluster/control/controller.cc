@@ -46,8 +46,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The retry interval when the log cannot be read.
-constexpr Duration kReadAgain = seconds(1);
 constexpr Duration kLookForLeader = milliseconds(20);
 /// The commit timeout of a change. It is shorter than the RPC timeout of other nodes.
 constexpr Duration kChangePatience = seconds(5);
@@ -235,7 +233,7 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
     replicas::Replicas& all = cluster->at(node::kControllerCore).replicas();
     auto replica = co_await all.open(key, metadata_log_config(core_.config), start);
     while (replica == std::unexpected(partition::Error::kDamaged) &&
-           co_await core_.stopping.pause_for(core_.ports.clock, kReadAgain)) {
+           co_await core_.stopping.pause_for(core_.ports.clock, kFaultRetryPause)) {
         core_.ports.log.info("waiting for a controller to replace the damaged metadata log");
         replica = co_await all.open(key, metadata_log_config(core_.config), start);
     }
@@ -276,7 +274,7 @@ port::Task<void> Controller::follow(Controller* self) {
         }
         if (done || self->is_closing_) continue;
         self->core_.ports.log.error("cannot replay the metadata log", {{"error", done.error()}});
-        (void)co_await log->progress().wait_until(clock, clock.now() + kReadAgain);
+        (void)co_await log->progress().wait_until(clock, clock.now() + kFaultRetryPause);
     }
 }
 

@@ -36,7 +36,6 @@ namespace {
 
 /// How long a client request waits for a responsive controller.
 constexpr Duration kClientPatience = seconds(10);
-constexpr Duration kControllerRetryPause = milliseconds(50);
 /// The delay before a starting node logs that it is waiting for a controller.
 constexpr Duration kBeforeFirstWord = seconds(3);
 constexpr Duration kBetweenWords = seconds(30);
@@ -82,7 +81,7 @@ Task<CallAttempt> call_until_deadline(node::Core* core, std::uint16_t kind, Buff
         // The request may have been executed, so only the client can decide to retry.
         if (answer.error() == CallError::kLost && !is_repeatable) break;
         if (answer.error() == CallError::kTimedOut || clock.now() >= deadline) break;
-        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
+        (void)co_await core->stopping.pause_for(clock, kElectionRetryPause);
     }
     co_return CallAttempt{};
 }
@@ -342,7 +341,7 @@ Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buff
             reply = reply_in(asked.answer);
         }
         if (reply && !is_open(*reply)) co_return *std::move(reply);
-        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
+        (void)co_await core->stopping.pause_for(clock, kElectionRetryPause);
     }
     co_return std::unexpected(Rejection{ErrorCode::kNotController, "This node is stopping."});
 }

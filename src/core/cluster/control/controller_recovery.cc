@@ -38,7 +38,6 @@ constexpr std::size_t kReadBytes = 1 << 20;
 /// The lost controllers may have allocated producer ids unknown to the survivor. If such an id were
 /// reused, the new producer's batches would be dropped as duplicates.
 constexpr std::int32_t kSkippedProducerIds = 1 << 26;
-constexpr Duration kRescueRetryPause = milliseconds(50);
 
 Task<RecoveryResult<node::DataDirectory>> open_dir(port::Ports ports, std::string data_dir) {
     DLOG_CO_TRY(co_await node::check_data_format(&ports.disk, data_dir));
@@ -187,7 +186,7 @@ Task<RecoveryResult<void>> take_over(node::Core* home) {
     DLOG_ASSERT(meta.is_taking_over && meta.rescue.survivor == meta.node_id, meta.node_id);
     const metadata::AllocateProducerIds skip{.node = meta.node_id, .count = kSkippedProducerIds};
     while (!co_await home->shared.controller->allocate_producer_ids(skip)) {
-        if (co_await home->stopping.pause_for(home->ports.clock, kRescueRetryPause)) continue;
+        if (co_await home->stopping.pause_for(home->ports.clock, kElectionRetryPause)) continue;
         co_return unexpected(std::string("Stopped before the unclean recovery finished."));
     }
     home->ports.log.warn(

@@ -21,7 +21,6 @@ using port::Task;
 namespace {
 
 constexpr Duration kRenewalInterval = seconds(1);
-constexpr Duration kLeaseRetryPause = milliseconds(50);
 constexpr Duration kLeaseCallTimeout = seconds(1);
 constexpr Duration kReleaseTimeout = milliseconds(100);
 constexpr Duration kReplayWait = milliseconds(200);
@@ -41,7 +40,7 @@ bool MetadataLeases::is_active() const {
 Task<std::expected<void, std::string>> MetadataLeases::start() {
     if (!is_active()) co_return {};
     while (!co_await renew()) {
-        if (!co_await core_.stopping.pause_for(core_.ports.clock, kLeaseRetryPause)) {
+        if (!co_await core_.stopping.pause_for(core_.ports.clock, kElectionRetryPause)) {
             co_return std::unexpected("Stopped before the cluster responded.");
         }
     }
@@ -61,7 +60,7 @@ Task<void> MetadataLeases::keep_renewing() {
     bool had_lease = true;
     Duration pause = kRenewalInterval;
     while (co_await core_.stopping.pause_for(core_.ports.clock, pause) && !is_released_) {
-        pause = co_await renew() ? kRenewalInterval : kLeaseRetryPause;
+        pause = co_await renew() ? kRenewalInterval : kElectionRetryPause;
         const bool has_lease = node::has_metadata_lease(core_);
         if (std::exchange(had_lease, has_lease) == has_lease || is_released_) continue;
         if (has_lease) {
@@ -92,7 +91,7 @@ Task<std::optional<LeaseReply>> MetadataLeases::call_controller(LeaseAction acti
     port::Clock& clock = core_.ports.clock;
     const Instant deadline = clock.now() + timeout;
     const auto controller =
-        co_await core_.shared.controller->find_leader(clock.now() + kLeaseRetryPause);
+        co_await core_.shared.controller->find_leader(clock.now() + kElectionRetryPause);
     if (!controller) co_return std::nullopt;
     if (*controller == core_.config.node_id) co_return decide(call);
     const auto body =
@@ -153,11 +152,10 @@ Task<bool> MetadataLeases::enforce() {
     port::Clock& clock = core_.ports.clock;
     const Instant deadline = clock.now() + kMetadataLease;
     std::optional<LeaseReply> reply;
-    for (;;) {
+    for (port::Retry retry = core_.retry(kElectionRetryPause);;) {
         reply = co_await call_controller(LeaseAction::kRequire, kLeaseCallTimeout);
         if (reply) break;
-        if (clock.now() >= deadline || !co_await core_.stopping.pause_for(clock, kLeaseRetryPause))
-            co_return false;
+        if (!co_await retry.pause_unless_past(deadline)) co_return false;
     }
     std::vector<Task<void>> waits;
     for (const auto& lease : reply->leases) {
@@ -173,6 +171,7 @@ Task<void> MetadataLeases::await_node(NodeId node, Offset offset, Instant lease_
     ReplayCall call;
     call.offset = offset.value;
     peers::Links& links = core_.shared.cluster->at(core_.id()).links();
+    port::Retry retry = core_.retry(kElectionRetryPause);
     do {
         if (node == core_.config.node_id) {
             if (co_await has_replayed(offset)) co_return;
@@ -180,7 +179,7 @@ Task<void> MetadataLeases::await_node(NodeId node, Offset offset, Instant lease_
                                        std::min(lease_end, clock.now() + kLeaseCallTimeout))) {
             co_return;
         }
-    } while (clock.now() < lease_end && co_await core_.stopping.pause_for(clock, kLeaseRetryPause));
+    } while (co_await retry.pause_unless_past(lease_end));
 }
 
 std::vector<node::Call> MetadataLeases::calls() {

@@ -25,7 +25,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kLookAgain = milliseconds(50);
 /// The maximum timeout accepted in an append RPC.
 constexpr Duration kWaitMax = seconds(60);
 
@@ -103,8 +102,8 @@ Task<ErrorCode> append_anywhere(node::Core* core, TopicId topic, PartitionId par
             code = co_await append_there(core, *leader, std::move(call), deadline);
         }
         if (!is_passing(code) || core->stopping.is_raised()) co_return code;
-        if (clock.now() + kLookAgain >= deadline) co_return code;
-        (void)co_await core->stopping.pause_for(clock, kLookAgain);
+        if (clock.now() + kElectionRetryPause >= deadline) co_return code;
+        (void)co_await core->stopping.pause_for(clock, kElectionRetryPause);
     }
 }
 

@@ -29,7 +29,6 @@ using replicas::ReplicaPtr;
 namespace {
 
 constexpr Duration kTendInterval = milliseconds(50);
-constexpr Duration kOpenAgain = seconds(1);
 /// How long a replica that must stop serving tries to transfer leadership first.
 constexpr Duration kStepDownMax = seconds(2);
 constexpr Duration kSetAsideMax = seconds(30);
@@ -85,7 +84,7 @@ Task<void> ReplicaReconciler::open_again(GroupId group) {
         co_return co_await open_now(group, topic);
     }
     // The metadata snapshot that assigns the replica to this core has not arrived yet.
-    next_opening_ = core_.ports.clock.now() + kOpenAgain;
+    next_opening_ = core_.ports.clock.now() + kFaultRetryPause;
 }
 
 Task<void> ReplicaReconciler::open_now(GroupId group, const node::TopicView* described) {
@@ -108,7 +107,7 @@ Task<void> ReplicaReconciler::open_now(GroupId group, const node::TopicView* des
                                    {"partition", group.partition},
                                    {"error", partition::error_name(opened.error())}});
             unopened_.insert(group);
-            next_opening_ = core_.ports.clock.now() + kOpenAgain;
+            next_opening_ = core_.ports.clock.now() + kFaultRetryPause;
             start_tending();
             co_return;
         }
@@ -285,7 +284,8 @@ Task<void> ReplicaReconciler::remove_departed() {
         }
         if (removed) removed = co_await replicas().forget(key);
         if (!removed) {
-            departed_.emplace(group, Departed{.topic = departed.topic, .due = now + kOpenAgain});
+            departed_.emplace(group,
+                              Departed{.topic = departed.topic, .due = now + kFaultRetryPause});
             continue;
         }
         if (is_deleted) {

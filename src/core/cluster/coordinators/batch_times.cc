@@ -27,7 +27,6 @@ namespace {
 /// for markers.
 constexpr Duration kBatchTimesTimeout = seconds(2);
 constexpr Duration kBatchTimesCallTimeout = milliseconds(500);
-constexpr Duration kBatchTimesRetryPause = milliseconds(20);
 
 /// Runs on the partitions' core. A leader with a lease has every acknowledged batch.
 std::optional<HybridTime> latest_on_core(node::Core& owner, const std::vector<LogPlace>& places) {
@@ -121,7 +120,7 @@ Task<std::optional<HybridTime>> latest_batch_time(
             const auto latest = co_await latest_at_leaders(home, std::move(places));
             if (latest || is_last) co_return latest;
         }
-        if (!co_await home->stopping.pause_for(clock, kBatchTimesRetryPause)) {
+        if (!co_await home->stopping.pause_for(clock, kQuickRetryPause)) {
             co_return std::nullopt;
         }
     }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/backoff.h"
 #include "coordination/decision.h"
 #include "coordination/group/input.h"
 #include "partition/partition.h"
@@ -19,8 +20,8 @@ namespace dlog::coordinators::detail {
 using coordination::LogRecord;
 using protocol::ErrorCode;
 
-/// The retry interval for replaying an unreadable log.
-constexpr Duration kReloadInterval = seconds(10);
+/// For replaying an unreadable log. Corruption is usually repaired within a second.
+constexpr RetryPolicy kReloadRetry{milliseconds(500), seconds(10)};
 /// The write timeout, like Kafka's offsets.commit.timeout.ms.
 constexpr Duration kWritePatience = seconds(5);
 /// The minimum timer delay, even if the coordinator's wake-up time has passed.

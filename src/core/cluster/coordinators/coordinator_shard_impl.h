@@ -40,9 +40,7 @@ void CoordinatorShard<Machine>::stop() {
 template <class Machine>
 port::Task<void> CoordinatorShard<Machine>::load(Self self) {
     const port::Gate::Hold hold = self->work_.enter();
-    // Corruption is usually repaired within a second.
-    for (Duration pause = milliseconds(500);;
-         pause = std::min(pause * 2, detail::kReloadInterval)) {
+    for (Backoff backoff;;) {
         const auto folded = co_await self->replay_partition();
         if (self->phase_ == Phase::kStopped) co_return;
         if (folded) break;
@@ -53,8 +51,9 @@ port::Task<void> CoordinatorShard<Machine>::load(Self self) {
              {"error", folded.error()}});
         self->phase_ = Phase::kUnavailable;
         self->machine_.reset();
-        co_await self->stopped_.wait_until(self->core_.ports.clock,
-                                           self->core_.ports.clock.now() + pause);
+        co_await self->stopped_.wait_until(
+            self->core_.ports.clock,
+            self->core_.ports.clock.now() + backoff.next(detail::kReloadRetry));
         if (self->phase_ == Phase::kStopped) co_return;
         self->phase_ = Phase::kLoading;
     }

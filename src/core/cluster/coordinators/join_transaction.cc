@@ -21,8 +21,7 @@ namespace {
 /// covers elections, since a coordinator responds as soon as the previous transaction's markers are
 /// written. Kafka waits 100 ms in 20 ms steps (add.partitions.to.txn.retry.backoff.ms).
 constexpr Duration kJoinTimeout = milliseconds(500);
-constexpr Duration kJoinRetryPause = milliseconds(1);
-constexpr Duration kAskAgainMax = milliseconds(40);
+constexpr RetryPolicy kJoinRetry{milliseconds(1), milliseconds(40)};
 
 /// Returns the lowest epoch that this transaction's marker can have. With an epoch bump per
 /// transaction (KIP-890), the previous transaction's marker has this transaction's epoch.
@@ -89,22 +88,18 @@ Task<ErrorCode> join_transaction(node::Core* owner, JoinRequest request) {
                         .partition = request.partition,
                         .producer = request.producer.id},
                        end_epoch_of(request));
-    port::Clock& clock = owner->ports.clock;
-    const Instant deadline = clock.now() + kJoinTimeout;
-    Duration pause = kJoinRetryPause;
-    while (true) {
+    const Instant deadline = owner->ports.clock.now() + kJoinTimeout;
+    for (port::Retry retry = owner->retry(kJoinRetry);;) {
         watch.start();
         const ErrorCode code = co_await ask_coordinator(owner, &request, deadline);
         // Another leader may have written a marker meanwhile.
         if (log->leader_epoch() != epoch) co_return ErrorCode::kNotLeaderOrFollower;
         // If a marker arrived meanwhile, it may have ended this transaction, so verify again.
         if (code == ErrorCode::kNone && !watch.has_ended()) co_return code;
-        const bool goes_on =
-            (code == ErrorCode::kNone || is_passing(code)) && clock.now() + pause < deadline;
-        if (!goes_on || !co_await owner->stopping.pause_for(clock, pause)) {
+        const bool goes_on = code == ErrorCode::kNone || is_passing(code);
+        if (!goes_on || !co_await retry.pause_within(deadline)) {
             co_return code == ErrorCode::kNone ? ErrorCode::kConcurrentTransactions : code;
         }
-        pause = std::min(pause * 2, kAskAgainMax);
     }
 }
 

@@ -19,8 +19,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The retry backoff. An election takes several times as long.
-constexpr Duration kTryAgain = milliseconds(50);
 /// A new topic may not be in this node's metadata yet. After this time, an unknown topic counts as
 /// deleted.
 constexpr Duration kNewsPatience = seconds(2);
@@ -106,7 +104,8 @@ Task<void> MarkerSender::place(MarkerSender* self, Markers markers, Duration pau
         destination.is_sending = true;
         core.ports.spawn.spawn(send_waiting(self, node));
     }
-    if (!leaderless.empty()) core.ports.spawn.spawn(place(self, std::move(leaderless), kTryAgain));
+    if (!leaderless.empty())
+        core.ports.spawn.spawn(place(self, std::move(leaderless), kElectionRetryPause));
 }
 
 Task<void> MarkerSender::send_waiting(MarkerSender* self, NodeId node) {
@@ -128,7 +127,7 @@ Task<void> MarkerSender::send_waiting(MarkerSender* self, NodeId node) {
             }
         }
         if (failed.empty()) continue;
-        self->core_.ports.spawn.spawn(place(self, std::move(failed), kTryAgain));
+        self->core_.ports.spawn.spawn(place(self, std::move(failed), kElectionRetryPause));
     }
     destination.is_sending = false;
 }

@@ -24,8 +24,6 @@ namespace transaction = coordination::transaction;
 
 namespace {
 
-/// The retry backoff while a leader has no lease and rejects requests.
-constexpr Duration kLeaderRetryPause = milliseconds(20);
 constexpr std::size_t kKnownCoordinatorsMax = 16 << 10;
 
 }  // namespace
@@ -101,7 +99,7 @@ Task<void> Transactions::complete(node::Core* core, std::shared_ptr<TransactionS
         const TransactionResult answer = co_await shard->ask(
             transaction::Marked{.transactional_id = transactional_id, .producer = producer});
         if (answer || answer.error() != ErrorCode::kNotCoordinator) co_return;
-        if (!co_await core->stopping.pause_for(core->ports.clock, kLeaderRetryPause)) co_return;
+        if (!co_await core->stopping.pause_for(core->ports.clock, kQuickRetryPause)) co_return;
     }
 }
 

@@ -18,6 +18,7 @@
 #include "partition/byte_rate.h"
 #include "partition/shard.h"
 #include "port/ports.h"
+#include "port/retry.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
@@ -88,6 +89,8 @@ struct Core {
 
     [[nodiscard]] CoreId id() const { return ports.spawn.core(); }
     [[nodiscard]] Core& other(CoreId core) const { return *shared.cores[core.value]; }
+    /// Returns the state of a retry loop that ends at shutdown.
+    [[nodiscard]] port::Retry retry(RetryPolicy policy) { return {ports.clock, stopping, policy}; }
     /// Returns this core's component of type `T`, for example `part<coordinators::Groups>()`.
     template <class T>
     [[nodiscard]] T& part() const {

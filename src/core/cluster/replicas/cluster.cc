@@ -18,7 +18,6 @@ using port::Task;
 
 namespace {
 
-constexpr Duration kAskAgain = milliseconds(50);
 constexpr Duration kAskTimeout = seconds(1);
 /// How often startup logs what it is waiting for.
 constexpr Duration kBeforeFirstWord = seconds(1);
@@ -144,7 +143,7 @@ Task<std::expected<Membership, std::string>> Cluster::form() {
             ports.log.info("waiting for the cluster", {{"because", formation.waits_for}});
             next_word = ports.clock.now() + kBetweenWords;
         }
-        (void)co_await giving_up_.pause_for(ports.clock, kAskAgain);
+        (void)co_await giving_up_.pause_for(ports.clock, kElectionRetryPause);
     }
     co_return std::unexpected(std::string("Stopped before the cluster was formed."));
 }

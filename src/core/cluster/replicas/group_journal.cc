@@ -28,8 +28,7 @@ GroupJournal::GroupJournal(const port::Ports& ports, partition::Flusher& flusher
       path_(std::move(part.path)),
       groups_(std::move(part.groups)),
       size_bytes_(part.size_bytes),
-      rewrite_at_(rewrite_limit(part.size_bytes)),
-      backoff_(options.backoff) {}
+      rewrite_at_(rewrite_limit(part.size_bytes)) {}
 
 std::uint64_t GroupJournal::rewrite_limit(std::uint64_t begun_bytes) const {
     return std::max(options_.rewrite_bytes, 4 * begun_bytes);
@@ -93,8 +92,7 @@ Task<void> GroupJournal::run(GroupJournal& self) {
 }
 
 Task<void> GroupJournal::back_off() {
-    const Duration pause = backoff_;
-    backoff_ = std::min(backoff_ * 2, options_.backoff_max);
+    const Duration pause = backoff_.next({options_.backoff, options_.backoff_max});
     (void)co_await stopping_.pause_for(ports_.clock, pause);
     is_backing_off_ = false;
 }
@@ -173,7 +171,7 @@ Task<DiskResult<void>> GroupJournal::rewrite() {
     files_ = std::move(files);
     size_bytes_ = bytes;
     rewrite_at_ = rewrite_limit(bytes);
-    backoff_ = options_.backoff;
+    backoff_.reset();
     metrics_.bytes += bytes;
     ++metrics_.rewrites;
     if (was_broken) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "consensus/raft/journal.h"
@@ -125,7 +126,7 @@ class GroupJournal {
     /// After a failed write, it is unknown which file the path names or what it contains, so the
     /// file must be rewritten before any append.
     bool is_broken_ = false;
-    Duration backoff_;
+    Backoff backoff_;
     bool is_backing_off_ = false;
     port::DiskError last_error_ = port::DiskError::kIo;
     port::Gate gate_;  ///< Held while run() runs.

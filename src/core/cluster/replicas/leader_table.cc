@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
@@ -18,7 +19,6 @@ namespace {
 /// The maximum number of partitions per RPC.
 constexpr std::size_t kCallPartitionsMax = 10'000;
 constexpr Duration kCallTimeout = seconds(2);
-constexpr Duration kRetry = milliseconds(100);
 /// An election that takes longer than this is unlikely to finish soon.
 constexpr Duration kElectionMax = seconds(1);
 /// Within this time, the clients of a failed node have looked up the new leaders.
@@ -194,7 +194,7 @@ port::Task<void> Leaders::tell(Leaders* self, NodeId node, Peer* peer) {
             node, kLeadership, encode_body(std::move(record)), clock.now() + kCallTimeout);
         if (answer) continue;
         peer->untold.insert(told.begin(), told.end());
-        (void)co_await self->stopping_.pause_for(clock, kRetry);
+        (void)co_await self->stopping_.pause_for(clock, kRemoteRetryPause);
     }
     peer->is_telling = false;
 }

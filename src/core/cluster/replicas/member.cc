@@ -16,7 +16,6 @@ namespace {
 
 /// How often a leader checks which followers are in sync.
 constexpr Duration kLookInterval = seconds(1);
-constexpr Duration kHandOverRetry = milliseconds(20);
 
 }  // namespace
 
@@ -182,7 +181,7 @@ Task<void> Member::hand_over(Instant deadline) {
             }
         }
         if (!is_waiting) co_return;
-        co_await port::sleep_for(clock, kHandOverRetry);
+        co_await port::sleep_for(clock, kQuickRetryPause);
     }
 }
 

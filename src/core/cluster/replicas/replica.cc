@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "consensus/raft/frame.h"
@@ -30,8 +31,6 @@ using port::Task;
 
 namespace {
 
-/// The retry interval after a failure to read records for a follower.
-constexpr Duration kLoadRetry = seconds(1);
 static_assert(record::kBatchBytesMax <= raft::kFrameRecordsMax);
 
 constexpr std::size_t kEpochScanBytes = 1 << 20;
@@ -601,7 +600,7 @@ Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
             return corruption.next_offset > self->partition_->high_watermark();
         });
     if (is_corrupt) self->feed(raft::Unreadable{});
-    (void)co_await self->closing_.pause_for(clock, kLoadRetry);
+    (void)co_await self->closing_.pause_for(clock, kFaultRetryPause);
     self->link_reset(load.to);
 }
 

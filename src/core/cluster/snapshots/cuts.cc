@@ -20,8 +20,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr Duration kCutRetryPauseMin = milliseconds(5);
-constexpr Duration kCutRetryPauseMax = milliseconds(100);
+constexpr RetryPolicy kCutRetry{milliseconds(5), milliseconds(100)};
 
 /// The outcome for each requested partition. An error means that it has no cut yet.
 using CutResults = std::vector<Result<Cut>>;
@@ -119,19 +118,17 @@ Task<Result<Cuts>> find_cuts(node::Core* home, CutsRequest request) {
         if (snapshot->time > current.time) snapshot.reset();
     }
     const bool is_fixed = snapshot.has_value();
-    port::Clock& clock = home->ports.clock;
     const Result<Cut> missing = std::unexpected(Error{});
     CutResults results(request.partitions.size(), missing);
-    for (Duration pause = kCutRetryPauseMin;; pause = std::min(pause * 2, kCutRetryPauseMax)) {
+    for (port::Retry retry = home->retry(kCutRetry);;) {
         if (!snapshot) snapshot = co_await part.poll().take(request.wants_current_time);
         co_await cut_missing(home, &request, &results);
         const Error* const error = worst_error(results);
         if (error == nullptr) break;
         const Remedy remedy = remedy_for(*error);
         const bool is_final = remedy >= (is_fixed ? Remedy::kNewSnapshot : Remedy::kNone) ||
-                              clock.now() + pause >= request.deadline ||
                               (request.is_cancelled && request.is_cancelled());
-        if (is_final || !co_await home->stopping.pause_for(clock, pause)) {
+        if (is_final || !co_await retry.pause_within(request.deadline)) {
             co_return std::unexpected(*error);
         }
         ++part.counters().retries;

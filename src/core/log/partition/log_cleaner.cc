@@ -153,7 +153,7 @@ Task<bool> LogCleaner::clean() {
     state_.notify_readers();
     if (was_cleaned) {
         is_uncleanable_ = false;
-        delay_ = {};
+        backoff_.reset();
     } else {
         put_off();
     }
@@ -167,8 +167,7 @@ Task<void> LogCleaner::suspend() {
 
 void LogCleaner::put_off() {
     const Duration first = std::max(services_.config.cleaner.backoff, milliseconds(1));
-    delay_ = std::clamp(delay_ * 2, std::min(first, kDelayMax), kDelayMax);
-    wanted_from_ = services_.ports.clock.now() + delay_;
+    wanted_from_ = services_.ports.clock.now() + backoff_.next({first, kDelayMax});
 }
 
 Task<bool> LogCleaner::clean_once() {

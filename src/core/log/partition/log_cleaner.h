@@ -6,6 +6,7 @@
 #include <span>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/buffer.h"
 #include "base/time.h"
 #include "port/disk.h"
@@ -76,7 +77,7 @@ class LogCleaner {
     bool is_suspended_ = false;
     bool is_uncleanable_ = false;
     std::optional<Offset> corrupt_segment_;
-    Duration delay_{0};       ///< The backoff after the last failed round.
+    Backoff backoff_;
     Instant wanted_from_{0};  ///< The earliest time for the next round.
 };
 

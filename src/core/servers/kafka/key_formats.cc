@@ -29,7 +29,6 @@ using Decided = std::expected<T, Rejection>;
 
 /// Covers an election.
 constexpr Duration kAdoptionTimeout = seconds(15);
-constexpr Duration kAdoptionPause = milliseconds(20);
 /// Every node keeps the setting, and an error message may quote it.
 constexpr std::size_t kAdoptedFormatBytesMax = 8192;
 
@@ -217,16 +216,16 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
 
 port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::string foreign_key,
                                        const access::Caller* producer) {
-    port::Clock& clock = core->ports.clock;
-    for (const Instant deadline = clock.now() + kAdoptionTimeout;;) {
+    const Instant deadline = core->ports.clock.now() + kAdoptionTimeout;
+    for (port::Retry retry = core->retry(kQuickRetryPause);;) {
         const auto found = core->view->topics().find(topic);
         if (found == core->view->topics().end() || found->second->undecided_key.empty())
             co_return Rejection{};
         const Rejection rejection =
             co_await try_adoption(core, found->second, foreign_key, producer);
         // The batches of other partitions compete for the same change.
-        if (rejection.code != ErrorCode::kNotEnoughReplicas || clock.now() >= deadline ||
-            !co_await core->stopping.pause_for(clock, kAdoptionPause))
+        if (rejection.code != ErrorCode::kNotEnoughReplicas ||
+            !co_await retry.pause_unless_past(deadline))
             co_return rejection;
     }
 }

@@ -5,6 +5,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/backoff.h"
 #include "base/result.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -16,8 +17,7 @@ namespace {
 
 /// Retry only briefly until the server has responded once, so that a wrong address fails fast.
 constexpr int kEarlyAttemptsMax = 3;
-constexpr Duration kBackoffFirst = milliseconds(100);
-constexpr Duration kBackoffMax = seconds(20);
+constexpr RetryPolicy kRequestRetry{milliseconds(100), seconds(20)};
 constexpr std::size_t kInlineHashBytesMax = 64 << 10;
 constexpr std::size_t kRejectionBytesMax = 64 << 10;
 
@@ -43,13 +43,6 @@ std::optional<Rejection> rejection_of(const S3Request& request, const http::Repl
     const std::string_view region = reply.header("x-amz-bucket-region");
     if (!region.empty()) rejection.region = region;
     return rejection;
-}
-
-/// Exponential backoff. Half of the delay is jitter, so that clients do not retry in lockstep.
-Duration backoff(int attempt, port::Entropy& entropy) {
-    const Duration most = std::min(kBackoffFirst * (1 << std::min(attempt - 1, 20)), kBackoffMax);
-    const auto half = static_cast<std::uint64_t>(most.ns / 2);
-    return nanoseconds(static_cast<std::int64_t>(half + entropy.next() % half));
 }
 
 std::string location_of(const S3Settings& settings) {
@@ -129,7 +122,9 @@ port::Task<Result<http::Reply>> S3Client::send(S3Request request) {
         } else if (is_last || (!has_reached_ && reply.error().error == port::NetError::kDenied)) {
             co_return unexpected(explain(request, reply.error()));
         }
-        if (!co_await stopping_.pause_for(ports_.clock, backoff(attempt, ports_.entropy))) {
+        Random random(ports_.entropy.next());
+        const Duration pause = with_jitter(kRequestRetry.pause(attempt - 1), random);
+        if (!co_await stopping_.pause_for(ports_.clock, pause)) {
             co_return unexpected(
                 error(Fault::kUnavailable, request.action, request.name, "it was cancelled"));
         }

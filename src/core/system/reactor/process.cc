@@ -21,6 +21,7 @@
 #include <thread>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "port/clock.h"
 #include "reactor/connection.h"
 
@@ -87,11 +88,10 @@ class ChildProcess final : public port::Process {
 
     port::Task<std::string> ended(Duration patience) override {
         const Instant deadline = loop_.clock().now() + patience;
-        Duration pause = milliseconds(1);
-        while (!look()) {
+        for (Backoff backoff; !look();) {
             if (loop_.clock().now() >= deadline) kill();
-            co_await port::sleep_for(loop_.clock(), pause);
-            pause = std::min(pause * 2, milliseconds(50));
+            co_await port::sleep_for(loop_.clock(),
+                                     backoff.next({milliseconds(1), milliseconds(50)}));
         }
         co_return end_text(status_);
     }

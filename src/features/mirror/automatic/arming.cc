@@ -27,7 +27,6 @@ namespace {
 
 using Stage = FailoverStage;
 
-constexpr Duration kArmingPause = milliseconds(100);
 /// Indexed by `FailoverStage`.
 constexpr std::string_view kStageNames[] = {"arming",    "armed",       "disarmed", "revoked",
                                             "promoting", "failed-over", "fenced"};
@@ -46,7 +45,7 @@ port::Task<Result<void>> set_site_lease(client::Cluster* source, std::optional<s
     const auto alter = [&] {
         return client::alter_settings(*source, every_node, changes, validate_only, deadline);
     };
-    co_return at_source(co_await transfer::retry(*source, deadline, alter));
+    co_return at_source(co_await client::retry(*source, deadline, alter));
 }
 
 /// Returns the leases that the source's nodes require. A node that is down could be running with
@@ -124,7 +123,7 @@ port::Task<Result<void>> await_renewals(RecordPlace witness) {
     for (;;) {
         const auto stored = at_site("witness", co_await load_record(witness));
         if (stored && obstacle_to_arming(stored->record).empty()) co_return Result<void>();
-        if (co_await witness.cluster->wait(kArmingPause, deadline)) continue;
+        if (co_await witness.cluster->wait(kRemoteRetryPause, deadline)) continue;
         if (!stored) co_return unexpected(stored.error());
         co_return transfer::refused(std::string(obstacle_to_arming(stored->record)));
     }
@@ -134,7 +133,7 @@ port::Task<Result<void>> await_armed_nodes(client::Cluster* source, std::string 
     for (const Instant deadline = source->default_deadline();;) {
         const auto required = co_await required_leases(source);
         if (required && required->size() == 1 && required->contains(id)) co_return Result<void>();
-        if (co_await source->wait(kArmingPause, deadline)) continue;
+        if (co_await source->wait(kRemoteRetryPause, deadline)) continue;
         if (!required) co_return unexpected(required.error());
         co_return transfer::refused("a node of the source is not armed yet; run this again");
     }
@@ -222,7 +221,7 @@ port::Task<Result<FailoverRecord>> read_failover_record(client::Cluster& target)
         co_return FailoverRecord();
     const auto load = [&] { return load_record(place); };
     DLOG_CO_TRY_ASSIGN(StoredRecord stored,
-                       at_target(co_await transfer::retry(target, deadline, load)));
+                       at_target(co_await client::retry(target, deadline, load)));
     co_return std::move(stored.record);
 }
 

@@ -96,7 +96,7 @@ port::Task<void> Guard::serve_voter([[maybe_unused]] port::Gate::Hold hold, Vote
         if (stopping_.is_raised()) break;
         // The jitter keeps two guards from conflicting repeatedly.
         const std::int64_t pause_ns = visited ? period().ns : period().ns / 4;
-        const Duration pause{voter->cluster.random().between(pause_ns / 2, pause_ns)};
+        const Duration pause = with_jitter(nanoseconds(pause_ns), voter->cluster.random());
         static_cast<void>(co_await has_new_node_.wait_until(clock_, clock_.now() + pause));
     }
 }

@@ -146,7 +146,7 @@ port::Task<Result<void>> replace_record(RecordPlace place, StoredRecord next) {
 port::Task<Result<void>> update_record(RecordPlace place,
                                        std::function<Result<void>(FailoverRecord&)> change) {
     const auto attempt = [&] { return try_record_update(&place, &change); };
-    co_return co_await transfer::retry(*place.cluster, place.cluster->default_deadline(), attempt);
+    co_return co_await client::retry(*place.cluster, place.cluster->default_deadline(), attempt);
 }
 
 port::Task<Result<SourceNodes>> list_source_nodes(client::Cluster* source) {

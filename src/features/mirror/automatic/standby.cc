@@ -16,7 +16,6 @@ namespace dlog::mirror {
 namespace {
 
 constexpr Duration kWatchPause = milliseconds(100);
-constexpr Duration kFailoverRetryPause = seconds(1);
 
 port::Task<void> run_holding([[maybe_unused]] port::Gate::Hold hold, port::Task<void> task) {
     co_await std::move(task);
@@ -56,7 +55,7 @@ port::Task<void> Standby::run() {
         }
         error_ = is_fenced ? "" : is_fenced.error().text();
         if (is_fenced && *is_fenced) break;
-        static_cast<void>(co_await stopping_.pause_for(ports.clock, kFailoverRetryPause));
+        static_cast<void>(co_await stopping_.pause_for(ports.clock, kFaultRetryPause));
     }
     guard_.stop();
     while (tasks_.held() > 0) co_await tasks_.left().wait();

@@ -139,9 +139,9 @@ Task<Result<void>> check_subjects(client::Cluster* cluster, const Plan* plan) {
     const Instant deadline = cluster->default_deadline();
     const auto read_old = [&] { return transfer::read_schema_ids(*cluster, plan->from, deadline); };
     const auto read_new = [&] { return transfer::read_schema_ids(*cluster, plan->to, deadline); };
-    DLOG_CO_TRY_ASSIGN(const auto needed, co_await transfer::retry(*cluster, deadline, read_old));
+    DLOG_CO_TRY_ASSIGN(const auto needed, co_await client::retry(*cluster, deadline, read_old));
     if (needed.empty()) co_return {};
-    DLOG_CO_TRY_ASSIGN(const auto present, co_await transfer::retry(*cluster, deadline, read_new));
+    DLOG_CO_TRY_ASSIGN(const auto present, co_await client::retry(*cluster, deadline, read_new));
     for (const auto& version : needed) {
         if (present.contains(version)) continue;
         co_return refused(plan->to + " lacks the schema with id " + std::to_string(version.second) +

@@ -22,14 +22,13 @@ namespace {
 Task<client::Result<protocol::RotateLogKeyResponse>> request_key_rotation(Session* session) {
     client::Cluster& cluster = session->cluster;
     const Instant deadline = session->deadline();
-    client::Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
+    for (Backoff backoff;;) {
         DLOG_CO_TRY_ASSIGN(const client::ConnectionPtr connection,
                            co_await cluster.any_connection());
         DLOG_CO_TRY_ASSIGN(auto answer, co_await connection->call(protocol::RotateLogKeyRequest(),
                                                                   {.deadline = deadline}));
         if (answer->error_code != ErrorCode::kNotController) co_return std::move(answer.message);
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return std::move(answer.message);
+        if (!co_await cluster.pause(backoff, deadline)) co_return std::move(answer.message);
     }
 }
 

@@ -24,8 +24,7 @@ constexpr std::uint64_t kSecretsMax = 32;
 /// Retention may delete records during a build and force a restart, but it should not do so
 /// repeatedly.
 constexpr int kBuildsMax = 3;
-constexpr Duration kPauseMin = milliseconds(200);
-constexpr Duration kPauseMax = seconds(10);
+constexpr RetryPolicy kRefreshRetry{milliseconds(200), seconds(10)};
 /// The minimum lag at which a file counts as outdated, because even an idle refresher lags by up to
 /// a second.
 constexpr std::int64_t kAgeMinMs = 2'000;
@@ -78,8 +77,8 @@ Task<Result<void>> Refresher::follow() {
         if (kept && !stands_by) listener_.stands_by();
         stands_by = kept.has_value();
         if (!kept && !listener_.failed(kept.error())) co_return kept;
-        pause_ = kept ? kPauseMin : std::clamp(pause_ * 2, kPauseMin, kPauseMax);
-        if (!co_await pause(pause_)) co_return {};
+        if (kept) backoff_.reset();
+        if (!co_await pause(backoff_.next(kRefreshRetry))) co_return {};
     }
 }
 
@@ -263,7 +262,7 @@ Task<Result<void>> Refresher::follow_tail() {
         }
         file_->tail().set_as_of(progress.as_of);
         if (!file_->check_name()) DLOG_CO_TRY(merge(file_->file(), {}));
-        pause_ = {};
+        backoff_.reset();
     }
 }
 

@@ -93,7 +93,7 @@ class Refresher {
     Listener& listener_;
     std::unique_ptr<TopicReader> reader_;
     std::optional<LockedFile> file_;
-    Duration pause_;  ///< The backoff before the next retry.
+    Backoff backoff_;
 };
 
 /// Fails if `file` was built from a topic other than `topic`.

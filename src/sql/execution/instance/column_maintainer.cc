@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/result.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/column_layout.h"
@@ -35,9 +36,8 @@ constexpr std::int64_t kLatestMs = 30'000;
 /// How long to wait for another engine to build a missing column file before building it here.
 constexpr std::int64_t kCopyWaitMs = 60'000;
 /// The interval between visits of a topic doubles while there is no work.
-constexpr std::int64_t kVisitPauseMinMs = 500;
-constexpr std::int64_t kPauseMaxMs = 4'000;
-constexpr std::int64_t kFailedPauseMaxMs = 300'000;
+constexpr RetryPolicy kIdleVisits{milliseconds(500), seconds(4)};
+constexpr RetryPolicy kFailedVisits{kIdleVisits.first, seconds(300)};
 /// About the memory in which a row of `dlog_metrics` is sorted. It limits a clustered file to 1.5
 /// million rows, because a sort that spills most of its rows takes several times as long.
 constexpr std::int64_t kSortedRowBytes = 360;
@@ -73,7 +73,7 @@ struct Visits {
     /// this.
     WantedFiles wanted;
     std::int64_t due_ms = 0;
-    std::int64_t pause_ms = kVisitPauseMinMs;
+    Duration pause = kIdleVisits.first;
     std::int64_t read_count = 0;  ///< the store's read count when the last visit began
     /// The partitions' offset ranges during a visit (one maintenance pass over the topic); empty
     /// otherwise. A visit runs at most one job per partition.
@@ -84,7 +84,7 @@ struct Visits {
     bool has_worked = false;
     /// The end of the backoff after a failure. Until then, visits only remove files.
     std::int64_t jobs_due_ms = 0;
-    std::int64_t failed_pause_ms = kVisitPauseMinMs;
+    Duration failed_pause = kFailedVisits.first;
     /// By partition: when it began to have uncovered offsets that are too few for a column file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
     /// By partition: the end offset after the last bulk load, before which no gap waits to grow.
@@ -206,9 +206,9 @@ class Refresher final : public contract::ColumnMaintainer {
             error.message = visits.topic->name + ": " + error.message;
             ++failed_jobs_;
             visits.ranges.clear();
-            visits.failed_pause_ms = std::min(2 * visits.failed_pause_ms, kFailedPauseMaxMs);
-            visits.jobs_due_ms = turn.now_ms + visits.failed_pause_ms;
-            visits.due_ms = turn.now_ms + std::min(visits.failed_pause_ms, kPauseMaxMs);
+            visits.failed_pause = kFailedVisits.after(visits.failed_pause);
+            visits.jobs_due_ms = turn.now_ms + visits.failed_pause.ms();
+            visits.due_ms = turn.now_ms + std::min(visits.failed_pause, kIdleVisits.max).ms();
             return std::unexpected(std::move(error));
         }
     }
@@ -235,14 +235,13 @@ class Refresher final : public contract::ColumnMaintainer {
             if (!work({turn, visits, static_cast<std::int32_t>(number), visits.ranges[number]}))
                 continue;
             visits.has_worked = true;
-            visits.failed_pause_ms = kVisitPauseMinMs;
+            visits.failed_pause = kFailedVisits.first;
             return true;
         }
         visits.ranges.clear();
-        visits.pause_ms =
-            visits.has_worked ? kVisitPauseMinMs : std::min(2 * visits.pause_ms, kPauseMaxMs);
+        visits.pause = visits.has_worked ? kIdleVisits.first : kIdleVisits.after(visits.pause);
         if (visits.has_worked) return visit(turn, visits);
-        visits.due_ms = turn.now_ms + visits.pause_ms;
+        visits.due_ms = turn.now_ms + visits.pause.ms();
         return false;
     }
 

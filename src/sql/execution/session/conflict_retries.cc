@@ -5,6 +5,7 @@
 #include <random>
 #include <thread>
 
+#include "base/backoff.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "session/session.h"
@@ -28,8 +29,9 @@ bool is_conflict(const duckdb::ErrorData& error) {
 /// each further one. The jitter keeps conflicting writers from colliding again.
 void pause_after(int runs) {
     thread_local std::minstd_rand chance(std::random_device{}());
-    std::uniform_int_distribution<int> microseconds(0, 1000 << std::min(runs - 1, 7));
-    std::this_thread::sleep_for(std::chrono::microseconds(microseconds(chance)));
+    const Duration longest = RetryPolicy{milliseconds(1), milliseconds(128)}.pause(runs - 1);
+    std::uniform_int_distribution<std::int64_t> pause_ns(0, longest.ns);
+    std::this_thread::sleep_for(std::chrono::nanoseconds(pause_ns(chance)));
 }
 
 bool is_in_transaction(const DuckSession& session) {

@@ -21,7 +21,7 @@ constexpr Duration kShutdownTimeout = seconds(10);
 /// After this many failed starts within a minute, restarts use exponential backoff.
 constexpr std::size_t kFailuresMax = 3;
 constexpr Duration kFailureMemory = seconds(60);
-constexpr Duration kCrashBackoffMax = seconds(30);
+constexpr RetryPolicy kCrashRetry{seconds(1), seconds(30)};
 /// The number of idle checks per `idle_max` period.
 constexpr std::int64_t kIdleChecks = 30;
 
@@ -132,8 +132,7 @@ Duration EngineHost::pause_before_start() {
     const Instant now = first().ports.clock.now();
     std::erase_if(failures_, [now](Instant time) { return now - time > kFailureMemory; });
     if (failures_.size() < kFailuresMax) return {};
-    const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMax, 5);
-    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kCrashBackoffMax);
+    const Duration pause = kCrashRetry.pause(static_cast<int>(failures_.size() - kFailuresMax));
     return std::max(failures_.back() + pause - now, Duration{});
 }
 

@@ -31,8 +31,7 @@ constexpr Duration kRoomInterval = milliseconds(50);
 /// How often the node checks that the fully privileged engine runs while topics need it.
 constexpr Duration kStandingInterval = seconds(1);
 /// The restart backoff, which doubles while that engine exits soon after starting.
-constexpr Duration kRestartPauseMin = milliseconds(500);
-constexpr Duration kRestartPauseMax = seconds(60);
+constexpr RetryPolicy kRestartRetry{milliseconds(500), seconds(60)};
 
 wire::Error no_room(std::string_view tenant) {
     return {.sqlstate = sqlstate::kTooManyConnections,
@@ -362,7 +361,7 @@ port::Task<void> EngineService::keep_standing() {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = first().ports.clock;
     EngineHost& host = *hosts_.front();
-    Duration pause = kRestartPauseMin;
+    Duration pause = kRestartRetry.first;
     Instant next_start = clock.now();
     while (!is_stopping_) {
         if (!host.is_standing()) {
@@ -373,8 +372,8 @@ port::Task<void> EngineService::keep_standing() {
         if (is_stopping_) break;
         // If an engine with other privileges occupies the only host, wait until it stops when idle.
         if (!host.has_process() && clock.now() >= next_start && !is_compiling()) {
-            const bool has_lived = clock.now() - next_start > kRestartPauseMax;
-            pause = has_lived ? kRestartPauseMin : std::min(pause + pause, kRestartPauseMax);
+            const bool has_lived = clock.now() - next_start > kRestartRetry.max;
+            pause = has_lived ? kRestartRetry.first : kRestartRetry.after(pause);
             next_start = clock.now() + pause;
             // The host logs any failure.
             (void)co_await host.start({}, "the node itself");

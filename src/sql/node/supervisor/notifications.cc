@@ -29,7 +29,6 @@ namespace {
 constexpr std::size_t kMessageCost = 64;
 constexpr std::size_t kTakenBytes = 1 << 20;
 constexpr Duration kCatchUpMax = milliseconds(250);
-constexpr Duration kRetryPause = milliseconds(100);
 /// The fetch long-poll time. New records complete the fetch immediately.
 constexpr Duration kFetchWait = seconds(5);
 
@@ -179,7 +178,8 @@ port::Task<void> Notifications::follow(std::shared_ptr<Follower> follower) {
             }
         }
         if (!id.empty()) co_await fetch(follower.get());
-        if (!follower->client.is_ended()) co_await port::sleep_for(core_.ports.clock, kRetryPause);
+        if (!follower->client.is_ended())
+            co_await port::sleep_for(core_.ports.clock, kRemoteRetryPause);
     }
     co_await follower->client.close();
 }
@@ -191,7 +191,7 @@ port::Task<void> Notifications::fetch(Follower* follower) {
     fetcher.assign(topic_name(), 0, Offset(follower->position));
     for (;;) {
         const auto answers =
-            co_await fetcher.poll(core_.ports.clock.now() + kRetryPause + kFetchWait);
+            co_await fetcher.poll(core_.ports.clock.now() + kRemoteRetryPause + kFetchWait);
         if (!answers || follower->client.is_ended() || topic_id() != follower->topic_id) break;
         if (answers->empty()) {
             follower->position = fetcher.position(topic_name(), 0).value;

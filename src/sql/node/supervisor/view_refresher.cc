@@ -27,9 +27,6 @@ namespace {
 
 /// How often a node in a cluster checks which views' partitions it leads.
 constexpr Duration kLeadInterval = milliseconds(100);
-/// The retry backoff, which doubles after each failed attempt.
-constexpr Duration kRetryMin = milliseconds(100);
-constexpr Duration kRetryMax = seconds(30);
 /// A transient error is reported only after the view has stalled for this long.
 constexpr Duration kTransientErrorGrace = seconds(5);
 constexpr std::size_t kReasonBytesMax = 500;
@@ -171,7 +168,7 @@ void ViewRefresher::interrupt() {
 port::Task<void> ViewRefresher::keep(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = core_.ports.clock;
-    Duration pause = kRetryMin;
+    Duration pause = kJobRetry.first;
     for (bool is_shown = false; kept->is_wanted && service_.is_compiling();) {
         if (!is_shown) is_shown = co_await show_waiting(kept);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + seconds(1));
@@ -180,7 +177,7 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
     while (kept->is_wanted) {
         const wire::Error error = co_await attempt(kept);
         if (kept->has_refreshed) stands_since = clock.now();
-        pause = kept->has_refreshed ? kRetryMin : std::min(pause + pause, kRetryMax);
+        pause = kept->has_refreshed ? kJobRetry.first : kJobRetry.after(pause);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
         const Duration stalled_for = clock.now() - stands_since;
         if (!may_pass(error) || stalled_for >= kTransientErrorGrace) {
@@ -192,7 +189,7 @@ port::Task<void> ViewRefresher::keep(KeptPtr kept) {
             stalled_for >= transfer_delay(core_, kept->id)) {
             co_await transfer_view(&core_, kept->id);
         }
-        if (!is_stopping_) co_await port::sleep_for(clock, kRetryMin);
+        if (!is_stopping_) co_await port::sleep_for(clock, kJobRetry.first);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + pause);
     }
     if (is_stopping_ || (views_.contains(kept->id) && has_its_name(*kept))) co_return;

@@ -74,7 +74,7 @@ Task<client::Result<std::int32_t>> await_topic(client::Cluster* cluster, std::st
     for (;;) {
         const auto found = co_await identify_topic(*cluster, topic);
         if (found) co_return found->partitions;
-        if (!found.error().is_retriable() || !co_await cluster->wait(milliseconds(100), deadline))
+        if (!found.error().is_retriable() || !co_await cluster->wait(kRemoteRetryPause, deadline))
             co_return unexpected(found.error());
     }
 }
@@ -191,7 +191,7 @@ Task<client::Result<void>> run_ddl(client::Cluster* cluster, std::string stateme
     for (;;) {
         const auto done = co_await tables.query(statement);
         if (done) co_return {};
-        if (!done.error().is_retriable() || !co_await cluster->wait(milliseconds(100), deadline))
+        if (!done.error().is_retriable() || !co_await cluster->wait(kRemoteRetryPause, deadline))
             co_return unexpected(done.error());
     }
 }

@@ -668,10 +668,9 @@ Task<client::Result<void>> Runner::run() {
         // The group has probably moved a fenced shard. This host should learn that before it
         // fences the other one.
         const std::int64_t first_ms = kind == kRejected ? 10 : kind == kOutage ? 100 : 2000;
-        const std::int64_t ms =
-            std::min<std::int64_t>(first_ms << std::min(failures_++, 10), 10'000);
-        const auto jitter = static_cast<std::int64_t>(ports_.entropy.next() % 256);
-        const Instant until = ports_.clock.now() + milliseconds(ms * (256 + jitter) / 512);
+        const RetryPolicy policy{milliseconds(first_ms), seconds(10)};
+        Random random(ports_.entropy.next());
+        const Instant until = ports_.clock.now() + with_jitter(policy.pause(failures_++), random);
         while (!is_stopping_ && co_await changed_.wait_until(ports_.clock, until)) {
         }
     }

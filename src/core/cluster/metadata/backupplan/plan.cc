@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/json.h"
 #include "base/time_text.h"
 #include "metadata/settings/backup_history.h"
@@ -15,8 +16,7 @@ namespace dlog::backupplan {
 
 namespace {
 
-constexpr std::int64_t kRetryMsMin = 60'000;
-constexpr std::int64_t kRetryMsMax = 3'600'000;
+constexpr RetryPolicy kBackupRetry{seconds(60), seconds(3600)};
 /// An attempt further in the future than this was started with a wrong clock.
 constexpr std::int64_t kClockSkewMsMax = 60'000;
 
@@ -82,9 +82,8 @@ Timestamp next_run(const Settings& settings, const History& history, Timestamp n
     if (last.started_ms > now.ms + kClockSkewMsMax) return now;
     const Timestamp scheduled = settings.schedule.next_after(Timestamp{last.started_ms});
     if (last.is_success || !has_ended(last)) return scheduled;
-    const std::int64_t doublings = std::clamp<std::int64_t>(history.retry_count - 1, 0, 10);
-    return std::min(scheduled,
-                    Timestamp{last.ended_ms + std::min(kRetryMsMin << doublings, kRetryMsMax)});
+    const Duration pause = kBackupRetry.pause(history.retry_count - 1);
+    return std::min(scheduled, Timestamp{last.ended_ms + pause.ms()});
 }
 
 void begin_attempt(History& history, const Settings& settings, NodeId node, Timestamp now) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/log.h"
 #include "port/close_after.h"
 #include "replicas/peers/core_state.h"
@@ -46,7 +47,7 @@ void Link::close() {
 port::Task<void> Link::run() {
     const port::Gate::Hold hold = core_state_.gate.enter();
     port::Clock& clock = core_state_.ports.clock;
-    Duration pause;
+    Backoff backoff;
     while (!is_closed_) {
         if (queue_.is_empty()) {
             co_await changed_.wait();
@@ -59,10 +60,8 @@ port::Task<void> Link::run() {
         if (is_closed_) break;
         queue_.drop();
         // A connection that closes right after the handshake does not reset the backoff.
-        const bool was_good = is_open && clock.now() - begin > backoff_max_;
-        pause = was_good
-                    ? core_state_.shared.config.backoff_min
-                    : std::clamp(pause * 2, core_state_.shared.config.backoff_min, backoff_max_);
+        if (is_open && clock.now() - begin > backoff_max_) backoff.reset();
+        const Duration pause = backoff.next({core_state_.shared.config.backoff_min, backoff_max_});
         co_await heard_.wait_until(clock, clock.now() + pause);
     }
     queue_.stop();

@@ -16,7 +16,6 @@ namespace dlog::definitions {
 namespace {
 
 constexpr Duration kCatchUpTimeout = seconds(5);
-constexpr Duration kCatchUpPause = milliseconds(50);
 
 }  // namespace
 
@@ -136,7 +135,7 @@ port::Task<void> LeaderChecks::catch_up() {
             continue;
         }
         elected_.merge(topics);
-        (void)co_await core_.stopping.pause_for(clock, kCatchUpPause);
+        (void)co_await core_.stopping.pause_for(clock, kElectionRetryPause);
     }
     is_catching_up_ = false;
 }

@@ -25,11 +25,10 @@ namespace {
 /// A leader stops this long after the locks of its last request have expired.
 constexpr Duration kShareIdleTime = seconds(60);
 constexpr Duration kShareTokenCheckInterval = seconds(5);
-constexpr Duration kShareRetryPause = milliseconds(100);
 /// The pause after an error that is unlikely to go away by itself.
 constexpr Duration kShareRejectionPause = seconds(2);
 constexpr std::int64_t kShareUnthrottledBytes = 4096;
-constexpr Duration kDeadLetterPauseMax = seconds(10);
+constexpr RetryPolicy kDeadLetterRetry{kRemoteRetryPause, seconds(10)};
 
 bool is_aborted_batch(const record::BatchHeader& header,
                       std::span<const storage::AbortedTransaction> aborted) {
@@ -149,7 +148,7 @@ Task<Duration> ShareLeader::write_progress() {
             {{"group", group_id_}});
         co_return kShareRejectionPause;
     }
-    if (reply.error != ErrorCode::kNone) co_return kShareRetryPause;
+    if (reply.error != ErrorCode::kNone) co_return kRemoteRetryPause;
     stored_version_ = version;
     confirmed_at_ = core_.ports.clock.now();
     if (std::exchange(checks_confirmed_, checks) != checks) wake_fetches();
@@ -165,7 +164,7 @@ Task<void> ShareLeader::run(access::Caller opener) {
     // The next fetch starts another leader. The pause keeps it from doing so at once.
     if (!is_open && !is_stopped_) {
         const Duration pause =
-            error == ErrorCode::kGroupIdNotFound ? kShareRejectionPause : kShareRetryPause;
+            error == ErrorCode::kGroupIdNotFound ? kShareRejectionPause : kRemoteRetryPause;
         co_await progressed_.wait_until(clock, clock.now() + pause);
     }
     while (is_open && !is_stopped_) {
@@ -214,7 +213,7 @@ Task<void> ShareLeader::drain_dead_letters(std::shared_ptr<ShareLeader> self) {
     self->is_draining_ = true;
     node::Core& core = self->core_;
     delivery::SharePartition& state = *self->state_;
-    Duration pause = kShareRetryPause;
+    Backoff backoff;
     while (!self->is_stopped_ &&
            self->dead_letter_writer_->topic == self->settings_.dead_letter_topic) {
         state.discard_before(node::visible_start(core, *self->log_).value);
@@ -233,14 +232,13 @@ Task<void> ShareLeader::drain_dead_letters(std::shared_ptr<ShareLeader> self) {
                                 {{"group", self->group_id_},
                                  {"topic", self->dead_letter_writer_->topic},
                                  {"error", written.error()}});
-            const Instant until = core.ports.clock.now() + pause;
+            const Instant until = core.ports.clock.now() + backoff.next(kDeadLetterRetry);
             while (!self->is_stopped_ && core.ports.clock.now() < until) {
                 co_await self->progressed_.wait_until(core.ports.clock, until);
             }
-            pause = std::min(pause + pause, kDeadLetterPauseMax);
             continue;
         }
-        pause = kShareRetryPause;
+        backoff.reset();
         std::int64_t finished = 0;
         for (delivery::RecordRange range : ranges) {
             range.last = std::min(range.last, written->last);

@@ -362,11 +362,11 @@ Task<Result<client::CopyRange>> range_of(client::Cluster& cluster, std::string t
                                          std::string source) {
     const client::CopyAppend query{.topic = std::move(topic), .source = std::move(source)};
     const Instant deadline = cluster.default_deadline();
-    for (client::Backoff backoff(cluster.config(), cluster.random());;) {
+    for (Backoff backoff;;) {
         auto range = co_await client::append_copy(cluster, query, deadline);
         // The leader may not have the new `mirror.source` yet.
         const bool is_late = !range && range.error().code == ErrorCode::kPolicyViolation;
-        if (!is_late || !co_await cluster.wait(backoff.next(), deadline)) co_return range;
+        if (!is_late || !co_await cluster.pause(backoff, deadline)) co_return range;
     }
 }
 

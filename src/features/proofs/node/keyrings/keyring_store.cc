@@ -41,7 +41,6 @@ constexpr std::size_t kForgottenKeyBytes = 1'200;
 constexpr std::size_t kImportedTreesMax = 500;
 /// The RPC timeout, after which a node counts as unresponsive.
 constexpr Duration kPatience = seconds(5);
-constexpr Duration kTryAgain = milliseconds(50);
 /// How often a node checks for peers that have reconnected.
 constexpr Duration kLookAround = seconds(1);
 /// After this long, another node's key lease has expired, even if its clock runs 5% slow.
@@ -222,7 +221,7 @@ Task<void> KeyringStore::recover_missing() {
             const bool are_all_live =
                 std::ranges::all_of(other_nodes(), [this](NodeId node) { return is_live(node); });
             if (!are_all_live || clock.now() >= deadline) break;
-            if (!co_await core_.stopping.pause_for(clock, kTryAgain)) co_return;
+            if (!co_await core_.stopping.pause_for(clock, kElectionRetryPause)) co_return;
         }
         if (!entry->is_suspect()) {
             (void)co_await save(entry);
@@ -318,7 +317,7 @@ Task<bool> KeyringStore::agree(TopicId topic, Instant deadline) {
         entry->is_agreeing = false;
         if (has_agreed) entry->rounds_agreed = round;
         entry->progress.notify_all();
-        if (!has_agreed) (void)co_await core_.stopping.pause_for(clock, kTryAgain);
+        if (!has_agreed) (void)co_await core_.stopping.pause_for(clock, kElectionRetryPause);
     }
     co_return true;
 }

@@ -30,7 +30,6 @@ namespace {
 constexpr Duration kServesFor = milliseconds(100);
 /// A cluster that has just lost a node may briefly have no quorum.
 constexpr Duration kQuorumTimeout = seconds(5);
-constexpr Duration kQuorumRetryPause = milliseconds(100);
 
 /// Rebuilding a tree from tiered storage can take hours. A checkpoint of the partial tree would be
 /// smaller than earlier ones, and would look like a rollback.
@@ -117,7 +116,7 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
         const bool is_behind =
             ahead > head.size && std::cmp_less_equal(ahead, ledger->log()->high_watermark().value);
         const bool is_over =
-            clock.now() + kQuorumRetryPause >= deadline || core.stopping.is_raised();
+            clock.now() + kRemoteRetryPause >= deadline || core.stopping.is_raised();
         if (is_over || (others.error().is_final && !is_behind)) {
             co_return unexpected(others.error().reason);
         }
@@ -125,7 +124,7 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
             const Offset last(static_cast<std::int64_t>(ahead) - 1);
             DLOG_CO_TRY(co_await ledger->reach(last, deadline));
         } else {
-            co_await port::sleep_for(clock, kQuorumRetryPause);
+            co_await port::sleep_for(clock, kRemoteRetryPause);
         }
     }
 }

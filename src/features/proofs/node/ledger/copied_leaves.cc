@@ -14,12 +14,6 @@ namespace dlog::ledger {
 
 using port::Task;
 
-namespace {
-
-constexpr Duration kCopyComparePause = milliseconds(50);
-
-}  // namespace
-
 bool Ledger::is_copy() const {
     const node::TopicView* const topic =
         core_.view == nullptr ? nullptr : core_.view->find(log_->key().topic_id);
@@ -76,11 +70,11 @@ Task<Result<void>> Ledger::keep_on_majority(merkle::TreeHead head, Instant deadl
     DLOG_CO_TRY(co_await keep(head.size));
     port::Clock& clock = core_.ports.clock;
     while (!(co_await compare_trees(core_, log_, head)).is_confirmed) {
-        if (is_over() || clock.now() + kCopyComparePause >= deadline) {
+        if (is_over() || clock.now() + kElectionRetryPause >= deadline) {
             co_return unexpected(
                 std::string("its record hashes are not yet on a majority of replicas"));
         }
-        co_await port::sleep_for(clock, kCopyComparePause);
+        co_await port::sleep_for(clock, kElectionRetryPause);
     }
     co_return {};
 }

@@ -18,9 +18,8 @@ using port::Task;
 
 namespace {
 
-/// The initial and the maximum backoff when other nodes do not respond.
-constexpr Duration kCompareAgain = seconds(1);
-constexpr Duration kCompareAgainMax = seconds(60);
+/// The backoff when other nodes do not respond.
+constexpr RetryPolicy kCompareRetry{seconds(1), seconds(60)};
 constexpr Duration kReviewSoon = seconds(1);
 /// The retry delay after a read error.
 constexpr Duration kReviewAgain = seconds(60);
@@ -84,11 +83,9 @@ Task<void> Ledger::compare() {
         co_return part("its record at offset " + std::to_string(changed_at_->value) +
                        " or a later one differs from what all replicas had");
     }
-    const bool is_open = !found.is_confirmed && !found.is_complete;
-    compare_pause_ =
-        is_open ? std::clamp(compare_pause_ * 2, kCompareAgain, kCompareAgainMax) : Duration{};
-    if (!is_open) co_return;
-    compare_at_ = std::min(compare_at_, core_.ports.clock.now() + compare_pause_);
+    if (found.is_confirmed || found.is_complete) co_return compare_backoff_.reset();
+    const Duration pause = compare_backoff_.next(kCompareRetry);
+    compare_at_ = std::min(compare_at_, core_.ports.clock.now() + pause);
 }
 
 /// Marks this replica as diverged. From now on its records are used neither for proofs nor for

@@ -29,16 +29,15 @@ constexpr std::size_t kPermits = 16;
 constexpr std::size_t kOpenFiles = 1024;
 /// After a crash, the hashes added since the last save are recomputed.
 constexpr Duration kSaveInterval = seconds(5);
-constexpr Duration kAskSoon = milliseconds(20);
-constexpr Duration kTryAgain = seconds(1);
+constexpr RetryPolicy kGapRetry{kQuickRetryPause, kFaultRetryPause};
 /// Delay the first signature, because thousands of trees open at once and few of them grow.
 constexpr Duration kFirstSignature = seconds(60);
 constexpr Duration kCatchUpMax = seconds(1);
 /// The rate at which records are rehashed to detect tampering: about 1% of a core, or a terabyte in
 /// 18 hours.
 constexpr double kReviewedBytesPerSecond = 16 << 20;
-/// The maximum backoff after a failed read of tiered storage.
-constexpr Duration kTierRetryMax = seconds(10);
+/// The backoff after a failed read of tiered storage.
+constexpr RetryPolicy kTierReadRetry{kQuickRetryPause, seconds(10)};
 /// The only fault that keeps holding back retention, because the records still exist.
 constexpr std::string_view kTierUnreadable =
     "its Merkle tree needs records that are only in tiered storage, which cannot be read now";
@@ -146,9 +145,8 @@ Task<void> Ledger::grow_or_pause() {
     // A new replica can learn of a commit before its first write has created the directory.
     const Offset stored = log_->stored_offset();
     if (stored <= log_->first_offset() && stored < log_->high_watermark()) {
-        gap_pause_ = std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain);
-        co_await log_->progress().wait_until(core_.ports.clock,
-                                             core_.ports.clock.now() + gap_pause_);
+        const Instant retry_at = core_.ports.clock.now() + gap_backoff_.next(kGapRetry);
+        co_await log_->progress().wait_until(core_.ports.clock, retry_at);
         co_return;
     }
     const auto grown = co_await grow();
@@ -157,15 +155,14 @@ Task<void> Ledger::grow_or_pause() {
     note_fault(grown || is_in_gap ? std::string() : grown.error());
     if (fault_ == kTierUnreadable) {
         // Appends must not shorten this pause, because every attempt can download a chunk.
-        gap_pause_ = std::clamp(gap_pause_ * 2, kAskSoon, kTierRetryMax);
-        const Instant retry_at = core_.ports.clock.now() + gap_pause_;
+        const Instant retry_at = core_.ports.clock.now() + gap_backoff_.next(kTierReadRetry);
         while (!is_over() && core_.ports.clock.now() < retry_at)
             co_await log_->progress().wait_until(core_.ports.clock, retry_at);
         co_return;
     }
-    gap_pause_ = is_in_gap ? std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain) : Duration{};
+    if (!is_in_gap) gap_backoff_.reset();
+    const Duration pause = is_in_gap ? gap_backoff_.next(kGapRetry) : kFaultRetryPause;
     if (grown || (is_in_gap && !awaits_leaves())) co_return;
-    const Duration pause = is_in_gap ? gap_pause_ : kTryAgain;
     co_await log_->progress().wait_until(core_.ports.clock, core_.ports.clock.now() + pause);
 }
 
@@ -275,7 +272,7 @@ Task<Result<std::vector<merkle::Hash>>> Ledger::next_leaves() {
         const Offset end = std::min(log_->local_log_start_offset(), log_->high_watermark());
         auto fetched = co_await fetch_next_leaves(&core_, log_, tree_, end);
         if (!fetched.empty()) co_return fetched;
-        fetch_at_ = core_.ports.clock.now() + kTierRetryMax;
+        fetch_at_ = core_.ports.clock.now() + kTierReadRetry.max;
     }
     DLOG_CO_TRY_ASSIGN(leaves::BatchLeaves found, co_await read_next());
     if (found.leaves.empty() && found.gap_end > next) {

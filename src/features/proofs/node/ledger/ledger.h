@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "integrity/leaves/batch_leaves.h"
@@ -179,7 +180,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     /// The offset of the missing record at which the tree of a copied topic is blocked.
     Offset gap_at_ = kNoOffset;
     /// The backoff after the leaf at `gap_at_` was not found, or tiered storage was unreadable.
-    Duration gap_pause_;
+    Backoff gap_backoff_;
     /// Until then, remote-only records are downloaded, because no replica supplied their hashes.
     Instant fetch_at_;
     port::Notifier grown_;
@@ -197,7 +198,7 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     // (integrity_check.cc).
     port::Notifier looked_;
     Instant compare_at_ = kNever;
-    Duration compare_pause_;
+    Backoff compare_backoff_;
     Instant review_at_ = kNever;
     Instant sign_at_;
     Instant save_signed_at_;

@@ -69,13 +69,8 @@ port::Task<client::Result<Duration>> produce_once(client::Cluster* cluster,
 }
 
 port::Task<client::Result<Duration>> produce(client::Cluster* cluster, const Delivery* delivery) {
-    client::Backoff backoff(cluster->config(), cluster->random());
-    for (;;) {
-        client::Result<Duration> throttle = co_await produce_once(cluster, delivery);
-        if (throttle || !throttle.error().is_retriable()) co_return throttle;
-        cluster->forget_topic(delivery->topic);
-        if (!co_await cluster->wait(backoff.next(), delivery->deadline)) co_return throttle;
-    }
+    const auto send = [=] { return produce_once(cluster, delivery); };
+    return client::retry(*cluster, delivery->deadline, send, delivery->topic);
 }
 
 /// A user may have created or altered the table. PromQL would not see the samples that need a

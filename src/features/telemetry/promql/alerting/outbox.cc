@@ -10,8 +10,7 @@ namespace dlog::alerting {
 
 namespace {
 
-constexpr Duration kBackoffMin = milliseconds(250);
-constexpr Duration kBackoffMax = seconds(30);
+constexpr RetryPolicy kDeliveryRetry{milliseconds(250), seconds(30)};
 
 }  // namespace
 
@@ -44,11 +43,10 @@ void Outbox::end(Instant now, std::optional<int> status) {
     const bool may_pass = !status || *status >= 500 || *status == 408 || *status == 429;
     if (!may_pass) {
         if (!is_taken) ++counts_.dropped;
-        backoff_ = {};
+        backoff_.reset();
         return;
     }
-    backoff_ = std::clamp(backoff_ * 2, kBackoffMin, kBackoffMax);
-    not_before_ = now + backoff_;
+    not_before_ = now + backoff_.next(kDeliveryRetry);
     const std::string key = entry.message.key;
     waiting_bytes_ += entry.message.body->size();
     waiting_.push_front(std::move(entry));

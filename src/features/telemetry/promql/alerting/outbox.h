@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "base/backoff.h"
 #include "base/time.h"
 #include "telemetry/promql/alerting/messages.h"
 
@@ -48,7 +49,7 @@ class Outbox {
     std::deque<Entry> waiting_;
     std::size_t waiting_bytes_ = 0;
     std::optional<Entry> sending_;
-    Duration backoff_;
+    Backoff backoff_;
     Instant not_before_{INT64_MIN};
     Counts counts_;
 };

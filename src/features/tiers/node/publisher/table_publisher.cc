@@ -101,7 +101,7 @@ Task<bool> TablePublisher::visit() {
     const bool was_wanted = is_wanted();
     // Once the topic is known to have no table, only a change of the topic needs another visit.
     due_ = was_wanted ? began + context_.settings.commit_interval : kNever;
-    if (!was_wanted || (pointer_.bytes.empty() && retry_pause_ == Duration())) complete_at_ = began;
+    if (!was_wanted || (pointer_.bytes.empty() && !backoff_.has_failed())) complete_at_ = began;
     error_.clear();
     has_more_ = false;
     note(co_await run());
@@ -112,11 +112,11 @@ Task<bool> TablePublisher::visit() {
                                      {{"topic", name_}, {"reason", error_}});
         error_ = "cannot publish the Iceberg table: " + error_;
         orphans_at_ = {};
-        retry_pause_ = std::min(context_.settings.commit_interval,
-                                std::max(retry_pause_ * 2, context_.core.config.tier->interval));
-        due_ = std::min(due_, context_.now() + retry_pause_);
+        const RetryPolicy policy{context_.core.config.tier->interval,
+                                 context_.settings.commit_interval};
+        due_ = std::min(due_, context_.now() + backoff_.next(policy));
     } else {
-        retry_pause_ = {};
+        backoff_.reset();
         if (has_more_) due_ = {};
     }
     co_await with_first_partition([this](node::Core& core, const partition::Partition& log) {

@@ -72,7 +72,7 @@ class TablePublisher {
     Instant orphans_at_ = {};
     Instant rows_at_ = {};  ///< The earliest time at which a keyed table is exported again.
     std::int64_t definitions_version_ = -1;  ///< As of the last request for the schema.
-    Duration retry_pause_ = {};
+    Backoff backoff_;
 
     tiers::ClaimId claim_;
     tiers::TablePointer pointer_;

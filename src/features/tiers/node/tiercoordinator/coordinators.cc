@@ -24,7 +24,7 @@ constexpr std::int32_t kTiersPartitions = 4;
 constexpr std::int32_t kTiersSegmentBytes = 8 << 20;
 /// Covers an election and the replay of the log.
 constexpr Duration kCoordinatorTimeout = seconds(3);
-constexpr Duration kFirstCoordinatorBackoff = milliseconds(10);
+constexpr RetryPolicy kCoordinatorRetry{milliseconds(10), kCoordinatorTimeout};
 
 Buffer record_key(tiers::PartitionKey key) {
     Buffer bytes = Buffer::allocate(20);
@@ -187,11 +187,9 @@ port::Task<ListResponse> call_coordinator(node::Core* home, tiers::ListRequest r
     }
     port::Clock& clock = home->ports.clock;
     const Instant deadline = clock.now() + kCoordinatorTimeout;
-    for (Duration backoff = kFirstCoordinatorBackoff;; backoff = backoff * 2) {
+    for (port::Retry retry(clock, *stopping, kCoordinatorRetry);;) {
         if (auto response = co_await call_once(home, request, deadline)) co_return *response;
-        if (clock.now() + backoff >= deadline || !co_await stopping->pause_for(clock, backoff)) {
-            co_return unavailable;
-        }
+        if (!co_await retry.pause_within(deadline)) co_return unavailable;
     }
 }
 

@@ -42,18 +42,10 @@ struct Context {
     std::string conflict = {};
 
     [[nodiscard]] Instant now() const { return core.ports.clock.now(); }
-};
-
-/// Exponential backoff, from one `tier.interval.ms` to 32.
-class Backoff {
-  public:
-    [[nodiscard]] bool is_over(const Context& context) const { return context.now() >= until_; }
-    void extend(const Context& context);
-    void reset() { *this = {}; }
-
-  private:
-    Instant until_ = {};
-    std::int64_t intervals_ = 0;
+    /// Counts a failure. The backoff grows from one `tier.interval.ms` to 32.
+    void extend(Backoff& backoff) const {
+        backoff.extend(now(), {settings.interval, settings.interval * 32});
+    }
 };
 
 }  // namespace dlog::tiermanager

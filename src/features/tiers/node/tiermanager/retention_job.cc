@@ -45,14 +45,14 @@ bool TieredPartition::needs_disabling() const {
 
 bool TieredPartition::has_retention_work() const {
     if (needs_age()) return true;
-    if (!retention_job_.backoff.is_over(context_)) return false;
+    if (!retention_job_.backoff.is_over(context_.now())) return false;
     return needs_disabling() ||
            (is_leader_ && is_writable() && (!claim_ || context_.now() >= retention_at_));
 }
 
 Task<bool> TieredPartition::run_retention_job() {
     if (needs_age()) co_await read_age();
-    if (!retention_job_.backoff.is_over(context_)) co_return false;
+    if (!retention_job_.backoff.is_over(context_.now())) co_return false;
     Result<void> outcome;
     if (needs_disabling()) outcome = co_await disable();
     if (is_leader_ && is_writable() && !claim_) outcome = co_await acquire_claim();

@@ -129,11 +129,11 @@ bool TieredPartition::needs_drop() const {
         if (!log_->config().compacts) wanted = local().boundary_before(wanted);
     }
     return wanted > std::max(drop_limit_, log_->local_log_start_offset()) &&
-           poll_.is_over(context_);
+           poll_.is_over(context_.now());
 }
 
 bool TieredPartition::has_store_work() const {
-    return is_writable() && store_job_.backoff.is_over(context_) &&
+    return is_writable() && store_job_.backoff.is_over(context_.now()) &&
            (has_leader_work() || needs_drop());
 }
 
@@ -451,7 +451,7 @@ TieredPartition::Step TieredPartition::tidy() {
 /// The objects are checked only now, so that nothing is dropped after the store has vanished.
 TieredPartition::Step TieredPartition::allow_drop() {
     const node::MetadataPtr view = context_.core.view;
-    poll_.extend(context_);
+    context_.extend(poll_);
     DLOG_CO_TRY(adopt(co_await context_.lists.get(key())));
     const bool compacts = log_->config().compacts;
     const Offset local_start = log_->local_log_start_offset();

@@ -195,14 +195,14 @@ Task<void> TierManager::run_collector(TierManager* self) {
             }
             sweep_at = context.now() + sweep_pause;
         }
-        if (!backoff.is_over(context)) continue;
+        if (!backoff.is_over(context.now())) continue;
         const auto deleted = co_await context.lists.collect();
         if (deleted) {
             context.counters.deleted_segments += deleted->segments;
             context.counters.deleted_bytes += deleted->bytes;
             backoff.reset();
         } else if (!context.stopping.is_raised()) {
-            backoff.extend(context);
+            context.extend(backoff);
             ++context.counters.errors;
             core.ports.log.warn("cannot delete objects of tiered storage; it will be retried",
                                 {{"reason", deleted.error().text}});

@@ -100,7 +100,7 @@ void TieredPartition::end_job(Job& job, Result<void> outcome) {
         job = {};
         return;
     }
-    job.backoff.extend(context_);
+    context_.extend(job.backoff);
     job.error = std::move(outcome.error());
     ++context_.counters.errors;
     const node::TopicView* const topic = context_.core.view->find(key().topic);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/result.h"
 #include "port/spawn.h"
 
@@ -16,7 +17,6 @@ namespace {
 
 /// The memory of an entry besides its contents. It also limits the number of failed entries.
 constexpr std::size_t kEntryOverheadBytes = 768;
-constexpr int kBackoffDoublingsMax = 4;
 
 std::size_t memory_of(const Contents& contents) {
     if (const auto* bytes = std::get_if<Buffer>(&contents)) return bytes->block_size();
@@ -41,7 +41,7 @@ struct DownloadCache::Entry {
     Loader loader;
     ContentsPtr contents;
     std::optional<objects::Error> error;  ///< From the last attempt.
-    int failures = 0;
+    Backoff backoff;
     Instant retry_at;
     port::Notifier finished;
 
@@ -147,8 +147,8 @@ Task<void> DownloadCache::download(EntryPtr entry) {
     } else {
         ++counts_.errors;
         entry->error = std::move(loaded.error());
-        entry->retry_at = ports_.clock.now() + limits_.backoff * (1 << entry->failures);
-        entry->failures = std::min(entry->failures + 1, kBackoffDoublingsMax);
+        entry->retry_at =
+            ports_.clock.now() + entry->backoff.next({limits_.backoff, limits_.backoff * 16});
         charge(*entry, kEntryOverheadBytes, false);
         move(*entry, idle_);
     }

@@ -125,7 +125,7 @@ port::Task<Committer::Committed> Committer::commit_batch(CommitContext* context,
 
 port::Task<Committer::Committed> Committer::commit_transaction(CommitContext* context,
                                                                Member* member) {
-    Duration backoff;
+    Backoff backoff;
     for (bool is_first = true;; is_first = false) {
         // In a group, these waits could not be cancelled.
         DLOG_CO_TRY(co_await await_leaders(context, &member->records));

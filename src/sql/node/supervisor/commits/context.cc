@@ -15,9 +15,6 @@ namespace dlog::supervisor {
 namespace {
 
 constexpr std::size_t kIdleClientsMax = 16;
-constexpr Duration kCommitBackoffMin = milliseconds(1);
-/// Also the interval at which a waiting commit looks for an interrupt.
-constexpr Duration kCommitBackoffMax = milliseconds(50);
 constexpr const char* kUnavailableHint =
     "A partition does not accept writes: see dlog cluster status.";
 
@@ -81,15 +78,10 @@ bool CommitContext::is_over() {
     return now() >= deadline_ || core().stopping.is_raised();
 }
 
-Duration CommitContext::longer(Duration backoff) {
-    return std::clamp(backoff * 2, kCommitBackoffMin, kCommitBackoffMax);
-}
-
-port::Task<bool> CommitContext::pause(Duration* backoff, bool is_unknown) {
+port::Task<bool> CommitContext::pause(Backoff* backoff, bool is_unknown) {
     const auto may_retry = [&] { return !is_over() && (is_unknown || !is_interrupted()); };
     if (!may_retry()) co_return false;
-    *backoff = longer(*backoff);
-    (void)co_await core().stopping.pause_for(core().ports.clock, *backoff);
+    (void)co_await core().stopping.pause_for(core().ports.clock, backoff->next(kCommitRetry));
     co_return may_retry();
 }
 
@@ -138,7 +130,7 @@ port::Task<client::Result<client::ConnectionPtr>> CommitContext::connect(NodeId 
 
 void CommitContext::fired() {
     if (is_over()) return client_->end();
-    core().ports.clock.arm(*this, now() + kCommitBackoffMax);
+    core().ports.clock.arm(*this, now() + kCommitRetry.max);
 }
 
 }  // namespace dlog::supervisor

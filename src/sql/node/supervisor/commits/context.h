@@ -23,6 +23,9 @@
 
 namespace dlog::supervisor {
 
+/// The maximum is also the interval at which a waiting commit looks for an interrupt.
+inline constexpr RetryPolicy kCommitRetry{milliseconds(1), milliseconds(50)};
+
 /// A commit continues this long after an interrupt or on a full disk, so that its outcome is
 /// usually known.
 inline constexpr Duration kCommitGrace = seconds(2);
@@ -99,11 +102,9 @@ class CommitContext final : private port::Timer {
     /// Fails if any member has lost a lock.
     [[nodiscard]] port::Task<contract::Result<void>> check_locks();
 
-    /// Returns the retry backoff that follows `backoff`, which is zero at first.
-    [[nodiscard]] static Duration longer(Duration backoff);
     /// Increases `*backoff` and sleeps for it. Returns false if the caller must not retry. An
     /// interrupt has that effect at once, unless the outcome `is_unknown`.
-    [[nodiscard]] port::Task<bool> pause(Duration* backoff, bool is_unknown);
+    [[nodiscard]] port::Task<bool> pause(Backoff* backoff, bool is_unknown);
     /// Returns the SQL error of a commit that ends with `last`, or stops retrying after it.
     [[nodiscard]] contract::Error error_of(const client::Error& last, bool is_unknown) const;
     /// Returns the SQL error of a commit that may not start an attempt.

@@ -29,7 +29,6 @@ namespace {
 
 /// Covers an election. Meanwhile, the statements on the changed tables wait.
 constexpr Duration kDdlBarrierTimeout = seconds(10);
-constexpr Duration kDdlFinishPause = milliseconds(20);
 
 /// Retries until the change is finished or the node stops. Without `request`, the transaction's
 /// coordinator has the outcome.
@@ -44,7 +43,7 @@ port::Task<std::optional<metadata::FinishedChange>> finish_ddl(
             co_await control::finish_change(core, *request, clock.now() + kCommitStepTimeout);
         if (finished) co_return *finished;
         if (finished.error().code == ErrorCode::kInvalidTxnState) break;
-    } while (co_await core->stopping.pause_for(clock, kDdlFinishPause));
+    } while (co_await core->stopping.pause_for(clock, kQuickRetryPause));
     co_return std::nullopt;
 }
 
@@ -115,7 +114,7 @@ class DdlCommit {
     /// A change that waited for a leader after its prepare would block the other partitions.
     port::Task<contract::Result<void>> await_barrier_leaders() {
         const Instant deadline = context_.now() + kCommitStepTimeout;
-        for (Duration backoff;;) {
+        for (Backoff backoff;;) {
             const std::vector<LogPlace> places = barrier_partitions();
             const auto leaders = co_await coordinators::find_leaders(&core_, places);
             const auto missing = std::ranges::find(leaders, std::optional<NodeId>());
@@ -141,7 +140,7 @@ class DdlCommit {
     /// Waits while another pending change has reserved one of the names, or changes privileges.
     port::Task<contract::Result<void>> prepare() {
         const Instant deadline = context_.now() + kCommitStepTimeout;
-        for (Duration backoff;;) {
+        for (Backoff backoff;;) {
             if (plan_access_) DLOG_CO_TRY(co_await plan_access_(&change_));
             DLOG_CO_TRY(check_versions());
             if (is_cancelled()) co_return std::unexpected(context_.error_before_start());

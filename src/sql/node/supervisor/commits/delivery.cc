@@ -231,7 +231,7 @@ std::vector<CommitBatch*> next_batches(const std::vector<CommitBatch*>& batches)
 
 port::Task<contract::Result<void>> await_leaders(CommitContext* context,
                                                  const RoutedRecords* records) {
-    Duration backoff;
+    Backoff backoff;
     for (auto next = records->shares.begin(); next != records->shares.end();) {
         const auto& [destination, share] = *next++;
         if ((co_await context->leader_of(destination)).node) continue;
@@ -252,7 +252,7 @@ port::Task<CommitAttempt> deliver_batches(CommitContext* context, ObservedTimes*
                                           std::string transactional_id, Instant give_up) {
     DLOG_ASSERT(!transactional_id.empty() || (batches.size() == 1 && give_up == kNever));
     co_await compress_batches(&context->core(), batches);
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         const std::vector<CommitBatch*> next = next_batches(batches);
         if (next.empty()) co_return {};
         DeliveryRound round(*context, *observed, transactional_id, give_up);

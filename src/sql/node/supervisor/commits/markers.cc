@@ -123,7 +123,7 @@ port::Task<bool> await_markers(CommitContext* context, WrittenSpans* written,
                                coordination::Producer producer, Instant deadline) {
     Unmarked unmarked;
     for (auto& one : *written) unmarked.push_back(&one);
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         const Instant until = std::min(deadline, context->now() + kMarkerWatch);
         co_await look_for_markers(context, unmarked, producer, until);
         std::erase_if(unmarked, [context](const auto* one) {

@@ -146,7 +146,7 @@ port::Task<contract::Result<void>> await_producer_ids(CommitContext* context) {
     const auto gives_up = [context, deadline] {
         return context->is_interrupted() || context->is_over() || context->now() >= deadline;
     };
-    for (Duration backoff; core.producer_ids.count == 0;) {
+    for (Backoff backoff; core.producer_ids.count == 0;) {
         const auto block =
             co_await await_detached(&core, control::allocate_producer_ids(core), gives_up);
         if (block && *block && core.producer_ids.count == 0) core.producer_ids = **block;
@@ -192,7 +192,7 @@ port::Task<CoordinatorReply> LastingProducer::call(CommitContext* context, Input
     node::Core& core = context->core();
     const Instant began = context->now();
     CoordinatorReply reply;
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         CoordinatorResult result = transaction::Outcome{ErrorCode::kCoordinatorNotAvailable};
         std::optional<NodeId> leader;
         if (const node::TopicView* const topic =
@@ -342,7 +342,7 @@ port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool
 port::Task<CommitAttempt> ProducerPool::await_coordinators(CommitContext* context,
                                                            Instant give_up) {
     node::Core& core = clients_.core();
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         ErrorCode code =
             (co_await await_detached(&core, coordinators::ensure_transactions_topic(core),
                                      [context] { return context->is_interrupted(); }))

@@ -200,12 +200,11 @@ port::Task<void> KafkaTransaction::await_abort(CommitContext* context, const Rou
     };
     if (std::ranges::any_of(unavailable_, is_own)) {
         // A batch may be in the log at an unknown offset, so wait for the coordinator instead.
-        Duration backoff;
+        Backoff backoff;
         while (!reset_->is_done && context->now() < deadline && !context->is_interrupted() &&
                !context->is_over()) {
-            backoff = CommitContext::longer(backoff);
             (void)co_await reset_->done.wait_until(context->core().ports.clock,
-                                                   context->now() + backoff);
+                                                   context->now() + backoff.next(kCommitRetry));
         }
         co_return;
     }

@@ -61,11 +61,11 @@ port::Task<contract::Result<ipc::CommitTimeList>> find_commit_times(NodeLog* log
     const EndAtInterrupt watch(client);
     client::Cluster& cluster = client.cluster();
     const Instant deadline = cluster.default_deadline();
-    for (client::Backoff backoff(cluster.config(), cluster.random());;) {
+    for (Backoff backoff;;) {
         auto times = co_await request_commit_page(&cluster, &request, deadline);
         if (times) co_return *std::move(times);
         cluster.forget_topic(request.topic);
-        if (!times.error().is_retriable() || !co_await cluster.wait(backoff.next(), deadline))
+        if (!times.error().is_retriable() || !co_await cluster.pause(backoff, deadline))
             co_return std::unexpected(client.error_of(times.error()));
     }
 }

@@ -21,7 +21,6 @@ namespace {
 
 /// A running mirror applies DDL in far less time.
 constexpr Duration kMirrorWaitMax = seconds(3);
-constexpr Duration kMirrorRetryPause = milliseconds(20);
 constexpr std::size_t kMirrorReadsKept = 256;
 /// A journal without a leader must not keep SQL from reading the last round.
 constexpr Duration kJournalWaitMax = milliseconds(500);
@@ -155,7 +154,7 @@ port::Task<snapshots::Result<snapshots::Cuts>> MirrorCuts::find(node::Core* core
                                                                 bool is_lasting) {
     port::Clock& clock = core->ports.clock;
     const Instant deadline = std::min(request.deadline, clock.now() + kMirrorWaitMax);
-    for (;;) {
+    for (port::Retry retry = core->retry(kQuickRetryPause);;) {
         node::MetadataPtr view = core->view;
         DLOG_CO_TRY_ASSIGN(snapshots::Cuts found, co_await snapshots::find_cuts(core, request));
         // A new snapshot is unrelated to earlier reads, even if an idle cluster gives it their
@@ -172,9 +171,8 @@ port::Task<snapshots::Result<snapshots::Cuts>> MirrorCuts::find(node::Core* core
         snapshots::Error& error = replaced.error();
         if (request.snapshot && error.code == kMirrorUnavailable) error.code = kMirrorTooOld;
         const bool is_final = request.snapshot || error.code == kMirrorsDiffer ||
-                              clock.now() >= deadline ||
                               (request.is_cancelled && request.is_cancelled());
-        if (is_final || !co_await core->stopping.pause_for(clock, kMirrorRetryPause)) {
+        if (is_final || !co_await retry.pause_unless_past(deadline)) {
             co_return std::unexpected(std::move(error));
         }
     }

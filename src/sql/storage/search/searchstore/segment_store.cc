@@ -21,7 +21,7 @@ using columnar::OffsetSpan;
 /// This many new offsets get a segment at once, and fewer after `kSmallSegmentDelay`.
 constexpr std::int64_t kNewSegmentOffsets = 1024;
 constexpr std::chrono::seconds kSmallSegmentDelay(10);
-constexpr std::chrono::seconds kSegmentBackoffMax(300);
+constexpr RetryPolicy kSegmentRetry{seconds(1), seconds(300)};
 constexpr std::chrono::seconds kUnknownIndexGrace(5);
 /// A keyed table that changes slowly has its current rows counted this often.
 constexpr std::chrono::minutes kRowCountInterval(10);
@@ -214,7 +214,7 @@ std::vector<SegmentPtr> SegmentStore::segments(const Target& target, bool is_com
 void SegmentStore::sweep(const Target& target) {
     const std::vector<SegmentPtr> found = segments(target, true);
     std::unique_lock lock(mutex_);
-    const bool is_failing = partition_of(target).schedule.backoff.count() > 0;
+    const bool is_failing = partition_of(target).schedule.backoff.has_failed();
     lock.unlock();
     const contract::Topic& topic = *target.index.topic;
     if (!found.empty() && (is_failing || !has_segment_files(topic)) &&
@@ -309,7 +309,7 @@ bool SegmentStore::work(const Target& target, const std::function<void()>& tick)
     };
     try {
         const bool has_worked = run_job(target, schedule, tick);
-        schedule.backoff = {};
+        schedule.backoff.reset();
         save();
         return has_worked;
     } catch (const JobPreempted&) {
@@ -318,9 +318,8 @@ bool SegmentStore::work(const Target& target, const std::function<void()>& tick)
         throw;
     } catch (const std::exception&) {
         ++counters_.failed_jobs;
-        schedule.backoff =
-            std::clamp(2 * schedule.backoff, std::chrono::seconds(1), kSegmentBackoffMax);
-        schedule.due = Clock::now() + schedule.backoff;
+        const Duration pause = schedule.backoff.next(kSegmentRetry);
+        schedule.due = Clock::now() + std::chrono::nanoseconds(pause.ns);
         save();
         throw;
     }

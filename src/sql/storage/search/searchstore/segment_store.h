@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "columnstore/column_store.h"
 #include "search/searchstore/segments.h"
 #include "session/session.h"
@@ -77,7 +78,7 @@ class SegmentStore : public duckdb::ClientContextState {
     /// The schedule of one partition's jobs.
     struct Schedule {
         Clock::time_point due = {};
-        std::chrono::seconds backoff = {};
+        Backoff backoff = {};
         /// When the partition last had no unindexed offsets, or got a new segment for them.
         Clock::time_point covered_at = Clock::now();
         /// The time and the end offset of the last count of a keyed table's current rows.

@@ -43,7 +43,6 @@ metadata::ConfigOperation operation_of(
 }
 
 constexpr Duration kAlterConflictWait = seconds(3);
-constexpr Duration kAlterConflictPause = milliseconds(20);
 
 /// Returns the change of the catalog, if the resource is a topic that gets another definition.
 std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
@@ -149,7 +148,7 @@ port::Task<metadata::AlterConfigsReply> alter_after_conflicts(const Request* req
     metadata::AlterConfigsReply reply = co_await alter_resources(request, alteration);
     const std::vector<metadata::AlteredResource> all = std::move(alteration.resources);
     const Instant deadline = core.ports.clock.now() + kAlterConflictWait;
-    for (;;) {
+    for (port::Retry retry = core.retry(kQuickRetryPause);;) {
         std::vector<std::size_t> places;
         alteration.resources.clear();
         for (std::size_t i = 0; i < reply.size(); ++i) {
@@ -157,10 +156,7 @@ port::Task<metadata::AlterConfigsReply> alter_after_conflicts(const Request* req
             places.push_back(i);
             alteration.resources.push_back(all[i]);
         }
-        if (places.empty() || core.ports.clock.now() >= deadline ||
-            !co_await core.stopping.pause_for(core.ports.clock, kAlterConflictPause)) {
-            co_return reply;
-        }
+        if (places.empty() || !co_await retry.pause_unless_past(deadline)) co_return reply;
         auto again = co_await alter_resources(request, alteration);
         for (std::size_t i = 0; i < places.size(); ++i) reply[places[i]] = std::move(again[i]);
     }

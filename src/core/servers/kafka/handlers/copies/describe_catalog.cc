@@ -34,16 +34,13 @@ constexpr std::size_t kProbedIdsMax = 200'000;
 /// Returns true once no definition up to `time` can change anymore.
 port::Task<bool> await_final_catalog(node::Core* core, HybridTime time, Instant deadline) {
     if (!co_await control::catch_up_with_controller(core, deadline)) co_return false;
-    for (;;) {
+    for (port::Retry retry = core->retry(kPendingChangePause);;) {
         bool is_final = true;
         for (const auto& [id, change] : core->view->state().pending_changes()) {
             is_final = is_final && change->prepared_at >= time;
         }
         if (is_final) co_return true;
-        if (core->ports.clock.now() >= deadline) co_return false;
-        if (!co_await core->stopping.pause_for(core->ports.clock, kPendingChangePause)) {
-            co_return false;
-        }
+        if (!co_await retry.pause_unless_past(deadline)) co_return false;
     }
 }
 
