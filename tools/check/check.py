@@ -23,6 +23,7 @@ import page  # noqa: E402
 import paths  # noqa: E402
 import private_names  # noqa: E402
 import ratchets  # noqa: E402
+import retries  # noqa: E402
 import modules  # noqa: E402
 import tidy  # noqa: E402
 import tree  # noqa: E402
@@ -30,6 +31,7 @@ import tree  # noqa: E402
 CHECKS = {
     "layers": layers.check,
     "ratchets": ratchets.check,
+    "retries": retries.check,
     "modules": modules.check,
     "private_names": private_names.check,
     "paths": paths.check,

@@ -18,6 +18,7 @@ import page  # noqa: E402
 import paths  # noqa: E402
 import private_names  # noqa: E402
 import ratchets  # noqa: E402
+import retries  # noqa: E402
 import modules  # noqa: E402
 import tidy  # noqa: E402
 
@@ -62,7 +63,7 @@ def only(problems, *words):
         assert word in problems[0]
 
 
-@pytest.mark.parametrize("check", [layers, ratchets, modules, private_names, paths, form])
+@pytest.mark.parametrize("check", [layers, ratchets, retries, modules, private_names, paths, form])
 def test_a_clean_tree_has_no_problem(tree, check):
     assert check.check(tree) == []
 
@@ -173,6 +174,15 @@ def test_a_cycle_is_found(tree):
 def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):
     write(tree, name, text)
     only(ratchets.check(tree), name, words)
+
+
+@pytest.mark.parametrize(
+    "line", ["class Backoff {", "pause = std::min(pause * 2, kMax);", "delay_ *= 2;", "backoff = backoff + backoff;",
+             "turn.pause_ms = std::min(2 * turn.pause_ms, kMax);"]
+)
+def test_a_second_backoff_is_found(tree, line):
+    write(tree, "src/core/upper/log/again.cc", line + "\n")
+    only(retries.check(tree), "again.cc:1", "base/backoff.h")
 
 
 def test_a_module_without_a_readme_is_found(tree):
