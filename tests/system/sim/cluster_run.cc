@@ -129,7 +129,6 @@ class ClusterNode final : public NodeProgram,
                                                          Buffer /*body*/) override {
         co_return std::unexpected(peers::CallError::kUnknownKind);
     }
-    void notified(NodeId /*from*/, std::uint16_t /*kind*/, Buffer /*body*/) override {}
     void leadership_changed(const PartitionPtr& /*partition*/) override {}
 
   private:

@@ -76,8 +76,6 @@ Task<std::expected<Buffer, peers::CallError>> Member::answer(NodeId from, std::u
     co_return answer;
 }
 
-void Member::notified(NodeId /*from*/, std::uint16_t /*kind*/, Buffer /*body*/) {}
-
 void Member::send(NodeId to, const GroupId& group, consensus::raft::Message message,
                   std::vector<Buffer> records) {
     // Other nodes wait for cluster metadata updates, so those are sent immediately.

@@ -73,7 +73,6 @@ class Member final : public peers::Handler, private Outbox, private partition::L
     [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> answer(NodeId from,
                                                                              std::uint16_t kind,
                                                                              Buffer body) override;
-    void notified(NodeId from, std::uint16_t kind, Buffer body) override;
 
   private:
     using GroupId = consensus::raft::GroupId;

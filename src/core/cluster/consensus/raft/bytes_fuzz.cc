@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         const Buffer frame = encode_greeting(*greeting);
         DLOG_ASSERT(decode_greeting(frame.view().subspan(kFrameHeadBytes)) == *greeting);
     }
-    for (const FrameKind kind : {FrameKind::kRequest, FrameKind::kNotice}) {
+    for (const FrameKind kind : {FrameKind::kRequest, FrameKind::kAnswer}) {
         if (const auto call = decode_call(kind, bytes)) {
             const Buffer frame = encode_call(kind, *call);
             DLOG_ASSERT(std::ranges::equal(frame.view().subspan(kFrameHeadBytes), bytes));

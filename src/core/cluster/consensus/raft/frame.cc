@@ -23,7 +23,7 @@ constexpr std::size_t kCallHeadBytes = 10;
 constexpr std::int32_t kGreetingCoreMax = 1'023;
 
 constexpr bool is_call(FrameKind kind) {
-    return kind >= FrameKind::kRequest && kind <= FrameKind::kNotice;
+    return kind == FrameKind::kRequest || kind == FrameKind::kAnswer;
 }
 
 Buffer frame(FrameKind kind, ByteView text, std::uint64_t records_bytes) {
@@ -105,7 +105,7 @@ Result<FrameHead> decode_frame_head(ByteView head) {
                             .records_bytes = load_little_endian<std::uint32_t>(at + 12),
                             .crc = load_little_endian<std::uint32_t>(at + kCrcAt)};
     const bool is_kind = at[5] >= static_cast<std::uint8_t>(FrameKind::kGreeting) &&
-                         at[5] <= static_cast<std::uint8_t>(FrameKind::kNotice);
+                         at[5] <= static_cast<std::uint8_t>(FrameKind::kAnswer);
     const bool is_in_bounds = decoded.text_bytes <= kFrameTextMax &&
                               decoded.records_bytes <= kFrameRecordsMax &&
                               (decoded.records_bytes == 0 || decoded.kind == FrameKind::kMessages);
@@ -178,10 +178,7 @@ Result<Call> decode_call(FrameKind kind, ByteView text) {
     const Call call{.correlation = load_little_endian<std::uint64_t>(text.data()),
                     .code = load_little_endian<std::uint16_t>(text.data() + 8),
                     .body = text.subspan(kCallHeadBytes)};
-    // Only a notification has correlation id 0, because it gets no response.
-    if ((call.correlation == 0) != (kind == FrameKind::kNotice)) {
-        return std::unexpected(Error::kMalformed);
-    }
+    if (call.correlation == 0) return std::unexpected(Error::kMalformed);
     return call;
 }
 

@@ -34,7 +34,7 @@ inline constexpr std::size_t kFrameHeadBytes = 20;
 /// Large enough for the largest batch, both with a Raft message and in an RPC response.
 inline constexpr std::uint32_t kFrameTextMax = 128 << 20;
 inline constexpr std::uint32_t kFrameRecordsMax = 128 << 20;
-/// The maximum body size of an RPC request, response or notification.
+/// The maximum body size of an RPC request or response.
 inline constexpr std::uint32_t kCallBodyMax = 112 << 20;
 
 enum class FrameKind : std::uint8_t {
@@ -43,7 +43,6 @@ enum class FrameKind : std::uint8_t {
     kMessages = 3,
     kRequest = 4,
     kAnswer = 5,
-    kNotice = 6,
 };
 
 /// The type of traffic on a connection. Types that must not delay each other use separate
@@ -80,9 +79,8 @@ struct Envelope {
     bool operator==(const Envelope&) const = default;
 };
 
-/// An RPC request, response or notification. `code` is the operation in a request and the status in
-/// a response (0 is success). `correlation` matches a response to its request, and is 0 in a
-/// notification.
+/// An RPC request or response. `code` is the operation in a request and the status in a response
+/// (0 is success). `correlation` matches a response to its request, and is never 0.
 struct Call {
     std::uint64_t correlation = 0;
     std::uint16_t code = 0;

@@ -58,10 +58,10 @@ TEST_CASE("a greeting says who speaks to whom, of which cluster") {
     CHECK(decode_greeting(text_of(encode_greeting(odd))).error() == Error::kMalformed);
 }
 
-TEST_CASE("a request, its answer and a notice bear a number, a code and a body") {
+TEST_CASE("a request and its answer bear a number, a code and a body") {
     const std::vector<std::uint8_t> body{1, 2, 3};
-    for (const FrameKind kind : {FrameKind::kRequest, FrameKind::kAnswer, FrameKind::kNotice}) {
-        const std::uint64_t correlation = kind == FrameKind::kNotice ? 0 : 77;
+    for (const FrameKind kind : {FrameKind::kRequest, FrameKind::kAnswer}) {
+        const std::uint64_t correlation = 77;
         const Buffer frame =
             encode_call(kind, {.correlation = correlation, .code = 0x1234, .body = body});
         const FrameHead head = decode_frame_head(head_of(frame)).value();
@@ -73,9 +73,8 @@ TEST_CASE("a request, its answer and a notice bear a number, a code and a body")
         CHECK(call.code == 0x1234);
         CHECK(std::vector(call.body.begin(), call.body.end()) == body);
         CHECK(decode_call(kind, text_of(frame).first(9)).error() == Error::kMalformed);
-        const FrameKind other =
-            kind == FrameKind::kNotice ? FrameKind::kRequest : FrameKind::kNotice;
-        CHECK(decode_call(other, text_of(frame)).error() == Error::kMalformed);
+        const std::vector<std::uint8_t> unnumbered(10, 0);
+        CHECK(decode_call(kind, unnumbered).error() == Error::kMalformed);
     }
     const std::vector<std::uint8_t> much(kCallBodyMax + 11, 1);
     CHECK(decode_call(FrameKind::kAnswer, much).error() == Error::kMalformed);
@@ -101,7 +100,7 @@ TEST_CASE("a head that promises more than anyone sends is refused before anythin
     CHECK(with(0, 'X').error() == Error::kMalformed);
     CHECK(with(4, 2).error() == Error::kUnsupportedVersion);
     CHECK(with(5, 0).error() == Error::kMalformed);
-    CHECK(with(5, 9).error() == Error::kMalformed);
+    CHECK(with(5, 6).error() == Error::kMalformed);
     CHECK(with(6, 1).error() == Error::kMalformed);
     CHECK(with(11, 0x7f).error() == Error::kMalformed);
     CHECK(with(15, 0x7f).error() == Error::kMalformed);

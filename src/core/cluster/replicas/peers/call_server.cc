@@ -20,9 +20,9 @@ port::Task<void> CallServer::receive() {
             break;
         }
         const raft::FrameKind kind = frame->head.kind;
-        const bool is_call = kind == raft::FrameKind::kRequest || kind == raft::FrameKind::kNotice;
-        const auto call = is_call ? raft::decode_call(kind, frame->text.view())
-                                  : std::unexpected(consensus::Error::kMalformed);
+        const auto call = kind == raft::FrameKind::kRequest
+                              ? raft::decode_call(kind, frame->text.view())
+                              : std::unexpected(consensus::Error::kMalformed);
         if (!call) {
             core_state_.note_end(from_, FrameFault::kMalformed);
             break;
@@ -30,10 +30,7 @@ port::Task<void> CallServer::receive() {
         metrics.bytes_received += frame->size_bytes();
         ++metrics.frames_received;
         Buffer body = frame->text.slice_of(call->body);
-        if (kind == raft::FrameKind::kNotice) {
-            ++metrics.notices_received;
-            core_state_.handler->notified(from_, call->code, std::move(body));
-        } else if (core_state_.answering[from_] >= core_state_.shared.config.calls_max) {
+        if (core_state_.answering[from_] >= core_state_.shared.config.calls_max) {
             reply(call->correlation, std::unexpected(CallError::kOverloaded));
         } else {
             core_state_.ports.spawn.spawn(answer(call->correlation, call->code, std::move(body)));

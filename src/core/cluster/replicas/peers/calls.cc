@@ -50,17 +50,6 @@ std::uint64_t Calls::request(std::uint16_t kind, const Buffer& body) {
     return number;
 }
 
-void Calls::notice(std::uint16_t kind, const Buffer& body) {
-    DLOG_ASSERT(body.size() <= raft::kCallBodyMax, body.size());
-    if (!queue_.empty() && size_bytes_ + body.size() > limits_.queue_bytes) {
-        ++metrics_.notices_dropped;
-        return;
-    }
-    queue_.push_back({.frame = raft::encode_call(raft::FrameKind::kNotice,
-                                                 {.code = kind, .body = body.view()})});
-    size_bytes_ += queue_.back().frame.size();
-}
-
 SendQueue::Load Calls::take() {
     Load load;
     std::size_t bytes = 0;
@@ -68,14 +57,10 @@ SendQueue::Load Calls::take() {
         Entry entry = std::move(queue_.front());
         queue_.pop_front();
         size_bytes_ -= entry.frame.size();
-        if (entry.number != 0) {
-            const auto at = pending_.find(entry.number);
-            // The caller has cancelled this request.
-            if (at == pending_.end()) continue;
-            at->second->is_sent_ = true;
-        } else {
-            ++metrics_.notices_sent;
-        }
+        const auto at = pending_.find(entry.number);
+        // The caller has cancelled this request.
+        if (at == pending_.end()) continue;
+        at->second->is_sent_ = true;
         bytes += entry.frame.size();
         ++load.frames;
         load.parts.emplace_back(std::move(entry.frame));
@@ -94,7 +79,6 @@ void Calls::stop() {
 }
 
 void Calls::clear() {
-    for (const Entry& entry : queue_) metrics_.notices_dropped += entry.number == 0 ? 1 : 0;
     queue_.clear();
     size_bytes_ = 0;
 }

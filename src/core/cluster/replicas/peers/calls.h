@@ -1,4 +1,4 @@
-/// RPCs and one-way notifications from one core to one node.
+/// RPCs from one core to one node.
 #pragma once
 
 #include <cstddef>
@@ -58,7 +58,6 @@ class Calls final : public SendQueue {
     [[nodiscard]] std::optional<CallError> rejection(const Buffer& body) const;
     /// Queues a request and returns the correlation number to pass to `Pending`.
     [[nodiscard]] std::uint64_t request(std::uint16_t kind, const Buffer& body);
-    void notice(std::uint16_t kind, const Buffer& body);
     /// While the node is down, `rejection` returns kUnreachable. An RPC would otherwise wait for
     /// the reconnect backoff, and then for a connection attempt to time out.
     void set_down(bool is_down) { is_down_ = is_down; }
@@ -71,7 +70,7 @@ class Calls final : public SendQueue {
     [[nodiscard]] bool came(Frame frame) override;
 
   private:
-    /// A queued frame. `number` is the correlation id, or 0 for a one-way notification.
+    /// A queued request. `number` is its correlation id.
     struct Entry {
         std::uint64_t number = 0;
         Buffer frame;

@@ -132,7 +132,7 @@ TEST_CASE(
     CHECK(echo->has_value());
 }
 
-TEST_CASE("notices arrive in order, and calls beside a queue of records do not wait for it") {
+TEST_CASE("calls beside a queue of records do not wait for it") {
     std::optional<Result> echo;
     Nodes nodes(4, 2);
     nodes.world.options().net.bytes_per_second = 4 << 20;
@@ -141,16 +141,9 @@ TEST_CASE("notices arrive in order, and calls beside a queue of records do not w
         Links& links = *nodes.on(1).links;
         links.send(NodeId(2), testing::group_of(0), testing::numbered(1),
                    {Buffer::allocate(16 << 20)});
-        for (std::uint16_t number = 0; number < 20; ++number) {
-            links.notify(NodeId(2), number, text("news"));
-        }
     });
     REQUIRE(await(nodes, call(nodes, echo, testing::kEcho, {})));
     CHECK(nodes.on(2).heard.empty());
-    CHECK(nodes.on(2).notices.size() == 20);
-    for (std::uint16_t number = 0; number < nodes.on(2).notices.size(); ++number) {
-        CHECK(std::get<1>(nodes.on(2).notices[number]) == number);
-    }
 }
 
 }  // namespace

@@ -53,8 +53,6 @@ class Handler {
     [[nodiscard]] virtual port::Task<std::expected<Buffer, CallError>> answer(NodeId from,
                                                                               std::uint16_t kind,
                                                                               Buffer body) = 0;
-    /// Handles a one-way notice, on the core that received it.
-    virtual void notified(NodeId from, std::uint16_t kind, Buffer body) = 0;
 };
 
 }  // namespace dlog::peers

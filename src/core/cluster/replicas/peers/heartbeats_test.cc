@@ -94,6 +94,10 @@ TEST_CASE("a run of a seed is the same run again") {
     CHECK(run() == run());
 }
 
+port::Task<void> echo(Links* links, NodeId to, Instant deadline) {
+    (void)co_await links->call(to, testing::kEcho, {}, deadline);
+}
+
 TEST_CASE("a stop ends whatever is under way: dials, greetings, transfers, answers") {
     for (std::uint64_t seed = 0; seed < 20; ++seed) {
         Nodes nodes(seed, 3, 2);
@@ -103,7 +107,8 @@ TEST_CASE("a stop ends whatever is under way: dials, greetings, transfers, answe
             for (std::int32_t to = 2; to <= 3; ++to) {
                 nodes.on(1, 1).links->send(NodeId(to), testing::group_of(0), testing::numbered(1),
                                            {Buffer::allocate(8 << 20)});
-                nodes.on(1, 1).links->notify(NodeId(to), 1, {});
+                nodes.host(1).ports(CoreId(1)).spawn.spawn(
+                    echo(nodes.on(1, 1).links, NodeId(to), nodes.world.now() + seconds(1)));
             }
         });
         nodes.world.run_for(microseconds(static_cast<std::int64_t>(seed * 100)));

@@ -14,7 +14,7 @@ namespace dlog::peers {
 /// connection has ended and all messages are handled. The handshake must be complete.
 [[nodiscard]] port::Task<void> receive_messages(CoreState* core_state, port::Connection* connection,
                                                 NodeId from);
-/// Serves RPCs and notices on one connection.
+/// Serves RPCs on one connection.
 class CallServer {
   public:
     CallServer(CoreState& core_state, port::Connection& connection, NodeId from);

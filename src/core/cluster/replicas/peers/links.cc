@@ -46,13 +46,6 @@ port::Task<std::expected<Buffer, CallError>> Links::call(NodeId to, std::uint16_
     co_return co_await pending.wait(deadline);
 }
 
-void Links::notify(NodeId to, std::uint16_t kind, Buffer body) {
-    Route* const route = core_state_.is_open ? core_state_.route_to(to) : nullptr;
-    if (route == nullptr) return;
-    route->calls.notice(kind, body);
-    core_state_.flush_soon();
-}
-
 const raft::Peers& Links::peers() const {
     return core_state_.peers;
 }

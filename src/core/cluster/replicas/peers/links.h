@@ -43,9 +43,6 @@ class Links {
     /// Fails without waiting if the node has missed its heartbeats, so a retry needs a backoff.
     [[nodiscard]] port::Task<std::expected<Buffer, CallError>> call(NodeId to, std::uint16_t kind,
                                                                     Buffer body, Instant deadline);
-    /// Sends a one-way notice, which may be lost. One core's RPCs and notices arrive in order while
-    /// the connection lasts.
-    void notify(NodeId to, std::uint16_t kind, Buffer body);
 
     /// This core's copy of the state of the other nodes.
     [[nodiscard]] const raft::Peers& peers() const;

@@ -14,9 +14,6 @@ void NodeMetrics::add(const NodeMetrics& other) {
     calls_sent += other.calls_sent;
     calls_failed += other.calls_failed;
     calls_answered += other.calls_answered;
-    notices_sent += other.notices_sent;
-    notices_received += other.notices_received;
-    notices_dropped += other.notices_dropped;
     heartbeats_sent += other.heartbeats_sent;
     heartbeats_received += other.heartbeats_received;
     connects += other.connects;

@@ -20,9 +20,6 @@ struct NodeMetrics {
     std::uint64_t calls_sent = 0;
     std::uint64_t calls_failed = 0;
     std::uint64_t calls_answered = 0;
-    std::uint64_t notices_sent = 0;
-    std::uint64_t notices_received = 0;
-    std::uint64_t notices_dropped = 0;
     std::uint64_t heartbeats_sent = 0;
     std::uint64_t heartbeats_received = 0;
     /// Successful and failed connection attempts.

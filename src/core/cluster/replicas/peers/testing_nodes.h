@@ -77,9 +77,6 @@ struct Noting final : Handler {
         co_await never.wait();
         co_return std::unexpected(CallError::kStopping);
     }
-    void notified(NodeId from, std::uint16_t kind, Buffer body) override {
-        notices.emplace_back(from, kind, std::move(body));
-    }
     [[nodiscard]] std::vector<std::int64_t> numbers(std::int32_t partition) const {
         std::vector<std::int64_t> list;
         for (const Heard& one : heard) {
@@ -92,7 +89,6 @@ struct Noting final : Handler {
     std::vector<Heard> heard;
     std::map<NodeId, int> resets;
     std::vector<NodeId> changes;
-    std::vector<std::tuple<NodeId, std::uint16_t, Buffer>> notices;
     int asked = 0;
     port::Notifier never;
 };
