@@ -198,7 +198,7 @@ TEST_CASE_FIXTURE(ExpiringInput,
     const TopicPtr input = log->find("t").value();
     std::vector<Field> fields = input->fields;
     fields.back().set_member("other");
-    REQUIRE(log->set_fields(input, fields));
+    REQUIRE(log->alter(input, {.fields = fields, .dropped = input->dropped}));
     add("30, 31");
     CHECK(sql("SELECT n FROM v ORDER BY w") == "24\n7\n");
 }

@@ -160,7 +160,7 @@ TEST_CASE("a scan yields every batch of a file, however large they are") {
             CHECK(batch.place.base_offset == sample.starts[i].offset);
             CHECK(batch.place.position == sample.starts[i].position);
         }
-        CHECK(scanner.intact_to() == IndexEntry{sample.end, sample.bytes.size()});
+        CHECK(std::get<SegmentScanner::Batch>(events.back()).place.next_offset == sample.end);
         CHECK(scanner.end_position() == sample.bytes.size());
     }
 }

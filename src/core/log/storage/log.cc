@@ -290,7 +290,6 @@ void Log::add_segment_writes(WritePlan& plan, const Segment& segment, const LogP
         if (base > plan_.last_created) {
             plan.steps.push_back(CreateSegment{base});
             plan_.last_created = base;
-            plan_.changes_dir = true;
         }
         const std::uint64_t size = segment.size_bytes - position;
         plan.steps.push_back(WriteBytes{.segment = base,
@@ -310,9 +309,7 @@ WritePlan Log::take_writes() {
     WritePlan plan;
     if (!has_unwritten()) return plan;
     const LogPosition from = marks_.back().at;
-    plan_ = {.last_created = last_created_,
-             .repair_count = repairs_.size(),
-             .changes_dir = !repairs_.empty()};
+    plan_ = {.last_created = last_created_, .repair_count = repairs_.size()};
     plan.steps = repairs_;
     const auto first = std::ranges::lower_bound(segments_, from.segment, {}, &Segment::base_offset);
     for (auto segment = first; segment != segments_.end(); ++segment) {
@@ -329,7 +326,6 @@ void Log::written() {
     repairs_.erase(repairs_.begin(),
                    repairs_.begin() + static_cast<std::ptrdiff_t>(plan_.repair_count));
     last_created_ = plan_.last_created;
-    if (plan_.changes_dir) ++dir_changes_;
     for (SealedIndex& sealed : sealed_) {
         if (sealed.segment < marks_.back().at.segment) sealed.is_written = true;
     }
@@ -368,10 +364,7 @@ SyncTarget Log::sync_target() {
     Mark& mark = marks_[written];
     const LogPosition& from = marks_.front().at;
     if (mark.at.offset == from.offset) return {.end_offset = mark.at.offset};
-    SyncTarget target{.end_offset = mark.at.offset,
-                      .changes_dir = dir_changes_ != dir_changes_synced_,
-                      .dir_changes = dir_changes_,
-                      .mark_id = mark.id};
+    SyncTarget target{.end_offset = mark.at.offset, .mark_id = mark.id};
     if (written > 0) mark.is_sync_target = true;
     auto segment = std::ranges::lower_bound(segments_, from.segment, {}, &Segment::base_offset);
     for (; segment != segments_.end() && segment->base_offset <= mark.at.segment; ++segment) {
@@ -385,7 +378,6 @@ SyncTarget Log::sync_target() {
 }
 
 void Log::persisted(const SyncTarget& target) {
-    dir_changes_synced_ = std::max(dir_changes_synced_, target.dir_changes);
     const auto mark = std::ranges::find(marks_, target.mark_id, &Mark::id);
     if (mark == marks_.begin() || mark == marks_.end()) return;
     const Offset from = marks_.front().segment.base_offset;

@@ -266,8 +266,6 @@ class Log {
     std::vector<SealedIndex> sealed_;
     /// Segments up to this one have a file.
     Offset last_created_;
-    std::uint64_t dir_changes_ = 0;
-    std::uint64_t dir_changes_synced_ = 0;
     /// Steps that restore the files after a failure. They run before any other write.
     std::vector<WriteStep> repairs_;
     std::optional<CutBounds> uncovered_cut_;

@@ -20,7 +20,6 @@ struct SealedIndex {
 struct PendingPlan {
     Offset last_created;
     std::size_t repair_count = 0;
-    bool changes_dir = false;
 };
 
 /// A checkpoint with an earlier first segment or a later end describes truncated data.

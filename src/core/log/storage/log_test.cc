@@ -102,12 +102,10 @@ TEST_CASE("flushing moves written and persisted, each when its step is reported"
     const SyncTarget target = log.sync_target();
     CHECK(target.end_offset == Offset{1});
     CHECK(target.segments == std::vector{Offset{0}});
-    CHECK(target.changes_dir);
     partition.write();  // More is written during the sync.
     log.persisted(target);
     CHECK(log.persisted_offset() == Offset{1});
     CHECK(log.written_offset() == Offset{2});
-    CHECK_FALSE(log.sync_target().changes_dir);
     partition.flush();
     CHECK(log.persisted_offset() == Offset{2});
     CHECK(log.unsynced_bytes() == 0);

@@ -28,8 +28,7 @@ SegmentScanner::SegmentScanner(Offset segment, IndexEntry from, IndexEntry end)
       is_end_known_(end.offset != kUnknownEndOffset),
       begin_(from.position),
       position_(from.position),
-      expected_(from.offset),
-      intact_to_(from) {
+      expected_(from.offset) {
     DLOG_ASSERT(from.position <= end_.position, from.position, end_.position);
     is_at_end_ = position_ == end_.position;
     is_done_ = is_at_end_;
@@ -87,7 +86,6 @@ std::optional<SegmentScanner::Event> SegmentScanner::next_batch() {
         if (item->header.is_control()) batch.end_marker = read_marker(item->bytes);
         position_ += item->bytes.size();
         expected_ = batch.place.next_offset;
-        intact_to_ = {expected_, position_};
         resync_debt_ -= std::min(resync_debt_, kResyncCreditPerByte * item->bytes.size());
         return batch;
     }

@@ -50,8 +50,6 @@ class SegmentScanner {
     /// Returns nullopt if more bytes are needed, or at the end.
     [[nodiscard]] std::optional<Event> next();
 
-    /// Returns the end of the last intact batch: its file position and next offset.
-    [[nodiscard]] IndexEntry intact_to() const { return intact_to_; }
     /// True if the latest corrupt range begins with a batch that a torn write could have left.
     [[nodiscard]] bool looks_torn() const { return looks_torn_; }
     /// The file's size, once the end is reached.
@@ -72,7 +70,6 @@ class SegmentScanner {
     std::uint64_t begin_;
     std::uint64_t position_;
     Offset expected_;
-    IndexEntry intact_to_;
     std::optional<NeedBytes> need_;
     ByteView bytes_;  ///< from bytes_at_ on
     std::uint64_t bytes_at_ = 0;

@@ -61,7 +61,8 @@ class TestPartition {
     }
     void sync() {
         const SyncTarget target = log_->sync_target();
-        dir.sync(target.segments, target.changes_dir);
+        // As in a partition, a sync of segments also covers the changed file names.
+        dir.sync(target.segments, !target.segments.empty());
         log_->persisted(target);
     }
     void flush() {

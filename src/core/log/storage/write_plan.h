@@ -64,8 +64,6 @@ struct WritePlan {
 struct SyncTarget {
     Offset end_offset;
     std::vector<Offset> segments;  ///< The .log files to sync. Empty if there is nothing to do.
-    bool changes_dir = false;      ///< Sync the partition's directory too.
-    std::uint64_t dir_changes = 0;
     std::uint64_t mark_id = 0;
 };
 

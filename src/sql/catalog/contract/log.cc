@@ -115,12 +115,4 @@ Result<void> Log::truncate(const TopicPtr& topic) {
     return delete_before({.topic = topic, .ends = stable_ends(seen.at(0))});
 }
 
-Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
-    return alter(topic, {.fields = std::move(fields), .dropped = topic->dropped});
-}
-
-Result<void> Log::set_indexes(const TopicPtr& topic, std::string indexes) {
-    return alter(topic, {.settings = {{"indexes", std::move(indexes)}}});
-}
-
 }  // namespace dlog::contract

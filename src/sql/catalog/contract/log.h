@@ -201,10 +201,6 @@ class Log {
     /// The session's database, which never changes. Empty for the default database. Names in this
     /// interface are always complete topic names, and `topics` lists those of all databases.
     [[nodiscard]] virtual std::string_view database() { return {}; }
-    /// Replaces the topic's columns.
-    [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
-    /// Replaces `Topic::indexes`.
-    [[nodiscard]] Result<void> set_indexes(const TopicPtr& topic, std::string indexes);
 
     /// Whether the user may learn if this topic exists. The result does not depend on whether it
     /// does.

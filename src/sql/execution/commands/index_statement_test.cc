@@ -111,7 +111,7 @@ TEST_CASE("lines that name no column, or are of an unknown kind, harm nothing an
         "gone btree (city, nothing)\nlists btree (tags)\nlater ivfflat (city)";
     for (const std::string& text :
          {std::string("no (index"), std::string("\xFF btree (city)"), lines}) {
-        shop.log->set_indexes(*shop.log->find("sales"), text).value();
+        shop.log->alter(*shop.log->find("sales"), {.settings = {{"indexes", text}}}).value();
         CHECK(shop.sql("SELECT id FROM sales WHERE city = 'Rome' AND tags IS NULL") == "2\n");
         CHECK_FALSE(shop.sql("EXPLAIN FROM sales WHERE city = 'Rome'").contains("INDEX_SCAN"));
         CHECK(shop.sql("SELECT count(*) FROM pg_indexes WHERE indexname = 'gone'") == "0\n");

@@ -485,7 +485,8 @@ TEST_CASE("a sorted copy finds the rows of each type") {
     std::int64_t copy_count = 0;
     for (std::size_t i = 0; i < kKinds.size(); ++i) {
         const std::string& name = fields[i].name;
-        REQUIRE(lake.log->set_indexes(lake.log->find("t").value(), "i btree (" + name + ")"));
+        REQUIRE(lake.log->alter(lake.log->find("t").value(),
+                                {.settings = {{"indexes", "i btree (" + name + ")"}}}));
         lake.keep();
         copy_count += lake.usage().file_count - 1;
         for (const char* const sign : {" = ", " < ", " >= ", " IS DISTINCT FROM "})
@@ -508,8 +509,12 @@ class RandomLake {
         if (what == 8)
             lake_.log->lose_end("t", 1,
                                 std::max<std::int64_t>(end_of(1) - random_.between(0, 3000), 0));
-        if (what == 10) REQUIRE(lake_.log->set_fields(topic(), choose_fields()));
-        if (what == 11) REQUIRE(lake_.log->set_indexes(topic(), "i btree (" + column() + ")"));
+        if (what == 10)
+            REQUIRE(lake_.log->alter(topic(),
+                                     {.fields = choose_fields(), .dropped = topic()->dropped}));
+        if (what == 11)
+            REQUIRE(lake_.log->alter(topic(),
+                                     {.settings = {{"indexes", "i btree (" + column() + ")"}}}));
         if (what == 12 || what == 13) corruption();
         if (what == 14 && random_.chance(1, 3)) lake_.restart();
         for (std::uint64_t turns = random_.below(6); turns > 0; --turns) {

@@ -205,7 +205,7 @@ TEST_CASE("a fresh engine begins with a copy of another's file") {
     // The other engine has not read the table since the column was added.
     log->set_answer(
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
-    log->set_fields(*log->find("t"), {{"id", "BIGINT", true}, {"n", "VARCHAR"}}).value();
+    log->alter(*log->find("t"), {.fields = {{{"id", "BIGINT", true}, {"n", "VARCHAR"}}}}).value();
     const TablesDirectory dir;
     CHECK(query_new_engine(log, dir, "SELECT max(n) FROM t") == "999\n");
     CHECK(log->records_read() - before == 2 + 5001);

@@ -224,18 +224,4 @@ double loss_probability(std::span<const NodeId> nodes, std::span<const Copyset> 
     return static_cast<double>(lost) / static_cast<double>(samples);
 }
 
-std::vector<Copyset> random_placement(std::span<const NodeId> nodes, std::size_t replication_factor,
-                                      std::size_t partitions, Random& random) {
-    DLOG_ASSERT(replication_factor <= nodes.size(), replication_factor, nodes.size());
-    std::vector<NodeId> order(nodes.begin(), nodes.end());
-    std::vector<Copyset> sets;
-    for (std::size_t i = 0; i < partitions; ++i) {
-        shuffle(order, random);
-        Copyset set(order.begin(), order.begin() + static_cast<std::ptrdiff_t>(replication_factor));
-        std::ranges::sort(set);
-        sets.push_back(std::move(set));
-    }
-    return sets;
-}
-
 }  // namespace dlog::consensus

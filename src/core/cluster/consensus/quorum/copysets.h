@@ -83,9 +83,4 @@ class Copysets {
                                       std::size_t failed, Random& random,
                                       std::size_t samples = 200'000);
 
-/// Returns the replica sets of `partitions` randomly placed partitions.
-[[nodiscard]] std::vector<Copyset> random_placement(std::span<const NodeId> nodes,
-                                                    std::size_t replication_factor,
-                                                    std::size_t partitions, Random& random);
-
 }  // namespace dlog::consensus

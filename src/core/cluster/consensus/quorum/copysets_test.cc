@@ -130,6 +130,17 @@ TEST_CASE("the probability of loss is counted: one set of three among five nodes
     CHECK(loss_probability(nodes, sets, 5, random) == 1.0);
 }
 
+/// Returns the replica sets of `partitions` randomly placed partitions.
+std::vector<Copyset> random_placement(std::vector<NodeId> nodes, std::ptrdiff_t replication_factor,
+                                      std::size_t partitions, Random& random) {
+    std::vector<Copyset> sets;
+    while (sets.size() < partitions) {
+        shuffle(nodes, random);
+        std::ranges::sort(sets.emplace_back(nodes.begin(), nodes.begin() + replication_factor));
+    }
+    return sets;
+}
+
 TEST_CASE("sampled and counted probabilities of loss agree") {
     Random random(7);
     const std::vector<NodeId> nodes = nodes_of(sites(20, 0));

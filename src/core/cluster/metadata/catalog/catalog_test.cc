@@ -188,7 +188,7 @@ TEST_CASE("a dropped topic can be read at earlier times, and restored") {
     CHECK(catalog.named("t", dropped - 1) == first);
     CHECK(catalog.named("t", dropped).is_zero());
     CHECK(catalog.named("t", catalog.now) == second);
-    CHECK(last_dropped(catalog.state, "t")->id == first);
+    CHECK(catalog.state.topic(first)->catalog.current.visibility == Visibility::kDropped);
     CHECK(catalog.kafka_alter(hidden_name(first), "view", "SELECT 1") ==
           ErrorCode::kInvalidRequest);
     catalog.commit({catalog.change(second, "", Visibility::kDeleted), catalog.change(first)});

@@ -128,16 +128,6 @@ TopicAtTime topic_at(const State& state, std::string_view name, HybridTime time)
     return topic_at(state, best, time);
 }
 
-TopicPtr last_dropped(const State& state, std::string_view name) {
-    TopicPtr last;
-    for (const auto& [unused, topic] : state.topics()) {
-        const Definition& current = topic->catalog.current;
-        if (current.visibility != Visibility::kDropped || current.name != name) continue;
-        if (last == nullptr || current.time > last->catalog.current.time) last = topic;
-    }
-    return last;
-}
-
 std::int64_t stored_size(const Definition& definition, const ConfigMap& configs) {
     // The version, the time, the visibility, and the lengths of the fields.
     constexpr std::int64_t kFixedBytes = 24;

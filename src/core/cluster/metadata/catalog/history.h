@@ -42,9 +42,6 @@ using TopicAtTime = std::expected<TopicPtr, HistoryExpired>;
 /// The name is case-sensitive. May take time proportional to the number of topics.
 [[nodiscard]] TopicAtTime topic_at(const State& state, std::string_view name, HybridTime time);
 
-/// Returns the most recently dropped topic whose last name is `name`, or null.
-[[nodiscard]] TopicPtr last_dropped(const State& state, std::string_view name);
-
 /// Estimates the size in a snapshot.
 [[nodiscard]] std::int64_t stored_size(const Definition& definition, const ConfigMap& configs);
 

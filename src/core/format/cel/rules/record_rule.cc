@@ -48,8 +48,4 @@ bool RecordRule::uses_value() const {
     return program_.uses(RecordVariables::kValue) || program_.uses(RecordVariables::kRaw);
 }
 
-bool RecordRule::uses_partition() const {
-    return program_.uses(RecordVariables::kPartition);
-}
-
 }  // namespace dlog::rules

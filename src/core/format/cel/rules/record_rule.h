@@ -48,7 +48,6 @@ class RecordRule {
     [[nodiscard]] const std::string& text() const { return program_.text(); }
     /// Whether it reads `value` or `raw`, which an encrypted topic stores as ciphertext.
     [[nodiscard]] bool uses_value() const;
-    [[nodiscard]] bool uses_partition() const;
 
   private:
     cel::Program program_;
