@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/lookup.h"
 #include "base/rank.h"
 #include "base/sorted.h"
 #include "merkle/blake3.h"
@@ -26,11 +27,6 @@ void append_field(merkle::Blake3& hasher, std::optional<ByteView> field) {
     store_little_endian<std::uint64_t>(length.data(), field ? field->size() + 1 : 0);
     hasher.update(length);
     if (field) hasher.update(*field);
-}
-
-std::string_view setting_of(const TopicSettings& settings, std::string_view name) {
-    const auto found = settings.find(name);
-    return found == settings.end() ? std::string_view() : found->second;
 }
 
 }  // namespace
@@ -113,7 +109,7 @@ std::vector<KeyChange> RewindPlan::take_changes() {
 }
 
 std::optional<std::string> find_obstacle(const std::string& topic, const TopicSettings& settings) {
-    const auto has = [&](std::string_view name) { return !setting_of(settings, name).empty(); };
+    const auto has = [&](std::string_view name) { return !value_or_empty(settings, name).empty(); };
     if (has("mirror.source")) {
         return topic + " is a mirror topic and accepts no other writes\n  rewind its source topic";
     }
@@ -130,12 +126,13 @@ std::optional<std::string> find_obstacle(const std::string& topic, const TopicSe
     if (topic.ends_with(schema::kConflictTableEnding)) {
         return topic + " is a conflict table and has no state to restore\n  rewind its base table";
     }
-    if (parse_strategy(setting_of(settings, kStrategySetting), "", "") != CompactionStrategy()) {
+    if (parse_strategy(value_or_empty(settings, kStrategySetting), "", "") !=
+        CompactionStrategy()) {
         return topic +
                " has a compaction.strategy, which may discard a rewritten old record\n  restore a "
                "backup up to that time instead";
     }
-    if (!setting_of(settings, "cleanup.policy").contains("compact")) {
+    if (!value_or_empty(settings, "cleanup.policy").contains("compact")) {
         return topic +
                " is not compacted, so its records do not replace each other by key\n  use `dlog "
                "group reset` to re-read it from a time, or restore a backup up to that time";
@@ -146,7 +143,7 @@ std::optional<std::string> find_obstacle(const std::string& topic, const TopicSe
 std::vector<std::string> related_tables(const std::string& topic, const TopicSettings& settings) {
     std::vector<std::string> tables;
     const auto constraints =
-        schema::parse_constraints(setting_of(settings, schema::kConstraintsSetting));
+        schema::parse_constraints(value_or_empty(settings, schema::kConstraintsSetting));
     if (!constraints) return tables;
     for (const schema::Constraint& constraint : *constraints) {
         if (!constraint.table.empty() && constraint.table != topic) {

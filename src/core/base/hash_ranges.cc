@@ -129,12 +129,7 @@ HashRanges::Checked HashRanges::even(std::int32_t count) {
 }
 
 std::string HashRanges::text() const {
-    std::string text;
-    for (const HashRange& range : ranges_) {
-        if (!text.empty()) text += ',';
-        text += hash_range_text(range);
-    }
-    return text;
+    return joined(ranges_, ",", hash_range_text);
 }
 
 const HashRange& HashRanges::at(std::int32_t partition) const {

@@ -13,4 +13,14 @@ namespace dlog {
     return all + quote;
 }
 
+/// Returns the name in double quotes, whether or not it needs them.
+[[nodiscard]] inline std::string sql_identifier(std::string_view name) {
+    return in_quotes(name, '"');
+}
+
+/// Returns a standard string literal, in which a backslash has no special meaning.
+[[nodiscard]] inline std::string sql_string(std::string_view text) {
+    return in_quotes(text, '\'');
+}
+
 }  // namespace dlog

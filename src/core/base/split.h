@@ -20,4 +20,11 @@ namespace dlog {
     return parts;
 }
 
+/// Removes up to `size` characters from the start of `text`, and returns them.
+inline std::string_view take_front(std::string_view& text, std::size_t size) {
+    const std::string_view front = text.substr(0, size);
+    text.remove_prefix(front.size());
+    return front;
+}
+
 }  // namespace dlog

@@ -14,6 +14,11 @@ std::string json(std::string_view text) {
 
 }  // namespace
 
+TEST_CASE("a number is padded with zeros, and never cut") {
+    CHECK(zero_padded(7, 3) == "007");
+    CHECK(zero_padded(1234, 3) == "1234");
+}
+
 TEST_CASE("a name from outside cannot steer the terminal, and stays another than its neighbours") {
     CHECK(printable("plain") == "plain");
     CHECK(printable("caf\xc3\xa9 \xe2\x82\xac \xf0\x9f\x90\x9f") ==

@@ -5,19 +5,13 @@
 
 #include "base/calendar.h"
 #include "base/result.h"
+#include "base/text.h"
 
 namespace dlog {
 
 namespace {
 
 constexpr std::int64_t kMsOfDay = 86'400'000;
-
-void append_number(std::string& out, std::int64_t number, std::size_t digits, char after) {
-    const std::string text = std::to_string(number);
-    if (text.size() < digits) out.append(digits - text.size(), '0');
-    out += text;
-    out += after;
-}
 
 /// Consumes exactly `count` digits from the start of `text`.
 bool take_digits(std::string_view& text, std::size_t count, std::int64_t& number) {
@@ -126,15 +120,10 @@ std::string utc_text(Timestamp time) {
         ms += kMsOfDay;
     }
     const CivilDate date = date_of(days);
-    std::string text;
-    append_number(text, date.year, 4, '-');
-    append_number(text, date.month, 2, '-');
-    append_number(text, date.day, 2, 'T');
-    append_number(text, ms / 3'600'000, 2, ':');
-    append_number(text, ms / 60'000 % 60, 2, ':');
-    append_number(text, ms / 1'000 % 60, 2, '.');
-    append_number(text, ms % 1'000, 3, 'Z');
-    return text;
+    return zero_padded(date.year, 4) + '-' + zero_padded(date.month, 2) + '-' +
+           zero_padded(date.day, 2) + 'T' + zero_padded(ms / 3'600'000, 2) + ':' +
+           zero_padded(ms / 60'000 % 60, 2) + ':' + zero_padded(ms / 1'000 % 60, 2) + '.' +
+           zero_padded(ms % 1'000, 3) + 'Z';
 }
 
 std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "base/text.h"
 #include "record/copy.h"
 #include "transfer/keyrings.h"
 #include "transfer/stored/background.h"
@@ -255,8 +256,7 @@ std::string dir_of(std::string_view id) {
 }
 
 std::string offset_name(Offset offset) {
-    const std::string digits = std::to_string(offset.value);
-    return std::string(20 - digits.size(), '0') + digits;
+    return zero_padded(offset.value, 20);
 }
 
 Task<Result<File>> write_small(Destination at, std::string name, Buffer bytes, bool is_secret) {

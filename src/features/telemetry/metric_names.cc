@@ -42,16 +42,12 @@ std::vector<std::string> words_of(std::string_view text) {
     return words;
 }
 
-std::string join_words(const std::vector<std::string>& words) {
-    return joined(words, "_");
-}
-
 /// A unit in braces, such as "{request}", is only an annotation.
 std::string translate(std::span<const Translation> translations, std::string_view unit) {
     if (unit.contains('{')) return {};
     unit = trim(unit, " ");
     const auto found = std::ranges::find(translations, unit, &Translation::first);
-    return join_words(words_of(found == translations.end() ? unit : found->second));
+    return joined(words_of(found == translations.end() ? unit : found->second), "_");
 }
 
 /// Translates the parts before and after a slash, and omits empty ones.
@@ -73,7 +69,7 @@ void move_to_end(std::vector<std::string>& words, const std::string& word) {
 }  // namespace
 
 std::string prometheus_unit(std::string_view unit) {
-    return join_words(unit_words(unit));
+    return joined(unit_words(unit), "_");
 }
 
 std::string prometheus_name(std::string_view name, std::string_view unit, MetricType type) {
@@ -84,7 +80,7 @@ std::string prometheus_name(std::string_view name, std::string_view unit, Metric
     }
     if (type == MetricType::kCounter) move_to_end(words, "total");
     if (type == MetricType::kGauge && unit == "1") move_to_end(words, "ratio");
-    return (is_digit(words.front().front()) ? "_" : "") + join_words(words);
+    return (is_digit(words.front().front()) ? "_" : "") + joined(words, "_");
 }
 
 std::string prometheus_label(std::string_view key) {

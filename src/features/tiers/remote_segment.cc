@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/split.h"
+#include "base/text.h"
 #include "storage/record_count.h"
 #include "tiers/segment_fields.h"
 #include "tiers/segment_index.h"
@@ -21,8 +22,7 @@ constexpr std::int64_t kSegmentBytesMax = std::int64_t{1} << 40;
 
 std::string segment_stem(const SegmentId& id) {
     constexpr std::size_t kOffsetDigits = 20;
-    const std::string start = std::to_string(id.start.value);
-    return object_prefix(id.owner) + std::string(kOffsetDigits - start.size(), '0') + start + '.' +
+    return object_prefix(id.owner) + zero_padded(id.start.value, kOffsetDigits) + '.' +
            std::to_string(id.claim.value) + '.' + std::to_string(id.created.ms) + '.' +
            hex(id.random, kWordDigits);
 }

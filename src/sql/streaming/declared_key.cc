@@ -11,6 +11,7 @@
 
 #include "base/ascii.h"
 #include "base/joined.h"
+#include "base/sorted.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -45,8 +46,7 @@ std::vector<std::size_t> find_key_columns(const LivePlan& plan) {
                    "Cast it to text, an integer, a decimal, uuid, date or timestamp.");
         columns.push_back(column);
     }
-    std::ranges::sort(columns);
-    columns.erase(std::ranges::unique(columns).begin(), columns.end());
+    sort_unique(columns);
     return columns;
 }
 

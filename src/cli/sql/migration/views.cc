@@ -9,15 +9,11 @@ namespace dlog::migration {
 
 namespace {
 
-std::string name_in_sql(std::string_view name) {
-    return in_quotes(name, '"');
-}
-
 /// Returns SQL that describes a type mismatch in a column of `v`, or yields NULL.
 std::string type_check(std::string_view column, const std::string& type) {
-    const std::string found = "typeof(v." + name_in_sql(column) + ")";
+    const std::string found = "typeof(v." + sql_identifier(column) + ")";
     return "CASE WHEN lower(" + found + ") <> lower(typeof(CAST(NULL AS " + type + "))) THEN " +
-           in_quotes(name_in_sql(column) + " is ", '\'') + " || " + found + " || " +
+           in_quotes(sql_identifier(column) + " is ", '\'') + " || " + found + " || " +
            in_quotes(", not " + type, '\'') + " END";
 }
 
@@ -43,21 +39,21 @@ class ViewText {
 
   private:
     [[nodiscard]] std::string table_of(EntityId id) const {
-        return "dlog." + name_in_sql(schema_.entities[id].name);
+        return "dlog." + sql_identifier(schema_.entities[id].name);
     }
 
     void add_text(const std::string& value, std::string_view name) {
         columns_.append(columns_.empty() ? "" : ", ").append(value);
-        columns_.append(" AS ").append(name_in_sql(name));
+        columns_.append(" AS ").append(sql_identifier(name));
     }
 
     /// A reference column holds the referenced key, so the last table need not be joined.
     std::string value_of(const Path& path) {
         if (path.steps.empty()) {
-            return "t1." + name_in_sql(schema_.entities[path.start].key);
+            return "t1." + sql_identifier(schema_.entities[path.start].key);
         }
         const std::string table = joined_table(std::span(path.steps).first(path.steps.size() - 1));
-        return table + "." + name_in_sql(schema_.columns[path.steps.back()].name);
+        return table + "." + sql_identifier(schema_.columns[path.steps.back()].name);
     }
 
     std::string joined_table(std::span<const ColumnId> steps) {
@@ -67,8 +63,8 @@ class ViewText {
         const std::string before = joined_table(steps.first(steps.size() - 1));
         const std::string name = "t" + std::to_string(tables_.size() + 1);
         from_ += " LEFT JOIN " + table_of(*last.to) + " AS " + name + " ON " + name + "." +
-                 name_in_sql(schema_.entities[*last.to].key) + " = " + before + "." +
-                 name_in_sql(last.name);
+                 sql_identifier(schema_.entities[*last.to].key) + " = " + before + "." +
+                 sql_identifier(last.name);
         tables_.emplace(Steps(steps.begin(), steps.end()), name);
         return name;
     }
@@ -105,8 +101,8 @@ std::vector<View> views_of(const Migration& migration) {
         views.push_back({.name = name,
                          .query = text.text(),
                          .type_check = "SELECT concat_ws(', ', " + checks +
-                                       ") FROM (SELECT 1) AS one LEFT JOIN " + name_in_sql(name) +
-                                       " AS v ON false"});
+                                       ") FROM (SELECT 1) AS one LEFT JOIN " +
+                                       sql_identifier(name) + " AS v ON false"});
     }
     return views;
 }

@@ -7,6 +7,7 @@
 
 #include "access/caller_text.h"
 #include "access/tenant.h"
+#include "base/lookup.h"
 #include "metadata/state.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
@@ -18,18 +19,13 @@ namespace {
 
 constexpr std::size_t kAuthorsBytesMax = 32'767;
 
-std::string_view setting_or_empty(const ConfigMap& topic, std::string_view name) {
-    const auto found = topic.find(name);
-    return found == topic.end() ? std::string_view() : found->second;
-}
-
 std::set<std::string> sql_definitions(const ConfigMap& topic) {
     std::set<std::string> definitions = {
-        std::string(setting_or_empty(topic, "view")),
-        std::string(setting_or_empty(topic, schema::kExternalSetting))};
-    if (const auto columns = schema::parse_columns(setting_or_empty(topic, schema::kSetting)))
+        std::string(value_or_empty(topic, "view")),
+        std::string(value_or_empty(topic, schema::kExternalSetting))};
+    if (const auto columns = schema::parse_columns(value_or_empty(topic, schema::kSetting)))
         for (const schema::Column& column : *columns) definitions.insert(column.default_value);
-    const std::string_view object = setting_or_empty(topic, schema::kObjectSetting);
+    const std::string_view object = value_or_empty(topic, schema::kObjectSetting);
     if (object.starts_with("function ") || object.starts_with("domain "))
         definitions.emplace(object);
     definitions.erase("");
@@ -37,7 +33,7 @@ std::set<std::string> sql_definitions(const ConfigMap& topic) {
 }
 
 bool is_external_location(const ConfigMap& topic, std::string_view definition) {
-    if (definition != setting_or_empty(topic, schema::kExternalSetting)) return false;
+    if (definition != value_or_empty(topic, schema::kExternalSetting)) return false;
     const auto external = schema::parse_external(definition);
     return external && external->kind == schema::External::Kind::kLocation;
 }
@@ -78,13 +74,13 @@ std::string Author::principal() const {
 std::expected<void, std::string> record_authors(const Author& author, const ConfigMap& present,
                                                 ConfigMap& next) {
     const std::string name(schema::kAuthorsSetting);
-    const std::string_view stored = setting_or_empty(present, name);
-    const std::string_view given = setting_or_empty(next, name);
+    const std::string_view stored = value_or_empty(present, name);
+    const std::string_view given = value_or_empty(next, name);
     auto kept = next.contains(name) ? sql_definitions(present) : std::set<std::string>();
     // An external definition lends its author's privileges, so it must not inherit the author of a
     // default with the same text.
-    const std::string external(setting_or_empty(next, schema::kExternalSetting));
-    if (external != setting_or_empty(present, schema::kExternalSetting)) kept.erase(external);
+    const std::string external(value_or_empty(next, schema::kExternalSetting));
+    if (external != value_or_empty(present, schema::kExternalSetting)) kept.erase(external);
     const schema::AuthorList before(stored);
     const schema::AuthorList requested(given == stored ? "" : given);
 
@@ -109,7 +105,7 @@ std::expected<void, std::string> record_authors(const Author& author, const Conf
 }
 
 std::string authors_of_copy(const ConfigMap& topic) {
-    schema::AuthorList list(setting_or_empty(topic, schema::kAuthorsSetting));
+    schema::AuthorList list(value_or_empty(topic, schema::kAuthorsSetting));
     for (const std::string& sql : sql_definitions(topic)) list.complete(sql);
     // Unlike a view, this definition lends its author's privileges to others, and the source of a
     // copy can name any author.

@@ -1,22 +1,14 @@
 #include "metadata/pipeline_settings.h"
 
 #include "access/caller_text.h"
+#include "base/lookup.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
 
 namespace dlog::metadata {
 
-namespace {
-
-std::string_view pipeline_value(const ConfigMap& topic, std::string_view name) {
-    const auto found = topic.find(name);
-    return found == topic.end() ? std::string_view() : found->second;
-}
-
-}  // namespace
-
 bool owns_pipeline(const ConfigMap& topic, const access::Principal& user) {
-    const auto owner = access::parse_caller(pipeline_value(topic, schema::kPipelineOwnerSetting));
+    const auto owner = access::parse_caller(value_or_empty(topic, schema::kPipelineOwnerSetting));
     return owner && !owner->is_owner && owner->principal == user;
 }
 
@@ -28,7 +20,7 @@ std::expected<void, std::string> check_pipeline_settings(const ConfigMap& topic)
         return std::unexpected(
             "Configurations pipeline.owner and pipeline.enabled need pipeline.definition.");
     }
-    const auto pipeline = schema::parse_pipeline(pipeline_value(topic, schema::kPipelineSetting));
+    const auto pipeline = schema::parse_pipeline(value_or_empty(topic, schema::kPipelineSetting));
     if (!pipeline) {
         return std::unexpected(
             "Invalid value for configuration pipeline.definition: " + pipeline.error() + ".");
@@ -36,8 +28,8 @@ std::expected<void, std::string> check_pipeline_settings(const ConfigMap& topic)
     if (topic.contains(schema::kLiveQuerySetting))
         return std::unexpected("Configuration pipeline.definition does not allow live.query.");
     // The latest progress record must never be deleted.
-    const std::string_view strategy = pipeline_value(topic, "compaction.strategy");
-    if (pipeline_value(topic, "cleanup.policy") != "compact" ||
+    const std::string_view strategy = value_or_empty(topic, "compaction.strategy");
+    if (value_or_empty(topic, "cleanup.policy") != "compact" ||
         (!strategy.empty() && strategy != "offset")) {
         return std::unexpected(
             "Configuration pipeline.definition needs cleanup.policy=compact and "
@@ -55,11 +47,11 @@ std::expected<void, std::string> record_pipeline_owner(const Author& author,
         return std::unexpected("A topic cannot become or cease to be a function or trigger.");
     if (!next.contains(schema::kPipelineSetting)) return {};
     const auto changes = [&](std::string_view name) {
-        return pipeline_value(present, name) != pipeline_value(next, name);
+        return value_or_empty(present, name) != value_or_empty(next, name);
     };
     // Tools that replace all settings of a topic omit the owner.
     std::string& owner = next[std::string(schema::kPipelineOwnerSetting)];
-    if (owner.empty()) owner = pipeline_value(present, schema::kPipelineOwnerSetting);
+    if (owner.empty()) owner = value_or_empty(present, schema::kPipelineOwnerSetting);
     if (author.is_super) return {};
     if (changes(schema::kPipelineOwnerSetting))
         return std::unexpected("Only a super user can set configuration pipeline.owner.");

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/assert.h"
+#include "base/lookup.h"
 #include "metadata/mirror_source.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/topic_config.h"
@@ -374,8 +375,7 @@ void read_transaction_settings(const ConfigMap& settings, NodeConfig& config) {
 /// colon.
 std::expected<void, std::string> read_ip_overrides(NodeConfig& config) {
     constexpr std::string_view kName = "max.connections.per.ip.overrides";
-    const auto found = config.settings.find(kName);
-    std::string_view rest = found == config.settings.end() ? std::string_view{} : found->second;
+    std::string_view rest = value_or_empty(config.settings, kName);
     while (!rest.empty()) {
         const std::string_view entry = rest.substr(0, rest.find(','));
         rest.remove_prefix(std::min(rest.size(), entry.size() + 1));
@@ -400,8 +400,7 @@ std::expected<void, std::string> read_ip_overrides(NodeConfig& config) {
 /// Parses a list such as "User:ann;User:bob". As in Kafka, the separator is a semicolon because
 /// certificate names contain commas.
 std::expected<void, std::string> read_super_users(NodeConfig& config) {
-    const auto found = config.settings.find("super.users");
-    std::string_view rest = found == config.settings.end() ? std::string_view{} : found->second;
+    std::string_view rest = value_or_empty(config.settings, "super.users");
     while (!rest.empty()) {
         const std::string_view entry = rest.substr(0, rest.find(';'));
         rest.remove_prefix(std::min(rest.size(), entry.size() + 1));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/lookup.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
@@ -12,9 +13,7 @@ namespace dlog::node {
 
 std::string_view site_lease_id(const Core& core) {
     if (core.view == nullptr) return {};
-    const metadata::ConfigMap& settings = core.view->broker().every_node;
-    const auto found = settings.find(metadata::kSiteLeaseSetting);
-    return found == settings.end() ? std::string_view() : std::string_view(found->second);
+    return value_or_empty(core.view->broker().every_node, metadata::kSiteLeaseSetting);
 }
 
 bool may_acknowledge_writes(const Core& core) {

@@ -7,6 +7,7 @@
 #include "access/caller_text.h"
 #include "access/control_topics.h"
 #include "access/tenant.h"
+#include "base/lookup.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
 #include "metadata/internal_topics.h"
@@ -24,14 +25,9 @@ using access::ResourceType;
 
 namespace {
 
-std::string_view setting_text(const metadata::TopicState& topic, std::string_view name) {
-    const auto found = topic.configs.find(name);
-    return found == topic.configs.end() ? std::string_view() : found->second;
-}
-
 /// Goes by the table's own columns, so that deleting its view does not expose it.
 bool is_state_table(const metadata::TopicState& topic) {
-    const auto columns = schema::parse_columns(setting_text(topic, schema::kSetting));
+    const auto columns = schema::parse_columns(value_or_empty(topic.configs, schema::kSetting));
     return columns && columns->size() > 1 && (*columns)[0].name == schema::kStateKeyColumn &&
            (*columns)[1].name == "c0";
 }
@@ -53,10 +49,12 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
     const bool is_administrator = is_cluster_administrator(state, policy, caller);
     const metadata::TopicPtr view =
         state.topic(name.substr(0, name.size() - schema::kStateEnding.size()));
-    const std::string_view inputs = view ? setting_text(*view, schema::kLiveInputsSetting) : "";
+    const std::string_view inputs =
+        view ? value_or_empty(view->configs, schema::kLiveInputsSetting) : "";
     if (!schema::has_input(inputs, name))
         return is_administrator || acts_as(state, caller, creator);
-    const auto owner = access::parse_caller(setting_text(*view, schema::kLiveOwnerSetting));
+    const auto owner =
+        access::parse_caller(value_or_empty(view->configs, schema::kLiveOwnerSetting));
     // If the view and the table have different creators, one of them was created again. The view
     // must not write its rows to another user's table.
     if (!owner || (creator != view->catalog.current.owner && creator != owner->principal.text()))
@@ -103,7 +101,8 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
                access::is_tenant_administrator(state.rules(), caller);
     if (operation == Operation::kDescribeConfigs) return !has_pipeline_secrets(*topic);
     // The log and the status quote input records.
-    const auto pipeline = schema::parse_pipeline(setting_text(*topic, schema::kPipelineSetting));
+    const auto pipeline =
+        schema::parse_pipeline(value_or_empty(topic->configs, schema::kPipelineSetting));
     if (!pipeline) return false;
     const std::string& input = pipeline->input;
     return input.empty() ||
@@ -120,7 +119,7 @@ bool may_use_packs(const metadata::State& state, const access::Policy& policy,
     const metadata::TopicPtr source = state.topic(schema::kPackedTopic);
     if (source == nullptr) return false;
     const auto origin = metadata::copy_origin_of(source->catalog.first_name, source->configs);
-    return setting_text(*packs, schema::kPackSourceSetting) ==
+    return value_or_empty(packs->configs, schema::kPackSourceSetting) ==
            metadata::topic_id_hex(origin ? origin->topic_id : source->id);
 }
 

@@ -13,10 +13,6 @@ namespace dlog::schema {
 
 namespace {
 
-std::string as_literal(std::string_view text) {
-    return in_quotes(text, '\'');
-}
-
 bool take_literal(SqlReader& reader, std::string& to) {
     auto text = take_string(reader);
     if (!text) return false;
@@ -45,10 +41,10 @@ bool take_domain(SqlReader& reader, UserType& type) {
 }
 
 std::string domain_definition(const UserType& type) {
-    std::string text = as_literal(type.base) + (type.is_required ? " NOT NULL" : "");
-    if (!type.default_value.empty()) text += " DEFAULT " + as_literal(type.default_value);
+    std::string text = sql_string(type.base) + (type.is_required ? " NOT NULL" : "");
+    if (!type.default_value.empty()) text += " DEFAULT " + sql_string(type.default_value);
     for (const auto& [name, condition] : type.checks)
-        text += " CHECK " + as_literal(name) + ' ' + as_literal(condition);
+        text += " CHECK " + sql_string(name) + ' ' + sql_string(condition);
     return text;
 }
 
@@ -65,7 +61,7 @@ std::optional<UserType> parse_user_type(std::string name, std::string_view objec
 
 std::string object_text(const UserType& type) {
     if (!type.is_enum()) return "domain " + domain_definition(type);
-    return type.labels.empty() ? "enum" : "enum " + joined(type.labels, ", ", as_literal);
+    return type.labels.empty() ? "enum" : "enum " + joined(type.labels, ", ", sql_string);
 }
 
 std::optional<UserType> enum_of(std::string_view type) {
@@ -80,8 +76,8 @@ std::optional<UserType> enum_of(std::string_view type) {
 }
 
 std::string enum_text(const UserType& type) {
-    std::string text = std::string(kEnumType) + '(' + as_literal(type.name);
-    for (const std::string& label : type.labels) text += ", " + as_literal(label);
+    std::string text = std::string(kEnumType) + '(' + sql_string(type.name);
+    for (const std::string& label : type.labels) text += ", " + sql_string(label);
     return text + ')';
 }
 
@@ -99,7 +95,7 @@ std::optional<UserType> parse_domain(std::string_view clause) {
 }
 
 std::string domain_text(const UserType& type) {
-    return as_literal(type.name) + ' ' + domain_definition(type);
+    return sql_string(type.name) + ' ' + domain_definition(type);
 }
 
 std::string split_domain(std::string& type) {

@@ -1,6 +1,7 @@
 #include "storage/segment.h"
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "storage/error.h"
 
 namespace dlog::storage {
@@ -24,8 +25,7 @@ constexpr std::string_view suffix(FileKind kind) {
 
 std::string digits_of(Offset offset) {
     DLOG_ASSERT(offset.value >= 0, offset);
-    const std::string digits = std::to_string(offset.value);
-    return std::string(kDigits - digits.size(), '0') + digits;
+    return zero_padded(offset.value, kDigits);
 }
 
 /// The offset that `name` begins with.

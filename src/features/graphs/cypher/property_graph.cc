@@ -125,7 +125,7 @@ class DefinitionReader {
 /// Keys are hashed as text, so that an INTEGER can reference a BIGINT. A NULL key references no
 /// row.
 std::string id_sql(const std::string& table, const std::vector<std::string>& key) {
-    std::string all = "hash(" + sql_text(table);
+    std::string all = "hash(" + sql_string(table);
     std::string known;
     for (const std::string& column : key) {
         const std::string name = "t." + in_quotes(column, '"');
@@ -150,13 +150,13 @@ GraphSql graph_of(const PropertyGraph& graph, const FindTable& find) {
     sql.nodes = joined(graph.vertices, " UNION ALL ", [&](const VertexTable& vertex) {
         const TableSource source = find(vertex.table);
         return "SELECT " + id_sql(vertex.table, key_of(vertex, source)) + " AS id, [" +
-               sql_text(vertex.label) + "] AS labels, " + source.properties + " AS props FROM " +
+               sql_string(vertex.label) + "] AS labels, " + source.properties + " AS props FROM " +
                source.sql;
     });
     sql.edges = joined(graph.edges, " UNION ALL ", [&](const EdgeTable& edge) {
         const TableSource source = find(edge.own.table);
         return "SELECT " + id_sql(edge.own.table, key_of(edge.own, source)) + " AS id, " +
-               sql_text(edge.own.label) + " AS type, " + id_sql(edge.source, edge.source_key) +
+               sql_string(edge.own.label) + " AS type, " + id_sql(edge.source, edge.source_key) +
                " AS a, " + id_sql(edge.destination, edge.destination_key) + " AS b, " +
                source.properties + " AS props FROM " + source.sql;
     });

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/calendar.h"
+#include "base/text.h"
 
 namespace dlog::cypher {
 
@@ -13,39 +14,27 @@ namespace {
 constexpr std::array<std::string_view, 5> kTags = {"date", "localtime", "time", "localdatetime",
                                                    "datetime"};
 
-void append_padded(std::string& to, std::int64_t value, std::size_t width) {
-    const std::string digits = std::to_string(value);
-    if (digits.size() < width) to.append(width - digits.size(), '0');
-    to += digits;
-}
-
 /// Appends a fraction such as ".142" without trailing zeros, or nothing if it is 0.
 void append_fraction(std::string& to, std::int64_t nanos) {
     if (nanos == 0) return;
-    to += '.';
-    append_padded(to, nanos, 9);
+    to += '.' + zero_padded(nanos, 9);
     to.erase(to.find_last_not_of('0') + 1);
 }
 
 void append_date(std::string& to, std::int64_t days) {
     const CivilDate date = date_of(days);
     if (date.year < 0) to += '-';
-    if (date.year > 9999) to += '+';
-    append_padded(to, std::abs(date.year), 4);
-    to += '-';
-    append_padded(to, date.month, 2);
-    to += '-';
-    append_padded(to, date.day, 2);
+    if (date.year > 9999) to += '+' + zero_padded(std::abs(date.year), 4);
+    to += '-' + zero_padded(date.month, 2);
+    to += '-' + zero_padded(date.day, 2);
 }
 
 void append_time(std::string& to, std::int64_t nanos) {
     const std::int64_t seconds = nanos / kNanosPerSecond;
-    append_padded(to, seconds / 3600, 2);
-    to += ':';
-    append_padded(to, seconds / 60 % 60, 2);
+    to += zero_padded(seconds / 3600, 2);
+    to += ':' + zero_padded(seconds / 60 % 60, 2);
     if (seconds % 60 == 0 && nanos % kNanosPerSecond == 0) return;
-    to += ':';
-    append_padded(to, seconds % 60, 2);
+    to += ':' + zero_padded(seconds % 60, 2);
     append_fraction(to, nanos % kNanosPerSecond);
 }
 
@@ -53,12 +42,10 @@ std::string offset_text(std::int32_t seconds) {
     if (seconds == 0) return "Z";
     std::string text(1, seconds < 0 ? '-' : '+');
     const std::int64_t size = std::abs(seconds);
-    append_padded(text, size / 3600, 2);
-    text += ':';
-    append_padded(text, size / 60 % 60, 2);
+    text += zero_padded(size / 3600, 2);
+    text += ':' + zero_padded(size / 60 % 60, 2);
     if (size % 60 != 0) {
-        text += ':';
-        append_padded(text, size % 60, 2);
+        text += ':' + zero_padded(size % 60, 2);
     }
     return text;
 }

@@ -10,6 +10,7 @@
 #include <duckdb/main/database_manager.hpp>
 
 #include "base/joined.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "duck/errors.h"
 #include "graphs/cypher/interpreter/lookup.h"
@@ -31,8 +32,7 @@ LogTransaction& log_transaction(duckdb::ClientContext& context) {
 
 /// Returns an IN condition for the ids. It uses a subquery, since a long IN list is slow to plan.
 std::string in_ids(std::span<const std::int64_t> ids) {
-    std::string list;
-    for (const std::int64_t id : ids) list += (list.empty() ? "" : ",") + std::to_string(id);
+    const std::string list = joined(ids, ",", [](auto id) { return std::to_string(id); });
     return " IN (SELECT unnest(CAST('[" + list + "]' AS BIGINT[])))";
 }
 
@@ -252,16 +252,15 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
         }
     }
     DLOG_TRY(take_room(kAllElements));
-    using cypher::sql_text;
     std::string condition;
-    if (!label.empty()) condition += " AND list_contains(labels, " + sql_text(label) + ')';
+    if (!label.empty()) condition += " AND list_contains(labels, " + sql_string(label) + ')';
     if (!key.empty()) {
         const std::string wanted(cypher::kKeyFunction);
         const std::string all =
             cypher::encode(cypher::Value(cypher::List(values.begin(), values.end())));
         condition += " AND " + wanted + '(' + cypher::property_text("props", key) +
                      ") IN (SELECT " + wanted + "(unnest(" + cypher::kElementsFunction + '(' +
-                     sql_text(all) + "))))";
+                     sql_string(all) + "))))";
     }
     return add_nodes(select_nodes(condition, cypher::kAllParts), cypher::kAllParts, graph);
 }
@@ -298,8 +297,7 @@ std::vector<RelationshipRow> StoredGraph::select_relationships(const std::string
                       (hop.has_properties ? "props" : "NULL") + " FROM (" + graph_.sql.edges +
                       ") WHERE id IS NOT NULL AND a IS NOT NULL AND b IS NOT NULL AND (" +
                       condition + ')';
-    if (!hop.types.empty())
-        sql += " AND type IN (" + joined(hop.types, ", ", cypher::sql_text) + ')';
+    if (!hop.types.empty()) sql += " AND type IN (" + joined(hop.types, ", ", sql_string) + ')';
     const auto rows = ask(sql);
     std::vector<RelationshipRow> all;
     for (const auto& row : rows->Collection().Rows()) {

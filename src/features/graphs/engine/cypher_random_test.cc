@@ -14,6 +14,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/quotes.h"
 #include "base/testing_environment.h"
 #include "graphs/cypher/binder/binder.h"
 #include "graphs/cypher/interpreter/interpreter.h"
@@ -496,7 +497,7 @@ class GraphComparison {
     void change() {
         const std::string query = queries_.change();
         CAPTURE(query);
-        REQUIRE(sql_("CALL cypher('g', " + cypher::sql_text(query) + ')') == "");
+        REQUIRE(sql_("CALL cypher('g', " + sql_string(query) + ')') == "");
         interpret(query, now_);
     }
 
@@ -525,8 +526,7 @@ class GraphComparison {
                         const std::string& start = "SELECT * FROM") {
         const std::vector<CypherRow> rows = interpret(query, elements);
         if (rows.size() > kRowsMax) return 0;
-        const Answer answer =
-            sql_.run(start + " cypher('g', " + cypher::sql_text(query) + time + ')');
+        const Answer answer = sql_.run(start + " cypher('g', " + sql_string(query) + time + ')');
         const bool sorts_lists = query.contains("collect(");
         const std::string problem =
             answer.error

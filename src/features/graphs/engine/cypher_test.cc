@@ -8,6 +8,7 @@
 #include <limits>
 #include <thread>
 
+#include "base/quotes.h"
 #include "base/testing_suites.h"
 #include "graphs/cypher/json.h"
 #include "graphs/cypher/testing_tck.h"
@@ -19,8 +20,8 @@ namespace {
 
 std::string call(const std::string& graph, const std::string& query,
                  const std::string& parameters = "{}") {
-    return "CALL cypher('" + graph + "', " + cypher::sql_text(query) + ", " +
-           cypher::sql_text(parameters) + ')';
+    return "CALL cypher('" + graph + "', " + sql_string(query) + ", " + sql_string(parameters) +
+           ')';
 }
 
 struct Social {

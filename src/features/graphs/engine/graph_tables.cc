@@ -5,6 +5,8 @@
 #include <duckdb/main/database_manager.hpp>
 #include <duckdb/parser/keyword_helper.hpp>
 
+#include "base/joined.h"
+#include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
@@ -20,18 +22,12 @@ namespace {
 
 constexpr const char* kDefinition = "property_graph";
 
-std::string quoted_identifier(const std::string& name) {
-    return duckdb::KeywordHelper::WriteQuoted(name, '"');
-}
-
 /// Returns an always-true condition that fails to bind if the table or one of the columns does not
 /// exist.
 std::string names_columns(const std::string& table, const std::vector<std::string>& columns) {
-    std::string list;
-    for (const std::string& column : columns)
-        list += (list.empty() ? "" : ", ") + quoted_identifier(column);
+    const std::string list = joined(columns, ", ", sql_identifier);
     return " AND NOT EXISTS (SELECT " + (list.empty() ? "1" : list) + " FROM " +
-           quoted_identifier(DEFAULT_SCHEMA) + '.' + quoted_identifier(table) + " WHERE false)";
+           sql_identifier(DEFAULT_SCHEMA) + '.' + sql_identifier(table) + " WHERE false)";
 }
 
 /// Returns Cypher's name for a temporal type, or null for any other type.
@@ -76,8 +72,8 @@ std::string property_of(const std::string& value, const duckdb::LogicalType& typ
 std::string properties_sql(const duckdb::TableCatalogEntry& table) {
     std::string members;
     for (const auto& column : table.GetColumns().Logical())
-        members += (members.empty() ? "" : ", ") + cypher::sql_text(column.Name()) + ": " +
-                   property_of("t." + quoted_identifier(column.Name()), column.Type());
+        members += (members.empty() ? "" : ", ") + sql_string(column.Name()) + ": " +
+                   property_of("t." + sql_identifier(column.Name()), column.Type());
     return "to_json({" + members + "})::VARCHAR";
 }
 
@@ -117,8 +113,8 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
     const std::string& database = duckdb::DatabaseManager::GetDefaultDatabase(context);
     auto& transaction = LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, database));
     const auto named = [&](const contract::Topic& topic) {
-        return quoted_identifier(database) + '.' + quoted_identifier(DEFAULT_SCHEMA) + '.' +
-               quoted_identifier(topic.name);
+        return sql_identifier(database) + '.' + sql_identifier(DEFAULT_SCHEMA) + '.' +
+               sql_identifier(topic.name);
     };
     const auto topic = transaction.find(name);
     if (!topic)
@@ -166,8 +162,8 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
 
 std::string store_property_graph(const std::string& definition) {
     const auto graph = cypher_value_or_raise(cypher::parse_property_graph(definition), definition);
-    std::string sql = "CREATE TABLE " + quoted_identifier(graph.name) +
-                      " WITH (\"retention.ms\" = '-1') AS SELECT " + cypher::sql_text(definition) +
+    std::string sql = "CREATE TABLE " + sql_identifier(graph.name) +
+                      " WITH (\"retention.ms\" = '-1') AS SELECT " + sql_string(definition) +
                       " AS " + kDefinition + " WHERE true";
     for (const cypher::VertexTable& vertex : graph.vertices)
         sql += names_columns(vertex.table, vertex.key);

@@ -8,6 +8,7 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 
+#include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "contract/cluster_time.h"
 #include "duck/errors.h"
@@ -27,10 +28,6 @@ namespace {
 using duckdb::LogicalType;
 
 constexpr const char* kSparqlFunction = "sparql";
-
-std::string quoted_with(const std::string& text, char quote) {
-    return duckdb::KeywordHelper::WriteQuoted(text, quote);
-}
 
 [[noreturn]] void reject_text(const sparql::Error& error, const std::string& text) {
     raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
@@ -64,9 +61,9 @@ std::optional<duckdb::Value> option(const Options& options, const char* name) {
 /// Returns SQL for the RDF triples that the query reads: the table's current rows, or its rows at
 /// time `at`. With `valid_at`, only triples that were valid at that time are read.
 std::string quads_of(const std::string& table, const Options& options) {
-    std::string quads = quoted_with(table, '"');
+    std::string quads = in_quotes(table, '"');
     const auto time_of = [](const duckdb::Value& value) {
-        return quoted_with(value.ToString(), '\'') + "::TIMESTAMPTZ";
+        return in_quotes(value.ToString(), '\'') + "::TIMESTAMPTZ";
     };
     if (const auto at = option(options, "at")) quads += " AT (TIMESTAMP => " + time_of(*at) + ")";
     if (const auto at = option(options, "valid_at")) {
@@ -169,7 +166,7 @@ class SparqlUpdate : public contract::Statement {
     }
 
     std::vector<std::string> translate() const {
-        const std::string table = quoted_with(table_, '"');
+        const std::string table = in_quotes(table_, '"');
         auto statements = sparql::to_sql(update_, {.quads = table, .now = now_term()}, table);
         if (!statements) reject_text(statements.error(), text_);
         return *std::move(statements);

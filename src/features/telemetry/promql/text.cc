@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "base/split.h"
 #include "base/utf8.h"
 
 namespace dlog::promql {
@@ -21,12 +22,6 @@ struct Unit {
 constexpr std::int64_t kDayMs = 86'400'000;
 constexpr Unit kUnits[] = {{"y", 365 * kDayMs}, {"w", 7 * kDayMs}, {"d", kDayMs}, {"h", 3'600'000},
                            {"m", 60'000},       {"s", 1'000},      {"ms", 1}};
-
-std::string_view take_front(std::string_view& text, std::size_t size) {
-    const std::string_view front = text.substr(0, size);
-    text.remove_prefix(front.size());
-    return front;
-}
 
 /// Returns the shortest representation that parses back to the same value.
 std::string digits_of(double value, std::chars_format format) {

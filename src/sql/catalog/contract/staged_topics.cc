@@ -7,6 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/lookup.h"
 #include "base/parse_number.h"
 #include "base/rank.h"
 #include "contract/topic_name.h"
@@ -16,11 +17,6 @@ namespace {
 
 /// The prefix of provisional ids, which no real topic id has.
 constexpr const char* kNewId = "staged-";
-
-std::string_view setting_of(const NewTopic& topic, const std::string& name) {
-    const auto found = topic.settings.find(name);
-    return found == topic.settings.end() ? std::string_view() : found->second;
-}
 
 /// The log derives the model from the columns unless a setting names it.
 Topic with_model(Topic topic) {
@@ -37,17 +33,17 @@ StagedTopic StagedTopic::of(NewTopic topic) {
     Topic now = changed_topic(
         {.name = topic.name, .id = kNewId + std::to_string(++made)},
         {.fields = topic.fields, .settings = topic.settings, .dropped = topic.dropped});
-    now.authors = setting_of(topic, "sql.authors");
-    const std::string_view partitions = setting_of(topic, "partitions");
+    now.authors = value_or_empty(topic.settings, "sql.authors");
+    const std::string_view partitions = value_or_empty(topic.settings, "partitions");
     now.partition_count = std::max(parse_prefix(partitions, now.partition_count), 1);
     const auto setting = [&](std::string_view name) {
-        return setting_of(topic, std::string(name));
+        return value_or_empty(topic.settings, std::string(name));
     };
     now.strategy = parse_strategy(setting(kStrategySetting), setting(kStrategyHeaderSetting),
                                   setting(kStrategyFieldSetting), setting(kStrategyRuleSetting))
                        .value_or(CompactionStrategy());
-    const bool is_compacted = setting_of(topic, "cleanup.policy").contains("compact");
-    if (setting_of(topic, "columns") == "never" || (is_compacted && !now.is_keyed()))
+    const bool is_compacted = value_or_empty(topic.settings, "cleanup.policy").contains("compact");
+    if (value_or_empty(topic.settings, "columns") == "never" || (is_compacted && !now.is_keyed()))
         now.columns = ColumnPolicy::kNever;
     return {.now = std::make_shared<const Topic>(with_model(std::move(now))),
             .created = std::move(topic)};

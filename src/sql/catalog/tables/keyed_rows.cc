@@ -1,13 +1,13 @@
 #include "tables/keyed_rows.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/hash.hpp>
 
 #include "base/assert.h"
 #include "base/key_partition.h"
+#include "base/parse_number.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
@@ -51,8 +51,7 @@ std::optional<std::string> escaped(std::string_view bytes) {
 template <class T>
 bool store_integer(std::string_view text, Vector& vector, std::size_t row) {
     T number = 0;
-    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (failed != std::errc() || end != text.data() + text.size()) return false;
+    if (!parse_into(text, number)) return false;
     FlatVector::GetData<T>(vector)[row] = number;
     return true;
 }

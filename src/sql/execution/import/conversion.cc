@@ -11,6 +11,7 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/text.h"
+#include "base/trim.h"
 #include "base/utf8.h"
 #include "ddl/column_types.h"
 #include "duck/types/json_fields.h"
@@ -301,15 +302,15 @@ class ExactConverter {
 
     bool fits(std::string_view text, const LogicalType& type) const {
         if (is_cast_) return true;
-        if (type.IsNumeric()) return number_fits(without_spaces(text), type);
+        if (type.IsNumeric()) return number_fits(trim(text, " "), type);
         const LogicalTypeId id = type.id();
         const bool is_time = id == LogicalTypeId::TIME || id == LogicalTypeId::TIME_NS ||
                              id == LogicalTypeId::TIME_TZ || id == LogicalTypeId::INTERVAL;
-        return !is_time || time_fits(without_spaces(text), id);
+        return !is_time || time_fits(trim(text, " "), id);
     }
 
     std::string with_year_first(std::string_view text) const {
-        const auto moment = scan_moment(without_spaces(text));
+        const auto moment = scan_moment(trim(text, " "));
         if (!moment || moment->is_year_first || !moment->days(order_)) return std::string(text);
         const bool is_day_first = order_ == contract::DateOrder::kDayFirst;
         return std::to_string(moment->year) + "-" +
@@ -328,7 +329,7 @@ class ExactConverter {
         const Texts texts(source, cells.size());
         for (std::size_t at = 0; at < cells.size(); ++at) {
             const auto text = texts.at(at);
-            const auto moment = text ? scan_moment(without_spaces(*text)) : std::nullopt;
+            const auto moment = text ? scan_moment(trim(*text, " ")) : std::nullopt;
             const auto days = moment ? moment->days(order_) : std::nullopt;
             const std::int64_t time_ns = days ? moment->time_ns.value_or(0) : 0;
             if (!days || (has_nanoseconds ? !moment->fits_nanoseconds() : time_ns % 1000 != 0) ||

@@ -10,6 +10,7 @@
 
 #include "base/ascii.h"
 #include "base/text.h"
+#include "base/trim.h"
 #include "duck/vectors.h"
 #include "import/file_reader.h"
 #include "import/value_text.h"
@@ -120,7 +121,7 @@ class CsvFileReader final : public FileReader {
         if (fault_ && dialect_.has_header) window_.fail(fault_->reason, fault_->hint);
         if (fields_.size() > TypeInference::kColumnsMax)
             file.fail("the first row has more than 1600 fields");
-        for (const Field& field : fields_) names_.emplace_back(without_spaces(value_of(field)));
+        for (const Field& field : fields_) names_.emplace_back(trim(value_of(field), " "));
         first_row_ = names_;
         if (!command.has_header && !fault_ && is_index_header()) dialect_.has_header = true;
         if (!dialect_.has_header) std::ranges::fill(names_, "");
@@ -274,7 +275,7 @@ class CsvFileReader final : public FileReader {
             const std::string_view bare = text.substr(begin, at - begin);
             if (!field.is_quoted)
                 field.text = bare;
-            else if (!without_spaces(bare).empty() && !fault_)
+            else if (!trim(bare, " ").empty() && !fault_)
                 fault_ = {.column = field_count_ < names_.size() ? names_[field_count_] : "",
                           .reason = "text follows the closing quote",
                           .hint = "Double a quote inside a quoted field."};

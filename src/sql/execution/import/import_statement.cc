@@ -32,10 +32,6 @@ namespace {
 using contract::ImportCommand;
 using duckdb::LogicalType;
 
-std::string imported_name_text(const std::string& name) {
-    return in_quotes(name, '"');
-}
-
 bool has_imported_name(const std::vector<std::string>& names, std::string_view name) {
     return std::ranges::any_of(names,
                                [&](const auto& each) { return equal_ignoring_case(each, name); });
@@ -44,7 +40,7 @@ bool has_imported_name(const std::vector<std::string>& names, std::string_view n
 std::string import_table_text(const duckdb::CopyInfo& copy) {
     std::string text;
     for (const std::string& part : {copy.catalog, copy.schema, copy.table})
-        if (!part.empty()) text += (text.empty() ? "" : ".") + imported_name_text(part);
+        if (!part.empty()) text += (text.empty() ? "" : ".") + sql_identifier(part);
     return text;
 }
 
@@ -144,7 +140,7 @@ class ImportRun {
     TableColumn& option_column(const std::string& name) {
         if (TableColumn* const column = find_column(name)) return *column;
         raise({.sqlstate = sqlstate::kUndefinedColumn,
-               .message = "there is no column " + imported_name_text(printable(name)),
+               .message = "there is no column " + sql_identifier(printable(name)),
                .detail = "The columns are " + format_column_names(target_.declared) + "."});
     }
 
@@ -237,10 +233,10 @@ class ImportRun {
 
     void create_table() {
         std::string elements = joined(columns_, ", ", [](const TableColumn& column) {
-            return imported_name_text(column.name) + " " + column.type_text;
+            return sql_identifier(column.name) + " " + column.type_text;
         });
         const auto key_text = [&](const std::string& name) {
-            return imported_name_text(option_column(name).name);
+            return sql_identifier(option_column(name).name);
         };
         if (!command_.key.empty())
             elements += ", PRIMARY KEY (" + joined(command_.key, ", ", key_text) + ")";
@@ -378,7 +374,7 @@ class ImportRun {
             return [weak = std::weak_ptr(rows)](duckdb::DataChunk& out) { weak.lock()->read(out); };
         });
         const std::string names = joined(plan.columns, ", ", [](const ColumnPlan& column) {
-            return imported_name_text(column.name);
+            return sql_identifier(column.name);
         });
         const std::uint64_t count = naming_file(*plan.file, [&] {
             return execute(ImportedRows::insert_text(table_ + " (" + names + ")"));

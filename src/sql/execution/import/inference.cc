@@ -9,6 +9,7 @@
 #include "base/parse_number.h"
 #include "base/quotes.h"
 #include "base/sqlstate.h"
+#include "base/trim.h"
 #include "duck/errors.h"
 #include "duck/types/json_values.h"
 #include "duck/types/vector_type.h"
@@ -139,7 +140,7 @@ ValueShape& TypeInference::column(std::string_view name) {
 
 void TypeInference::observe_field(std::string_view text, ValueShape& shape) {
     if ((shape.kinds & ValueShape::kText) != 0) return;
-    text = without_spaces(text);
+    text = trim(text, " ");
     if (const auto number = scan_number(text); number && !number->has_prefix)
         observe_number(text, *number, shape);
     else if (equal_ignoring_case(text, "true") || equal_ignoring_case(text, "false"))

@@ -179,10 +179,4 @@ std::optional<std::int64_t> scan_time(std::string_view text) {
     return cursor.text.empty() ? time_ns : std::nullopt;
 }
 
-std::string_view without_spaces(std::string_view text) {
-    while (text.starts_with(' ')) text.remove_prefix(1);
-    while (text.ends_with(' ')) text.remove_suffix(1);
-    return text;
-}
-
 }  // namespace dlog::duck

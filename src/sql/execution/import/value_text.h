@@ -49,6 +49,4 @@ struct MomentText {
 /// Returns the nanoseconds since midnight of a text such as 12:30 or 1:30:59.5 PM.
 [[nodiscard]] std::optional<std::int64_t> scan_time(std::string_view text);
 
-[[nodiscard]] std::string_view without_spaces(std::string_view text);
-
 }  // namespace dlog::duck

@@ -17,6 +17,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/sorted.h"
 #include "codec/crc32c.h"
 #include "files/datafile/file.h"
 
@@ -251,8 +252,7 @@ std::optional<std::vector<std::int64_t>> find_in_sorted_copy(const ColumnFile& c
             found.push_back(copy.name().offsets.first + entry.offset);
         if (found.size() > most) return std::nullopt;
     }
-    std::ranges::sort(found);
-    found.erase(std::ranges::unique(found).begin(), found.end());
+    sort_unique(found);
     return found;
 }
 

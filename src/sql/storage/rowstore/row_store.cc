@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/quotes.h"
 #include "duck/context_link.h"
 #include "duck/errors.h"
 #include "duck/freed_memory.h"
@@ -41,10 +42,6 @@ constexpr std::size_t kWaitingBytesMax = std::size_t{16} << 10;  ///< per run
 constexpr std::int64_t kCopyFactor = 3;
 /// Extra history to keep, because a running statement may need a version that has just expired.
 constexpr std::int64_t kSpareMs = 600'000;
-
-std::string sql_quoted(const std::string& name) {
-    return KeywordHelper::WriteQuoted(name, '"');
-}
 
 std::string column_definitions(const RowShape& shape) {
     const bool has_key = std::ranges::any_of(shape.fields, &contract::Field::is_key);
@@ -219,7 +216,7 @@ bool RowStore::attach(duckdb::Connection& connection, const Reader& reader) {
     }
     if (is_readable && still_has(reader, state_)) return true;
     (void)connection.Query("ROLLBACK");
-    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(state_.database));
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_identifier(state_.database));
     remove_file(options_.file);
     return false;
 }
@@ -231,7 +228,7 @@ void RowStore::restart_empty(duckdb::Connection& connection, const Reader& reade
 }
 
 void RowStore::read_file(duckdb::Connection& connection) {
-    const std::string name = sql_quoted(state_.database);
+    const std::string name = sql_identifier(state_.database);
     const std::string path = has_file_ ? options_.file : ":memory:";
     const std::string described = topic_id_ + "-" + options_.version;
     run(connection, "ATTACH IF NOT EXISTS " + KeywordHelper::WriteQuoted(path, '\'') + " AS " +
@@ -269,7 +266,7 @@ void RowStore::take_copy(duckdb::Connection& connection, const Reader& reader,
     if (!copy) return;
     const TempStoreFile spare(options_.file);
     if (!write_copy(reader.context, *copy, spare.path())) return;
-    run(connection, "DETACH " + sql_quoted(state_.database));
+    run(connection, "DETACH " + sql_identifier(state_.database));
     remove_file(options_.file);
     std::error_code failed;
     std::filesystem::rename(spare.path(), options_.file, failed);
@@ -515,7 +512,7 @@ void RowStore::discard() {
     const std::lock_guard merging(merge_mutex_);
     const std::lock_guard lock(mutex_);
     duckdb::Connection connection(database_);
-    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_quoted(database_name_));
+    (void)connection.Query("DETACH DATABASE IF EXISTS " + sql_identifier(database_name_));
     distrust();
     is_open_ = false;
     state_ = {};

@@ -1,5 +1,6 @@
 #include "metadata/settings/backup_history.h"
 
+#include "base/lookup.h"
 #include "metadata/state.h"
 
 namespace dlog::metadata {
@@ -12,9 +13,7 @@ constexpr char kBackupHistoryName[] = "backup.history";
 }  // namespace
 
 std::string_view backup_history(const State& state) {
-    const ConfigMap& stored = state.broker_configs(kBackupHistoryNode);
-    const auto found = stored.find(kBackupHistoryName);
-    return found == stored.end() ? std::string_view() : found->second;
+    return value_or_empty(state.broker_configs(kBackupHistoryNode), kBackupHistoryName);
 }
 
 Decision<Rejection> decide(const State& state, const StoreBackupHistory& request) {

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "access/caller_text.h"
+#include "base/lookup.h"
 #include "cel/rules/topic_rules.h"
 #include "metadata/mirror_source.h"
 #include "metadata/value_rules.h"
@@ -13,11 +14,6 @@
 namespace dlog::metadata {
 
 namespace {
-
-std::string_view live_setting(const ConfigMap& topic, std::string_view name) {
-    const auto found = topic.find(name);
-    return found == topic.end() ? std::string_view() : found->second;
-}
 
 /// The author may have further claims, which only conditions that are newer than the view read.
 /// A view that was created with a delegation token has unknown groups, while its owner may have
@@ -39,14 +35,14 @@ bool is_stored_owner(const Author& author, std::string_view stored) {
 std::string fault_of_replaced_query(const Author& author, const ConfigMap& present,
                                     const ConfigMap& next) {
     const auto stays = [&](std::string_view name) {
-        return live_setting(present, name) == live_setting(next, name);
+        return value_or_empty(present, name) == value_or_empty(next, name);
     };
     if (stays(schema::kLiveQuerySetting) && stays(schema::kLiveInputsSetting)) return {};
-    if (live_setting(present, schema::kLiveQuerySetting).empty() ||
-        live_setting(next, schema::kLiveQuerySetting).empty())
+    if (value_or_empty(present, schema::kLiveQuerySetting).empty() ||
+        value_or_empty(next, schema::kLiveQuerySetting).empty())
         return "Configurations live.query and live.inputs can only be set at topic creation.";
     // The query runs with the stored address and groups, which its owner may no longer have.
-    const std::string_view owner = live_setting(present, schema::kLiveOwnerSetting);
+    const std::string_view owner = value_or_empty(present, schema::kLiveOwnerSetting);
     if (!author.is_super && (owner.empty() || !is_stored_owner(author, owner)))
         return "Only its owner can replace a live query, from the address and with the groups "
                "and claims that it was created with. Otherwise drop it, and create it again.";
@@ -54,11 +50,11 @@ std::string fault_of_replaced_query(const Author& author, const ConfigMap& prese
 }
 
 std::string fault_of_rule_columns(const ConfigMap& present, const ConfigMap& next) {
-    const std::string_view rule = live_setting(next, kRuleSetting);
+    const std::string_view rule = value_or_empty(next, kRuleSetting);
     // A mirror may skip the definitions in which its source had no rule.
-    if (rule.empty() || rule != live_setting(present, kRuleSetting) ||
-        !live_setting(next, kMirrorSourceSetting).empty() ||
-        live_setting(present, schema::kSetting) == live_setting(next, schema::kSetting))
+    if (rule.empty() || rule != value_or_empty(present, kRuleSetting) ||
+        !value_or_empty(next, kMirrorSourceSetting).empty() ||
+        value_or_empty(present, schema::kSetting) == value_or_empty(next, schema::kSetting))
         return {};
     const auto name =
         rules::find_lost_column(rule, rule_columns_of(present), rule_columns_of(next));

@@ -10,6 +10,7 @@
 #include "base/json_text.h"
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "base/trim.h"
 #include "crypto/digest/base64.h"
 #include "schema/column_type.h"
@@ -55,11 +56,6 @@ bool is_temporal(Kind kind) {
 
 std::int64_t power_of_ten(int exponent) {
     return exponent == 0 ? 1 : 10 * power_of_ten(exponent - 1);
-}
-
-std::string zero_padded(std::int64_t number, std::size_t width) {
-    const std::string digits = std::to_string(number);
-    return std::string(width - std::min(width, digits.size()), '0') + digits;
 }
 
 std::string date_text(std::int64_t days) {

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/lookup.h"
 #include "base/rank.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
@@ -12,29 +13,24 @@ namespace dlog::cdc {
 
 namespace {
 
-std::string_view raw_setting(const TopicSettings& topic, std::string_view name) {
-    const auto found = topic.find(name);
-    return found == topic.end() ? std::string_view() : found->second;
-}
-
 std::vector<schema::Column> declared_columns(const TopicSettings& topic) {
-    return schema::parse_columns(raw_setting(topic, schema::kSetting))
+    return schema::parse_columns(value_or_empty(topic, schema::kSetting))
         .value_or(std::vector<schema::Column>());
 }
 
 bool has_own_records(const TopicSettings& topic) {
-    return raw_setting(topic, "model") == "facts" || raw_setting(topic, "model") == "graph" ||
-           !raw_setting(topic, schema::kLiveQuerySetting).empty() ||
-           !raw_setting(topic, schema::kSequenceSetting).empty();
+    return value_or_empty(topic, "model") == "facts" || value_or_empty(topic, "model") == "graph" ||
+           !value_or_empty(topic, schema::kLiveQuerySetting).empty() ||
+           !value_or_empty(topic, schema::kSequenceSetting).empty();
 }
 
 }  // namespace
 
 Settings format_settings_of(const TopicSettings& topic) {
-    return {.format = raw_setting(topic, kFormatSetting),
-            .key_format = raw_setting(topic, kKeyFormatSetting),
-            .time_unit = raw_setting(topic, kTimeUnitSetting),
-            .decimals = raw_setting(topic, kDecimalsSetting)};
+    return {.format = value_or_empty(topic, kFormatSetting),
+            .key_format = value_or_empty(topic, kKeyFormatSetting),
+            .time_unit = value_or_empty(topic, kTimeUnitSetting),
+            .decimals = value_or_empty(topic, kDecimalsSetting)};
 }
 
 Result<TableFormatPtr> table_format_of(const TopicSettings& topic) {
@@ -44,7 +40,7 @@ Result<TableFormatPtr> table_format_of(const TopicSettings& topic) {
     if (!format || *format == nullptr) return format;
     if (has_own_records(topic))
         return std::unexpected("format and key.format apply only to tables that producers write");
-    const std::string_view strategy = raw_setting(topic, kStrategySetting);
+    const std::string_view strategy = value_or_empty(topic, kStrategySetting);
     // Compaction would rank the stored events, and SQL the rows and tombstones that they become.
     if ((*format)->has_events && !strategy.empty() && strategy != "offset")
         return std::unexpected("format=debezium needs compaction.strategy=offset");
@@ -52,8 +48,8 @@ Result<TableFormatPtr> table_format_of(const TopicSettings& topic) {
 }
 
 std::vector<schema::Column> undecided_key_of(const TopicSettings& topic) {
-    if (has_own_records(topic) || !raw_setting(topic, "mirror.source").empty() ||
-        !raw_setting(topic, kKeyFormatSetting).empty())
+    if (has_own_records(topic) || !value_or_empty(topic, "mirror.source").empty() ||
+        !value_or_empty(topic, kKeyFormatSetting).empty())
         return {};
     std::vector<schema::Column> key = declared_columns(topic);
     std::erase_if(key, [](const schema::Column& column) { return !column.is_key; });

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "codec/varint.h"
 #include "storage/file_crc.h"
 
@@ -216,8 +217,7 @@ Result<CommitPage> decode_commit_file(ByteView file) {
 
 std::string commit_file_name(Offset start) {
     constexpr std::size_t kNameDigits = 20;
-    const std::string digits = std::to_string(start.value);
-    return std::string(kNameDigits - digits.size(), '0') + digits + std::string(kCommitFileSuffix);
+    return zero_padded(start.value, kNameDigits) + std::string(kCommitFileSuffix);
 }
 
 }  // namespace dlog::storage

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/joined.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "graphs/cypher/json.h"
 #include "graphs/cypher/parser/parser.h"
@@ -12,7 +13,7 @@ namespace dlog::cypher {
 namespace {
 
 std::string constant(const Value& value) {
-    return value.is_null() ? "CAST(NULL AS VARCHAR)" : sql_text(encode(value));
+    return value.is_null() ? "CAST(NULL AS VARCHAR)" : sql_string(encode(value));
 }
 
 /// Whether the value is a string without control characters, which all JSON writers encode
@@ -76,7 +77,7 @@ Result<std::string> Translator::call_of(const char* function, const Expression& 
     std::vector<std::string> local;
     DLOG_TRY_ASSIGN(const ExpressionPtr body,
                     with_inputs(std::make_shared<const Expression>(expression), inputs, local));
-    std::string call = std::string(function) + '(' + sql_text(write_expression(*body));
+    std::string call = std::string(function) + '(' + sql_string(write_expression(*body));
     for (const std::string& input : inputs) call += ", " + input;
     return call + ')';
 }
@@ -159,7 +160,7 @@ Result<std::string> Translator::condition_of(const Expression& expression) {
         const Variable* const known = variable_of(*expression.parts[0]);
         if (known != nullptr && known->shape == Variable::Shape::kNode) {
             const auto has_label = [&](const std::string& label) {
-                return "list_contains(" + known->labels + ", " + sql_text(label) + ')';
+                return "list_contains(" + known->labels + ", " + sql_string(label) + ')';
             };
             return '(' + joined(expression.names, " AND ", has_label) + ')';
         }

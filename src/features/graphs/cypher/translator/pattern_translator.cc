@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "base/joined.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "graphs/cypher/parser/parser.h"
 #include "graphs/cypher/translator/translator_state.h"
@@ -38,7 +39,7 @@ PathPattern reversed(const PathPattern& path) {
 
 std::string type_condition(const RelationshipPattern& pattern, const std::string& alias) {
     if (pattern.types.empty()) return "";
-    return alias + ".type IN (" + joined(pattern.types, ", ", sql_text) + ')';
+    return alias + ".type IN (" + joined(pattern.types, ", ", sql_string) + ')';
 }
 
 /// Returns SQL for the id of an element that came from a list, and so is available only as JSON.
@@ -207,7 +208,8 @@ Result<void> Translator::join_node(const NodePattern& node, Joins& joins) {
     }
     const Variable& joined = *find(joins, node.variable);
     for (const std::string& label : node.labels)
-        joins.conditions.push_back("list_contains(" + joined.labels + ", " + sql_text(label) + ')');
+        joins.conditions.push_back("list_contains(" + joined.labels + ", " + sql_string(label) +
+                                   ')');
     // A node that OPTIONAL MATCH left null matches nothing.
     if (known != nullptr) joins.conditions.push_back(joined.value + " IS NOT NULL");
     return add_properties(node.variable, node.properties, joins.tests);

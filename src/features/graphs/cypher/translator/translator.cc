@@ -71,13 +71,9 @@ std::string without_duplicates(const std::string& selects, std::size_t column_co
 
 }  // namespace
 
-std::string sql_text(std::string_view text) {
-    return in_quotes(text, '\'');
-}
-
 std::string property_text(const std::string& properties, std::string_view name) {
-    return std::string(kPropertyFunction) + '(' + properties + ", " + sql_text(stored_name(name)) +
-           ')';
+    return std::string(kPropertyFunction) + '(' + properties + ", " +
+           sql_string(stored_name(name)) + ')';
 }
 
 Result<std::string> translate(const Query& query, const GraphSql& graph,
@@ -241,7 +237,7 @@ Result<std::string> Translator::aggregate_of(const Expression& call) {
         DLOG_TRY_ASSIGN(argument, value_of(*call.parts[1]));
         argument = "any_value(" + argument + ')';
     }
-    return std::string(kAggregateFunction) + '(' + sql_text(call.name) + ", " +
+    return std::string(kAggregateFunction) + '(' + sql_string(call.name) + ", " +
            (call.is_distinct ? "true" : "false") + ", list(" + value +
            (order_.empty() ? "" : " ORDER BY " + order_) + "), " + argument + ')';
 }

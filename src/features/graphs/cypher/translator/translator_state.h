@@ -161,8 +161,6 @@ class Translator {
     bool is_narrow_ = false;
 };
 
-/// Quotes a string as an SQL literal.
-[[nodiscard]] std::string sql_text(std::string_view text);
 /// Returns SQL that extracts a property from a JSON object written by `encode`.
 [[nodiscard]] std::string property_text(const std::string& properties, std::string_view name);
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 
+#include "base/split.h"
 #include "base/trim.h"
 #include "builtins/json_parts.h"
 
@@ -51,27 +52,21 @@ void extract_json(const Extractor& extractor, Line& line) {
     }
 }
 
-std::string_view take_until(std::string_view& text, std::size_t end) {
-    const std::string_view taken = text.substr(0, end);
-    text.remove_prefix(taken.size());
-    return taken;
-}
-
 /// An unterminated string consumes the rest of the line and yields no value.
 std::string take_logfmt_value(std::string_view& text) {
     if (!text.starts_with('"'))
-        return std::string(take_until(text, text.find_first_of(kWhitespace)));
+        return std::string(take_front(text, text.find_first_of(kWhitespace)));
     std::size_t end = 1;
     while (end < text.size() && text[end] != '"') end += text[end] == '\\' ? 2U : 1U;
     const bool is_closed = end < text.size();
-    const std::string_view quoted = take_until(text, end + 1);
+    const std::string_view quoted = take_front(text, end + 1);
     return is_closed ? builtins::string_in(quoted) : std::string();
 }
 
 /// Tokens that are not `key=value` pairs are skipped.
 void extract_logfmt(const Extractor& extractor, Line& line) {
     for (std::string_view text = trim(line.text()); !text.empty(); text = trim(text)) {
-        const std::string_view key = take_until(text, text.find_first_of("= \t\r\n"));
+        const std::string_view key = take_front(text, text.find_first_of("= \t\r\n"));
         if (!text.starts_with('=')) continue;
         text.remove_prefix(1);
         const std::string value = take_logfmt_value(text);

@@ -1,11 +1,11 @@
 #include "telemetry/promql/alerting/rule_file.h"
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 #include <utility>
 
 #include "base/joined.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "base/trim.h"
@@ -140,9 +140,7 @@ Read<Group> read_group(const YamlNode& node) {
         return mistake_at(find(node, "query_offset")->line, "query_offset must be at most 1y");
     }
     if (const YamlMember* const limit = find(node, "limit")) {
-        const std::string& text = limit->value->text;
-        const auto read = std::from_chars(text.data(), text.data() + text.size(), group.limit);
-        if (read.ec != std::errc() || read.ptr != text.data() + text.size()) {
+        if (!parse_into(limit->value->text, group.limit)) {
             return mistake_at(limit->line, "limit must be a non-negative integer");
         }
     }

@@ -22,10 +22,6 @@ using Parts = std::vector<std::string>;
 /// Limits the nesting of queries in strings, each of which is scanned again.
 constexpr int kNestingMax = 8;
 
-std::string quoted_part(std::string_view name) {
-    return in_quotes(name, '"');
-}
-
 Result<std::string> bind_nested(std::string_view sql, std::span<const Reference> references,
                                 const Scope& scope, int depth);
 
@@ -106,7 +102,7 @@ class Binder {
         return contract::fail(
             reference.kind == Kind::kRelation ? sqlstate::kUndefinedTable
                                               : sqlstate::kUndefinedObject,
-            "the temporary object " + quoted_part(parts.back()) + " does not exist");
+            "the temporary object " + sql_identifier(parts.back()) + " does not exist");
     }
 
     Resolved resolve_name(const Reference& reference, const Parts& parts) {
@@ -136,8 +132,8 @@ class Binder {
         if (role != Role::kUse || !lacks_schema) return name;
         return contract::fail(
             sqlstate::kUndefinedTable,
-            "relation " + quoted_part(schema + '.' + parts.back()) + " does not exist",
-            "There is no schema " + quoted_part(schema) +
+            "relation " + sql_identifier(schema + '.' + parts.back()) + " does not exist",
+            "There is no schema " + sql_identifier(schema) +
                 ". A topic name with a dot needs double quotes.");
     }
 
@@ -208,7 +204,7 @@ class Binder {
 
     static std::string alias_of(const Table& table, std::string_view schema,
                                 const std::string& object) {
-        return quoted_part(table.needs_schema() ? std::string(schema) + '.' + object : object);
+        return sql_identifier(table.needs_schema() ? std::string(schema) + '.' + object : object);
     }
 
     std::optional<std::string> table_text(const Reference& reference,
@@ -230,7 +226,7 @@ class Binder {
         const std::string topic = topic_of(name);
         const bool needs_public =
             topic == name.object && reference.parts.size() > 1 && reference.kind == Kind::kRelation;
-        return (needs_public ? "public." : "") + quoted_part(topic);
+        return (needs_public ? "public." : "") + sql_identifier(topic);
     }
 
     Result<std::optional<std::string>> query_text(const std::string& query) {
@@ -261,10 +257,10 @@ class Binder {
             return alias_of(*table, reference.parts[reference.parts.size() - 2],
                             reference.parts.back());
         if (!name) return std::nullopt;
-        if (form == Form::kLiteral) return in_quotes(quoted_part(topic_of(*name)), '\'');
+        if (form == Form::kLiteral) return in_quotes(sql_identifier(topic_of(*name)), '\'');
         if (form == Form::kRawLiteral) return in_quotes(topic_of(*name), '\'');
-        if (form == Form::kSetSchema) return "RENAME TO " + quoted_part(topic_of(*name));
-        if (reference.role == Role::kSibling) return quoted_part(topic_of(*name));
+        if (form == Form::kSetSchema) return "RENAME TO " + sql_identifier(topic_of(*name));
+        if (reference.role == Role::kSibling) return sql_identifier(topic_of(*name));
         return name_text(reference, *name);
     }
 

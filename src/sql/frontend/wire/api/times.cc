@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "base/time_text.h"
 
 namespace dlog::api {
@@ -23,12 +24,6 @@ constexpr Unit kUnits[] = {
 constexpr std::string_view kNumberCharacters = "0123456789.";
 /// Slightly below the maximum of int64.
 constexpr std::int64_t kNsMax = 9'200'000'000'000'000'000;
-
-std::string_view take_until(std::string_view& text, std::size_t end) {
-    const std::string_view taken = text.substr(0, end);
-    text.remove_prefix(taken.size());
-    return taken;
-}
 
 /// Returns the sub-millisecond part of a valid RFC 3339 time, in nanoseconds.
 std::int64_t ns_below_ms(std::string_view time) {
@@ -55,8 +50,8 @@ std::optional<Duration> parse_duration(std::string_view text) {
     long double ns = 0;
     while (!text.empty()) {
         const auto count =
-            parse_number(take_until(text, text.find_first_not_of(kNumberCharacters)));
-        const std::string_view name = take_until(text, text.find_first_of(kNumberCharacters));
+            parse_number(take_front(text, text.find_first_not_of(kNumberCharacters)));
+        const std::string_view name = take_front(text, text.find_first_of(kNumberCharacters));
         const Unit* const unit = std::ranges::find(kUnits, name, &Unit::name);
         if (!count || unit == std::end(kUnits)) return std::nullopt;
         ns += static_cast<long double>(*count) * static_cast<long double>(unit->length.ns);

@@ -6,6 +6,7 @@
 #include "access/caller_text.h"
 #include "access/rules.h"
 #include "base/ascii.h"
+#include "base/lookup.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "base/sqlstate.h"
@@ -23,11 +24,6 @@ namespace dlog::gateway {
 using access::Operation;
 
 namespace {
-
-std::string_view own_setting(const metadata::TopicState& topic, std::string_view name) {
-    const auto found = topic.configs.find(name);
-    return found == topic.configs.end() ? std::string_view() : found->second;
-}
 
 std::unexpected<contract::Error> denied(const std::string& reason, std::string hint = {}) {
     return contract::fail(sqlstate::kInsufficientPrivilege, "permission denied " + reason,
@@ -78,8 +74,9 @@ bool Authorizer::is_super(const access::Caller& caller) const {
 }
 
 std::vector<User> Authorizer::authors_of(const metadata::TopicState& topic) const {
-    schema::Authors names = schema::AuthorList(own_setting(topic, schema::kAuthorsSetting))
-                                .of(own_setting(topic, schema::kExternalSetting));
+    schema::Authors names =
+        schema::AuthorList(value_or_empty(topic.configs, schema::kAuthorsSetting))
+            .of(value_or_empty(topic.configs, schema::kExternalSetting));
     if (names.empty()) names.emplace(schema::kUnknownAuthor);
     std::vector<User> authors;
     for (const std::string& name : names) {
@@ -99,7 +96,7 @@ const std::vector<Authorizer::Location>& Authorizer::locations() {
     seen_ = core_.view;
     locations_.clear();
     for (const auto& [name, topic] : core_.view->state().topics()) {
-        const std::string_view text = own_setting(*topic, schema::kExternalSetting);
+        const std::string_view text = value_or_empty(topic->configs, schema::kExternalSetting);
         // A hidden topic has another name too. A rename would put the location under other ACLs.
         if (text.empty() || name != topic->catalog.first_name) continue;
         const auto external = schema::parse_external(text);
@@ -177,7 +174,8 @@ contract::Result<schema::ObjectUrl> Authorizer::authorize_table(const User& user
         return denied(user.may(Operation::kDescribe, topic->name) ? "to read \"" + name + '"'
                                                                   : "to read the external table");
     }
-    const auto external = schema::parse_external(own_setting(*topic, schema::kExternalSetting));
+    const auto external =
+        schema::parse_external(value_or_empty(topic->configs, schema::kExternalSetting));
     if (!external || external->kind != schema::External::Kind::kTable)
         return contract::fail(sqlstate::kWrongObjectType, name + " is not an external table");
     if (external->url != url) return std::unexpected(contract::outdated_definition(name));

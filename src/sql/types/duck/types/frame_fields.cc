@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/sorted.h"
 #include "duck/types/jsonb_type.h"
 
 namespace dlog::duck {
@@ -20,8 +21,7 @@ constexpr std::int64_t kPlainDayMax = 2'932'896;
 std::vector<std::string> distinct_members(const std::vector<JsonFields::Target>& targets) {
     std::vector<std::string> members;
     for (const JsonFields::Target& target : targets) members.push_back(target.name);
-    std::ranges::sort(members);
-    members.erase(std::ranges::unique(members).begin(), members.end());
+    sort_unique(members);
     return members;
 }
 

@@ -1,13 +1,13 @@
 #include "duck/types/values.h"
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 #include <system_error>
 
 #include <duckdb/common/type_visitor.hpp>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/types/decimals.h"
@@ -243,8 +243,7 @@ std::string strict_number_text(std::string_view number) {
 template <class T>
 std::optional<duckdb::Value> integer_in(const std::string& text) {
     T number = 0;
-    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (failed != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    if (!parse_into(text, number)) return std::nullopt;
     return duckdb::Value::CreateValue(number);
 }
 
