@@ -34,8 +34,7 @@ port::Task<client::Result<std::optional<std::string>>> first_value(client::SqlSe
     std::string reason = failure->message;
     for (const std::string& more : {failure->detail, failure->hint})
         if (!more.empty()) reason += " (" + more + ')';
-    co_return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(reason)});
+    co_return client::refused(std::move(reason));
 }
 
 }  // namespace dlog::cli

@@ -76,8 +76,7 @@ port::Task<client::Result<void>> require_one_partition(client::Cluster* cluster,
     if (info->partitions.size() == 1) co_return {};
     std::string detail = topic + " has " + std::to_string(info->partitions.size()) +
                          " partitions; verify each with the option .partition";
-    co_return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(detail)});
+    co_return client::refused(std::move(detail));
 }
 
 }  // namespace

@@ -39,11 +39,6 @@ struct ReplicaHost {
 using ReplicaHosts = std::map<std::int32_t, ReplicaHost>;
 using MovingPartitions = std::set<std::pair<std::string, std::int32_t>>;
 
-std::unexpected<client::Error> replication_error(std::string text) {
-    return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
-}
-
 /// Extends `replicas` to `factor` nodes, preferring unused racks and then nodes with few replicas.
 std::vector<std::int32_t> add_replicas(std::vector<std::int32_t> replicas, std::size_t factor,
                                        ReplicaHosts& hosts) {
@@ -76,8 +71,8 @@ Task<client::Result<ReplicaHosts>> read_replica_hosts(Session& session, std::siz
         eligible += host.is_eligible;
     }
     if (eligible >= factor) co_return hosts;
-    co_return replication_error("cannot place " + plural(factor, "replica") + " on " +
-                                plural(eligible, "available node") + "; start or add nodes first");
+    co_return client::refused("cannot place " + plural(factor, "replica") + " on " +
+                              plural(eligible, "available node") + "; start or add nodes first");
 }
 
 Task<client::Result<MovingPartitions>> list_moving(Session& session) {
@@ -122,9 +117,9 @@ struct ReplicationRound {
             const std::size_t count = partition.replicas.size();
             const bool is_moving = moving.contains({topic.name, i});
             if (!is_moving && count > factor && !accepts_more) {
-                return replication_error("it has " + plural(count, "replica") +
-                                         ", and --replicas only adds replicas; "
-                                         "kafka-reassign-partitions.sh removes them");
+                return client::refused("it has " + plural(count, "replica") +
+                                       ", and --replicas only adds replicas; "
+                                       "kafka-reassign-partitions.sh removes them");
             }
             if (!is_moving && count >= factor) continue;
             if (obstacle.empty())
@@ -176,8 +171,8 @@ Task<client::Result<void>> await_controllers(Session& session, std::size_t facto
                 co_return {};
         }
     } while (co_await session.cluster.wait(kReassignmentPoll, deadline));
-    co_return replication_error("the metadata log still has fewer than " + plural(wanted, "voter") +
-                                "; check `dlog cluster status`, and run the command again");
+    co_return client::refused("the metadata log still has fewer than " + plural(wanted, "voter") +
+                              "; check `dlog cluster status`, and run the command again");
 }
 
 }  // namespace
@@ -220,9 +215,9 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
         if (round.unfinished == 0) break;
         if (round.obstacle.empty() || round.unfinished != reported) deadline = session.deadline();
         if (session.ports.clock.now() > deadline) {
-            co_return replication_error(round.obstacle +
-                                        "; reassignments in progress continue. Check `dlog cluster "
-                                        "status`, and run the command again");
+            co_return client::refused(round.obstacle +
+                                      "; reassignments in progress continue. Check `dlog cluster "
+                                      "status`, and run the command again");
         }
         DLOG_CO_TRY(co_await send_reassignments(session, std::move(round.request), &results));
         if (std::exchange(reported, round.unfinished) != round.unfinished) {

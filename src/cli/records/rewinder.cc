@@ -21,6 +21,7 @@
 
 namespace dlog::cli {
 
+using client::refused;
 using client::Result;
 using port::Task;
 
@@ -30,11 +31,6 @@ constexpr Duration kOpenTransactionWaitMax = seconds(10);
 /// The default of transaction.max.timeout.ms.
 constexpr Duration kTransactionMax = seconds(900);
 constexpr std::string_view kBackupHint = "`dlog backup restore` can recover an older state";
-
-std::unexpected<client::Error> reject(std::string text) {
-    return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
-}
 
 std::int64_t integer_setting(const TopicSettings& settings, std::string_view name) {
     const auto found = settings.find(name);
@@ -156,9 +152,10 @@ Task<Result<client::Cuts>> settled_cuts(client::Cluster* cluster, client::TopicS
             continue;
         }
         if (!co_await cluster->wait(milliseconds(20), give_up)) {
-            co_return reject("a transaction is open in " + open +
-                             ", and hides later records\n  wait for it to finish, or use `dlog txn "
-                             "list` and `dlog txn abort`");
+            co_return refused(
+                "a transaction is open in " + open +
+                ", and hides later records\n  wait for it to finish, or use `dlog txn "
+                "list` and `dlog txn abort`");
         }
     }
 }
@@ -177,7 +174,7 @@ Task<Result<client::TopicRanges>> past_cuts(client::Cluster* cluster, client::To
                                            cluster->default_deadline());
     if (cuts) co_return std::move(cuts->ranges);
     if (cuts.error().code != client::kSnapshotInGap) co_return unexpected(cuts.error());
-    co_return reject(cuts.error().detail + "\n  --record-time rewinds to an approximate state");
+    co_return refused(cuts.error().detail + "\n  --record-time rewinds to an approximate state");
 }
 
 /// Returns the offset of the first record at or after `time_ms`, as SQL does, capped at `end`.
@@ -231,7 +228,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     } else if (point.time) {
         DLOG_CO_TRY_ASSIGN(cut, co_await first_at(cluster, &place, point.time->ms + 1, end));
     } else if (cut > end) {
-        co_return reject(place.text() + " ends at offset " + std::to_string(end.value));
+        co_return refused(place.text() + " ends at offset " + std::to_string(end.value));
     }
     cut = std::max(cut, start);
     if (cut > start) topic->had_records = true;
@@ -239,8 +236,8 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     const auto add_later = [&](const record::Record& one) -> Result<void> {
         plan.add_later(one);
         if (plan.memory_bytes() <= rewind->memory_bytes_left) return {};
-        return reject("too many keys have changed in " + place.text() +
-                      "\n  raise --max-memory-mb, or rewind one --partition at a time");
+        return refused("too many keys have changed in " + place.text() +
+                       "\n  raise --max-memory-mb, or rewind one --partition at a time");
     };
     const auto add_earlier = [&](const record::Record& one) -> Result<void> {
         plan.add_earlier(one);
@@ -260,7 +257,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     DLOG_CO_TRY_ASSIGN(const bool is_kept,
                        co_await is_protected(cluster, &place, point, lag_ms, end));
     if (const HistoryLoss loss = plan.loss(is_kept); loss != HistoryLoss::kNone) {
-        co_return reject(history_loss_text(loss, place, start, lag_ms));
+        co_return refused(history_loss_text(loss, place, start, lag_ms));
     }
     std::vector<KeyChange> changes = plan.take_changes();
     if (changes.empty()) co_return {};
@@ -278,21 +275,22 @@ Task<Result<std::int32_t>> add_rewind_topic(Rewind* rewind, std::string name, Re
     client::Cluster& cluster = rewind->cluster;
     DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info,
                        co_await cluster.topic(name, false, cluster.default_deadline()));
-    if (info->is_internal) co_return reject(name + " is internal: only the nodes write to it");
+    if (info->is_internal) co_return refused(name + " is internal: only the nodes write to it");
     DLOG_CO_TRY_ASSIGN(
         const auto settings,
         co_await client::describe_settings(cluster, {.name = name}, cluster.default_deadline()));
     TopicRewind& topic = rewind->topics.emplace_back(TopicRewind{.topic = name});
     for (const client::Setting& one : settings) topic.settings[one.name] = one.value.value_or("");
-    if (auto obstacle = find_obstacle(name, topic.settings)) co_return reject(*std::move(obstacle));
+    if (auto obstacle = find_obstacle(name, topic.settings))
+        co_return refused(*std::move(obstacle));
     const auto count = static_cast<std::int32_t>(info->partitions.size());
     if (point.partition >= count) {
-        co_return reject(name + " has no partition " + std::to_string(*point.partition));
+        co_return refused(name + " has no partition " + std::to_string(*point.partition));
     }
     if (!point.time && !point.partition && count > 1) {
-        co_return reject(name + " has " + std::to_string(count) +
-                         " partitions, and offsets are per partition\n  add --partition, or "
-                         "specify a time with --to");
+        co_return refused(name + " has " + std::to_string(count) +
+                          " partitions, and offsets are per partition\n  add --partition, or "
+                          "specify a time with --to");
     }
     co_return count;
 }
@@ -307,7 +305,7 @@ struct Writing {
 /// `source` is null for a tombstone.
 Task<Result<void>> send_change(const Writing* writing, const RewoundPartition* place,
                                const KeyChange* change, const record::Record* source) {
-    if (writing->rewind->is_stopped) co_return reject("the rewind was interrupted");
+    if (writing->rewind->is_stopped) co_return refused("the rewind was interrupted");
     if (writing->deliveries.first_error) co_return unexpected(*writing->deliveries.first_error);
     std::vector<record::RecordHeader> headers;
     if (source != nullptr) headers = copyable_headers(*source);
@@ -340,10 +338,10 @@ Task<Result<void>> send_changes(const Writing* writing, RewoundPartition place,
             left = left.subspan(1);
         }
         if (!left.empty() && left.front().source < fetched.next_offset) {
-            co_return reject("the old value of the key \"" +
-                             record::short_key(as_bytes(left.front().key)) + "\" in " +
-                             place.text() +
-                             " has just been forgotten or compacted\n  run the command again");
+            co_return refused("the old value of the key \"" +
+                              record::short_key(as_bytes(left.front().key)) + "\" in " +
+                              place.text() +
+                              " has just been forgotten or compacted\n  run the command again");
         }
     }
     co_return {};
@@ -357,7 +355,7 @@ Task<Result<void>> send_rewind_records(const Writing* writing) {
     }
     co_await writing->producer.flush();
     if (writing->deliveries.first_error) co_return unexpected(*writing->deliveries.first_error);
-    if (writing->rewind->is_stopped) co_return reject("the rewind was interrupted");
+    if (writing->rewind->is_stopped) co_return refused("the rewind was interrupted");
     co_return {};
 }
 
@@ -376,7 +374,7 @@ Task<Result<void>> run_transaction(const Writing* writing) {
     (void)co_await transactions.abort(cluster.default_deadline());
     const auto conflict = record::find_conflict(sent.error().detail);
     if (!conflict) co_return sent;
-    co_return reject(
+    co_return refused(
         "another client has written the key \"" + conflict->key +
         "\" concurrently\n  stop the writers, or run the command again to undo that write as well");
 }

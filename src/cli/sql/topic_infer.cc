@@ -140,11 +140,11 @@ port::Task<client::Result<schema::Schema>> declared_schema(Session* session, std
         co_return schema::Schema();
     auto declared = schema::parse_schema(*setting->value);
     if (declared && !schema::has_key(declared->columns)) co_return *std::move(declared);
-    co_return unexpected(client::Error{
-        .kind = client::ErrorKind::kRefused,
-        .detail = declared ? topic + " has a primary key, so its columns cannot be inferred: use "
-                                     "ALTER TABLE ... ADD COLUMN"
-                           : declared.error()});
+    co_return client::refused(
+        declared ? topic +
+                       " has a primary key, so its columns cannot be inferred: use "
+                       "ALTER TABLE ... ADD COLUMN"
+                 : declared.error());
 }
 
 /// Sets the schema, and warns about sampled values that do not fit it, such as a declared type.
@@ -173,9 +173,7 @@ port::Task<client::Result<void>> infer_schema(Session* session, std::string topi
                                                          session->statement_timeout));
     DLOG_CO_TRY_ASSIGN(const ValueSample sample, co_await sample_values(sql.get(), topic));
     if (sample.object_count == 0) {
-        co_return unexpected(
-            client::Error{.kind = client::ErrorKind::kRefused,
-                          .detail = topic + " has no records whose values are JSON objects"});
+        co_return client::refused(topic + " has no records whose values are JSON objects");
     }
     if (sample.other_count > 0) {
         static_cast<void>(tell(

@@ -27,11 +27,9 @@ Result<void> check_format(const protocol::ApiVersionsResponse& response, const s
         return 0;
     };
     if (version_of("dlog.version") == 0 || version_of("dlog.format") == kFormatVersion) return {};
-    return unexpected(
-        Error{.kind = ErrorKind::kRefused,
-              .detail = "the node at " + peer +
-                        " has another format version: use its own dlog, and see "
-                        "\"Move data between formats\" in docs/guides/cluster/install.md"});
+    return refused("the node at " + peer +
+                   " has another format version: use its own dlog, and see "
+                   "\"Move data between formats\" in docs/guides/cluster/install.md");
 }
 
 }  // namespace

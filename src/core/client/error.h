@@ -42,4 +42,9 @@ using Result = std::expected<T, Error>;
     return {.kind = ErrorKind::kBroker, .code = code, .detail = std::move(detail)};
 }
 
+/// An error whose text is `reason`. It is not retriable.
+[[nodiscard]] inline std::unexpected<Error> refused(std::string reason) {
+    return std::unexpected(Error{.kind = ErrorKind::kRefused, .detail = std::move(reason)});
+}
+
 }  // namespace dlog::client

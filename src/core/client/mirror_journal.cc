@@ -57,9 +57,7 @@ Buffer encode_entry(const JournalEntry& entry) {
 
 Result<std::vector<JournalEntry>> decode_entries(ByteView batch) {
     const auto invalid = [] {
-        return std::unexpected(
-            Error{.kind = ErrorKind::kRefused,
-                  .detail = "a record is corrupt, or was written by a later version"});
+        return refused("a record is corrupt, or was written by a later version");
     };
     // Entries are views into the batch, so it must not be decompressed into the scratch buffer.
     const auto header = record::read_batch_header(batch);

@@ -28,7 +28,7 @@ port::Task<Result<ResponseTo<Request>>> ask_leader(Cluster* cluster, TopicInfoPt
     const std::string place = partition_text(topic->name, request.partition);
     if (request.partition < 0 ||
         std::cmp_greater_equal(request.partition, topic->partitions.size())) {
-        co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = "there is no " + place});
+        co_return refused("there is no " + place);
     }
     const NodeId leader = topic->partitions[static_cast<std::size_t>(request.partition)].leader;
     if (leader.value < 0) {
@@ -46,8 +46,7 @@ Result<RawResponse<Response>> check(Result<RawResponse<Response>> answer,
     if (!answer || (*answer)->error_code == ErrorCode::kNone) return answer;
     const Response& response = answer->message;
     if (response.error_code == ErrorCode::kInvalidRequest) {
-        return unexpected(
-            Error{.kind = ErrorKind::kRefused, .detail = response.error_message.value_or(place)});
+        return refused(response.error_message.value_or(place));
     }
     return unexpected(broker_error(response.error_code, place));
 }

@@ -27,7 +27,7 @@ namespace dlog::client {
         DLOG_CO_TRY_ASSIGN(const SqlMessage message, co_await session->next());
         if (std::holds_alternative<SqlReady>(message)) co_return session;
         if (const auto* const failure = std::get_if<SqlFailure>(&message)) {
-            co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = failure->message});
+            co_return refused(failure->message);
         }
     }
 }

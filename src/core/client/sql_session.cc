@@ -70,7 +70,7 @@ port::Task<Result<std::unique_ptr<SqlSession>>> SqlSession::open(
             for (const std::string& more : {failure->detail, failure->hint}) {
                 if (!more.empty()) text += (text.ends_with('.') ? " " : "; ") + more;
             }
-            co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = std::move(text)});
+            co_return refused(std::move(text));
         }
     }
 }

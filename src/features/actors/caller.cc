@@ -67,8 +67,7 @@ Task<Result<Reply>> await_reply(client::Cluster* cluster, client::Fetcher* fetch
                 if (!names_position(*record, position)) continue;
                 if (auto reply = parse_reply(as_text(record->value.value_or(ByteView()))))
                     co_return *std::move(reply);
-                co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
-                                                   .detail = "the actor's reply is invalid"});
+                co_return client::refused("the actor's reply is invalid");
             }
         }
     }

@@ -34,8 +34,7 @@ port::Task<Result<std::vector<NodeId>>> forget_keys(Cluster& cluster, std::strin
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));
     if (answer->error_code == ErrorCode::kInvalidRequest) {
-        co_return unexpected(
-            Error{.kind = ErrorKind::kRefused, .detail = answer->error_message.value_or(topic)});
+        co_return refused(answer->error_message.value_or(topic));
     }
     if (answer->error_code != ErrorCode::kNone) {
         co_return unexpected(

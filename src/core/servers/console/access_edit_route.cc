@@ -39,8 +39,7 @@ Task<client::Result<void>> delete_exact_rules(const Request* request, const Acce
         const client::DeletedRules deleted,
         co_await client::delete_rules(request->cluster, std::move(filters), request->deadline));
     if (!deleted.rules.empty()) co_return client::Result<void>();
-    co_return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = "no matching ACL"});
+    co_return client::refused("no matching ACL");
 }
 
 Task<client::Result<void>> delete_named_user(const Request* request, std::string name) {

@@ -104,8 +104,7 @@ class LiveStream final : public EventStream {
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await cluster.shape_of(query_.topic->name, deadline));
         if (topic->id != query_.topic->id) {
-            co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
-                                               .detail = "the topic was deleted and recreated"});
+            co_return client::refused("the topic was deleted and recreated");
         }
         if (first_) co_return co_await send_first(cluster, until);
         const std::vector<OffsetRange> ranges =

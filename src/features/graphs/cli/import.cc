@@ -237,10 +237,8 @@ port::Task<client::Result<void>> prepare_graph(client::SqlSession* sql, std::str
             sql, "SELECT indexname FROM pg_indexes WHERE tablename = " + in_quotes(graph, '\'') +
                      " AND indexdef LIKE 'CREATE UNIQUE %props%'"));
     if (!constraint) co_return {};
-    co_return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused,
-                      .detail = "a CSV import cannot check the constraint " + *constraint +
-                                ": use DROP CONSTRAINT, and create it again after the import"});
+    co_return client::refused("a CSV import cannot check the constraint " + *constraint +
+                              ": use DROP CONSTRAINT, and create it again after the import");
 }
 
 port::Task<int> import_csv_files(Session& session, GraphImportPlan plan) {

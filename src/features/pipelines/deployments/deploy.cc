@@ -22,11 +22,6 @@ constexpr Duration kStatusPollInterval = milliseconds(20);
 /// Only closed segments are compacted, and every start reads the whole topic.
 constexpr std::string_view kSegmentBytes = "2097152";
 
-std::unexpected<client::Error> rejected(std::string reason) {
-    return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(reason)});
-}
-
 std::string subject_of(const Deployment& deployment) {
     return std::string(deployment.kind()) + ' ' + printable(deployment.name());
 }
@@ -96,8 +91,8 @@ Task<Result<Status>> enable(client::Cluster* cluster, Deployment deployment, Off
         if (next) from = *next;
         if (!next) status.message = next.error().text();
     } while (co_await cluster->wait(kStatusPollInterval, deadline));
-    co_return rejected(subject_of(deployment) +
-                       " is stored and enabled, but is not running yet: " + status.message);
+    co_return client::refused(subject_of(deployment) +
+                              " is stored and enabled, but is not running yet: " + status.message);
 }
 
 Task<Result<Offset>> read_all(client::Cluster* cluster, std::string topic, State* state) {
@@ -128,15 +123,15 @@ Task<void> delete_other_modules(client::Cluster* cluster, Deployment kept, State
 
 Result<void> check_changeable(const Deployment& deployment) {
     if (deployment.is_copy) {
-        return rejected(subject_of(deployment) +
-                        " is a mirror: change it at its source, or fail over first");
+        return client::refused(subject_of(deployment) +
+                               " is a mirror: change it at its source, or fail over first");
     }
     if (!deployment.is_unaligned) return {};
-    return rejected(subject_of(deployment) +
-                    " was not copied at one snapshot with its input and outputs, so it may repeat "
-                    "or skip records\n  restore them together, or accept that with `dlog " +
-                    std::string(deployment.kind()) + " resume " + printable(deployment.name()) +
-                    " --force`");
+    return client::refused(
+        subject_of(deployment) +
+        " was not copied at one snapshot with its input and outputs, so it may repeat "
+        "or skip records\n  restore them together, or accept that with `dlog " +
+        std::string(deployment.kind()) + " resume " + printable(deployment.name()) + " --force`");
 }
 
 Task<Result<Deployment>> resume_found(client::Cluster* cluster, Deployment deployment) {
@@ -147,7 +142,7 @@ Task<Result<Deployment>> resume_found(client::Cluster* cluster, Deployment deplo
     DLOG_CO_TRY_ASSIGN(const Status status, co_await enable(cluster, deployment, end));
     if (status.kind == Status::Kind::kRunning) co_return deployment;
     DLOG_CO_TRY(co_await store_settings(cluster, deployment));
-    co_return rejected(subject_of(deployment) + " stays paused: " + status.message);
+    co_return client::refused(subject_of(deployment) + " stays paused: " + status.message);
 }
 
 }  // namespace
@@ -160,7 +155,8 @@ Task<Result<Deployment>> deploy(client::Cluster& cluster, Request request) {
     DLOG_CO_TRY_ASSIGN(const Deployment before, co_await await_deployment(&cluster, request.topic));
     DLOG_CO_TRY(check_changeable(before));
     if (!is_new && !request.may_replace)
-        co_return rejected(subject_of(before) + " exists already: use --replace to change it");
+        co_return client::refused(subject_of(before) +
+                                  " exists already: use --replace to change it");
     Deployment after = before;
     after.definition = definition;
     after.pipeline = request.pipeline;
@@ -184,19 +180,22 @@ Task<Result<Deployment>> deploy(client::Cluster& cluster, Request request) {
         co_await delete_other_modules(&cluster, after, std::move(state));
         co_return after;
     }
-    if (is_unchanged) co_return rejected(subject_of(after) + " is not running: " + status.message);
+    if (is_unchanged)
+        co_return client::refused(subject_of(after) + " is not running: " + status.message);
     Result<void> undone;
     if (is_new) undone = co_await delete_topic(&cluster, request.topic);
     if (!is_new) undone = co_await store_settings(&cluster, before);
     if (!is_new && undone) co_await delete_other_modules(&cluster, before, std::move(state));
-    co_return rejected(subject_of(after) + " is rejected: " + status.message +
-                       (undone ? "" : "; it could not be rolled back: " + undone.error().text()));
+    co_return client::refused(
+        subject_of(after) + " is rejected: " + status.message +
+        (undone ? "" : "; it could not be rolled back: " + undone.error().text()));
 }
 
 Task<Result<Deployment>> pause(client::Cluster& cluster, std::string topic) {
     DLOG_CO_TRY_ASSIGN(Deployment deployment, co_await find_deployment(cluster, topic));
     if (!deployment.pipeline.signature.empty())
-        co_return rejected("an SQL function cannot be paused: revoke the privilege, or delete it");
+        co_return client::refused(
+            "an SQL function cannot be paused: revoke the privilege, or delete it");
     // It is paused already, and must keep the setting that says why.
     if (deployment.is_unaligned) co_return deployment;
     std::vector<client::SettingChange> changes(1);

@@ -75,9 +75,8 @@ Task<Result<Deployment>> find_deployment(client::Cluster& cluster, std::string t
     for (const client::Setting& one : described) settings[one.name] = one.value.value_or("");
     auto pipeline = schema::parse_pipeline(settings[schema::kPipelineSetting]);
     if (!pipeline) {
-        co_return unexpected(client::Error{
-            .kind = client::ErrorKind::kRefused,
-            .detail = "the topic " + printable(topic) + " does not store a function or trigger"});
+        co_return client::refused("the topic " + printable(topic) +
+                                  " does not store a function or trigger");
     }
     cluster.forget_topic(topic);
     DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info, co_await cluster.shape_of(topic, deadline));

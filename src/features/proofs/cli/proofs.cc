@@ -100,9 +100,7 @@ port::Task<client::Result<void>> prepare_notary(Session& session, std::string to
         return setting.name == "verification" && setting.value == "true";
     };
     if (std::ranges::any_of(settings, is_verified)) co_return {};
-    co_return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused,
-                      .detail = "the topic " + topic + " was not created with verification=true"});
+    co_return client::refused("the topic " + topic + " was not created with verification=true");
 }
 
 /// A file hash to be notarized.

@@ -22,6 +22,8 @@ struct Operation {
     }
 };
 
+/// Applies a comparison operator.
+[[nodiscard]] bool holds(Operator op, double left, double right);
 /// Applies an arithmetic operator: + - * / % ^ or atan2.
 [[nodiscard]] double arithmetic(Operator op, double left, double right);
 

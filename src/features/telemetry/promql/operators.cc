@@ -2,7 +2,6 @@
 // https://prometheus.io/docs/prometheus/latest/querying/operators/
 #include <algorithm>
 #include <cmath>
-#include <cstdint>
 #include <iterator>
 #include <utility>
 
@@ -13,25 +12,6 @@
 
 namespace dlog::promql {
 namespace {
-
-bool holds(Operator op, double left, double right) {
-    switch (op) {
-        case Operator::kEqual:
-            return left == right;
-        case Operator::kNotEqual:
-            return left != right;
-        case Operator::kLess:
-            return left < right;
-        case Operator::kLessOrEqual:
-            return left <= right;
-        case Operator::kGreater:
-            return left > right;
-        case Operator::kGreaterOrEqual:
-            return left >= right;
-        default:
-            DLOG_UNREACHABLE();
-    }
-}
 
 /// A comparison without `bool` is a filter: it yields `kept` or nothing.
 double combine(const Expr& expr, double left, double right, double kept) {
@@ -242,6 +222,25 @@ class VectorMatch {
 };
 
 }  // namespace
+
+bool holds(Operator op, double left, double right) {
+    switch (op) {
+        case Operator::kEqual:
+            return left == right;
+        case Operator::kNotEqual:
+            return left != right;
+        case Operator::kLess:
+            return left < right;
+        case Operator::kLessOrEqual:
+            return left <= right;
+        case Operator::kGreater:
+            return left > right;
+        case Operator::kGreaterOrEqual:
+            return left >= right;
+        default:
+            DLOG_UNREACHABLE();
+    }
+}
 
 double arithmetic(Operator op, double left, double right) {
     switch (op) {

@@ -15,6 +15,7 @@
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
 #include "supervisor/erasure_restart.h"
+#include "supervisor/errors.h"
 #include "supervisor/privileges.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/revocations.h"
@@ -171,9 +172,7 @@ bool EngineLane::receive_question(FromEngine frame) {
     }
     // The session has just ended. Reply with an error so that no engine thread waits forever.
     if (frame.address.call != 0) {
-        const contract::Error error{.sqlstate = sqlstate::kAdminShutdown,
-                                    .message = "the session has ended"};
-        (void)questions_.send(frame.address, ipc::to_message(error));
+        (void)questions_.send(frame.address, ipc::to_message(session_ended()));
     }
     return true;
 }

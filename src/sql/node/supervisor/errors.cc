@@ -145,6 +145,10 @@ contract::Error statement_cancelled() {
             .message = "canceling statement due to user request"};
 }
 
+contract::Error session_ended() {
+    return {.sqlstate = sqlstate::kAdminShutdown, .message = "the session has ended"};
+}
+
 contract::Error disk_full() {
     return {.sqlstate = sqlstate::kDiskFull,
             .message = "could not write to the log: the node's disk is full",

@@ -17,6 +17,7 @@ namespace dlog::supervisor {
 [[nodiscard]] contract::Error catalog_error(const metadata::Rejection& rejection);
 [[nodiscard]] contract::Error disk_full();
 [[nodiscard]] contract::Error statement_cancelled();
+[[nodiscard]] contract::Error session_ended();
 [[nodiscard]] contract::Error no_such_topic(const std::string& name);
 /// Returns the error 40001 for a table that was dropped while a transaction used it.
 [[nodiscard]] contract::Error was_dropped(const std::string& name);

@@ -38,11 +38,6 @@ constexpr char kShardColumns[] =
     "shard INTEGER PRIMARY KEY, next_offset BIGINT, host TEXT, status TEXT, error TEXT, "
     "starts INTEGER, restarts BIGINT, dead_letters BIGINT, active INTEGER, mailbox_id TEXT";
 
-std::unexpected<client::Error> misfit(std::string text) {
-    return unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
-}
-
 Task<client::Result<client::SettingValues>> settings_of(client::Cluster* cluster,
                                                         std::string topic) {
     return client::describe_table_settings(*cluster, std::move(topic),
@@ -54,16 +49,19 @@ Task<client::Result<void>> check_topic(client::Cluster* cluster, std::string typ
                                        std::string topic) {
     DLOG_CO_TRY_ASSIGN(auto settings, co_await settings_of(cluster, topic));
     if (!settings["encryption"].empty() && settings["encryption"] != "none") {
-        co_return misfit(topic +
-                         " is encrypted, but actors copy messages and state between their topics, "
-                         "so `dlog forget` would not erase them; keep erasable data in another "
-                         "topic, and send actors its key");
+        co_return client::refused(
+            topic +
+            " is encrypted, but actors copy messages and state between their topics, "
+            "so `dlog forget` would not erase them; keep erasable data in another "
+            "topic, and send actors its key");
     }
     if (topic == type && settings["cleanup.policy"].contains("compact"))
-        co_return misfit(type + " is compacted, so it would lose messages; choose another name");
+        co_return client::refused(type +
+                                  " is compacted, so it would lose messages; choose another name");
     if (topic == type && !settings["schema"].contains(kMailboxMark)) {
-        co_return misfit("the topic " + type + " is not a mailbox, or cannot be read; choose " +
-                         "another name, or set its schema to '" + kMailboxSchema + "'");
+        co_return client::refused("the topic " + type +
+                                  " is not a mailbox, or cannot be read; choose " +
+                                  "another name, or set its schema to '" + kMailboxSchema + "'");
     }
     co_return {};
 }
@@ -107,7 +105,8 @@ Task<client::Result<void>> ensure_table(client::Cluster* cluster,
     }
     DLOG_CO_TRY_ASSIGN(const std::int32_t found, co_await await_topic(cluster, table));
     if (found == partitions) co_return {};
-    co_return misfit(table + " has " + std::to_string(found) + " partitions, but needs " + count);
+    co_return client::refused(table + " has " + std::to_string(found) + " partitions, but needs " +
+                              count);
 }
 
 std::string type_name(std::string_view type) {
@@ -128,7 +127,7 @@ client::Result<bool> has_column(const schema::Schema& schema, const std::string&
         if (column.member() != field) continue;
         // Rows are loaded through the columns, so another type would convert the values.
         if (type_name(column.type) == type_name(type)) return true;
-        return misfit(
+        return client::refused(
             "the field " + field + " needs a column of type " + type + ", but " + table + " has " +
             column.type +
             "; give the field a new name and convert it in upgrade(), or alter the column");
@@ -137,14 +136,15 @@ client::Result<bool> has_column(const schema::Schema& schema, const std::string&
         if (!equal_ignoring_case(column.name, field) &&
             !equal_ignoring_case(column.member(), field))
             continue;
-        return misfit("the field " + field + " does not match the column " + column.name + " of " +
-                      table + ", whose values are in the JSON member " + column.member() +
-                      "; rename a field only in the struct, with a new name and upgrade()");
+        return client::refused(
+            "the field " + field + " does not match the column " + column.name + " of " + table +
+            ", whose values are in the JSON member " + column.member() +
+            "; rename a field only in the struct, with a new name and upgrade()");
     }
     for (const auto& [id, member] : schema.dropped) {
         if (member != field) continue;
-        return misfit("the column " + field + " of " + table +
-                      " was dropped; give the field a new name");
+        return client::refused("the column " + field + " of " + table +
+                               " was dropped; give the field a new name");
     }
     return false;
 }
@@ -203,9 +203,9 @@ Task<client::Result<bool>> is_mailbox(client::Cluster& cluster, std::string topi
 
 Task<client::Result<std::int32_t>> create_type(client::Cluster& cluster, std::string type,
                                                std::int32_t partitions) {
-    if (const auto problem = address_problem(type, "key")) co_return misfit(*problem);
+    if (const auto problem = address_problem(type, "key")) co_return client::refused(*problem);
     if (partitions < 0 || partitions > kShardsMax)
-        co_return misfit("an actor type has 1 to 128 partitions");
+        co_return client::refused("an actor type has 1 to 128 partitions");
     DLOG_CO_TRY_ASSIGN(const auto topics, co_await cluster.all_topics(cluster.default_deadline()));
     std::set<std::string> existing;
     for (const auto& topic : topics) existing.insert(topic->name);
@@ -229,9 +229,9 @@ Task<client::Result<std::int32_t>> create_type(client::Cluster& cluster, std::st
                                                {"max.decompressed.message.bytes", "4194304"}}};
     DLOG_CO_TRY_ASSIGN(const std::int32_t count, co_await ensure_log(&cluster, &existing, mailbox));
     if ((partitions > 0 && count != partitions) || count > kShardsMax) {
-        co_return misfit("the mailbox " + type + " has " + std::to_string(count) +
-                         " partitions; expected " +
-                         (partitions > 0 ? std::to_string(partitions) : "128 at most"));
+        co_return client::refused("the mailbox " + type + " has " + std::to_string(count) +
+                                  " partitions; expected " +
+                                  (partitions > 0 ? std::to_string(partitions) : "128 at most"));
     }
     replies.partition_count = dead.partition_count = count;
     DLOG_CO_TRY(co_await ensure_log(&cluster, &existing, dead));
@@ -261,7 +261,7 @@ Task<client::Result<Columns>> check_columns(client::Cluster& cluster, std::strin
     const schema::Schema found =
         schema::parse_schema(settings["schema"]).value_or(schema::Schema());
     if (!has_column(found, table, "actor_runtime", "JSON").value_or(false))
-        co_return misfit(table + " does not belong to an actor type, or cannot be read");
+        co_return client::refused(table + " does not belong to an actor type, or cannot be read");
     Columns missing;
     for (const auto& column : columns) {
         DLOG_CO_TRY_ASSIGN(const bool exists,

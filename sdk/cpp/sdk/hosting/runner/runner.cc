@@ -524,8 +524,7 @@ Task<client::Result<std::int32_t>> Runner::Activation::partitions_of(std::string
     if (needs_mailbox && topic != type_) {
         DLOG_CO_TRY_ASSIGN(const bool fits, co_await is_mailbox(cluster_, topic));
         if (!fits) {
-            co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
-                                               .detail = topic + " is not an actor type"});
+            co_return client::refused(topic + " is not an actor type");
         }
     }
     if (topics_.size() > 1000) topics_.clear();

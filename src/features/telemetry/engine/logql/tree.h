@@ -11,33 +11,12 @@
 #include "base/time.h"
 #include "strings/pattern/search.h"
 #include "telemetry/promql/template/template.h"
+#include "telemetry/promql/tree.h"
 
 namespace dlog::logql {
 
-enum class Operator : std::uint8_t {
-    kOr,
-    kAnd,
-    kUnless,
-    kEqual,
-    kNotEqual,
-    kLess,
-    kLessOrEqual,
-    kGreater,
-    kGreaterOrEqual,
-    kAdd,
-    kSubtract,
-    kMultiply,
-    kDivide,
-    kModulo,
-    kPower,
-};
-
-[[nodiscard]] constexpr bool is_set_operator(Operator sign) {
-    return sign <= Operator::kUnless;
-}
-[[nodiscard]] constexpr bool is_comparison(Operator sign) {
-    return sign >= Operator::kEqual && sign <= Operator::kGreaterOrEqual;
-}
+/// LogQL has PromQL's binary operators, except `atan2` and those that trim histograms.
+using promql::Operator;
 
 /// `name="text"`, or with `!=`, `=~` or `!~`. A label that is missing counts as empty.
 struct Matcher {

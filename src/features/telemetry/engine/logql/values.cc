@@ -4,8 +4,8 @@
 #include <cstddef>
 
 #include "base/ascii.h"
-#include "base/assert.h"
 #include "base/trim.h"
+#include "telemetry/promql/operations.h"
 #include "wire/api/times.h"
 
 namespace dlog::logql {
@@ -34,34 +34,8 @@ std::optional<double> parse_quantity(std::string_view text, Unit unit) {
 }
 
 double compute(Operator sign, double left, double right) {
-    switch (sign) {
-        case Operator::kEqual:
-            return left == right ? 1 : 0;
-        case Operator::kNotEqual:
-            return left != right ? 1 : 0;
-        case Operator::kLess:
-            return left < right ? 1 : 0;
-        case Operator::kLessOrEqual:
-            return left <= right ? 1 : 0;
-        case Operator::kGreater:
-            return left > right ? 1 : 0;
-        case Operator::kGreaterOrEqual:
-            return left >= right ? 1 : 0;
-        case Operator::kAdd:
-            return left + right;
-        case Operator::kSubtract:
-            return left - right;
-        case Operator::kMultiply:
-            return left * right;
-        case Operator::kDivide:
-            return left / right;
-        case Operator::kModulo:
-            return std::fmod(left, right);
-        case Operator::kPower:
-            return std::pow(left, right);
-        default:
-            DLOG_UNREACHABLE();
-    }
+    if (is_comparison(sign)) return promql::holds(sign, left, right) ? 1 : 0;
+    return promql::arithmetic(sign, left, right);
 }
 
 }  // namespace dlog::logql

@@ -89,9 +89,8 @@ client::Result<void> check_sample_columns(const metadata::TopicState& topic) {
             return one.name == name && one.member() == name;
         };
         if (declared && std::ranges::any_of(declared->columns, is_it)) continue;
-        return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
-                                        .detail = "the table lacks its original column " + name +
-                                                  ": add it, or drop the table"});
+        return client::refused("the table lacks its original column " + name +
+                               ": add it, or drop the table");
     }
     return {};
 }

@@ -32,11 +32,6 @@ constexpr Duration kRetryInterval = seconds(5);
 constexpr Duration kRoundIntervalMax = seconds(600);
 constexpr std::size_t kPackRecordsMax = std::size_t{1} << 22;
 
-std::unexpected<client::Error> refusal(std::string reason) {
-    return std::unexpected(
-        client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(reason)});
-}
-
 packs::Header header_for(const node::TopicView& source, std::int32_t partition, Offset first) {
     return {.source_id = source_id_of(source),
             .read_id = metadata::topic_id_hex(source.topic->id),
@@ -293,7 +288,7 @@ Packer::Done Packer::pack_all(client::Cluster* cluster, Topics topics, Duration 
     const Duration interval = std::min(age, kRoundIntervalMax);
     term_->next_round = home_.ports.clock.now() + interval;
     if (auto obstacle = obstacle_of(*topics.view, *topics.source, topics.packs); !obstacle.empty())
-        co_return refusal(std::move(obstacle));
+        co_return client::refused(std::move(obstacle));
     const std::string address = metadata::hidden_name(topics.source->topic->id);
     const std::int32_t count = topics.source->partition_count();
     const Timestamp horizon = horizon_of(home_.shard.expiry_now(), age);
@@ -337,9 +332,9 @@ Task<client::Result<Offset>> Packer::pack(client::Cluster* cluster, Topics topic
     });
     const std::string place =
         " at offset " + std::to_string(first.value) + " of partition " + std::to_string(partition);
-    if (!built) co_return refusal(built.error() + place);
+    if (!built) co_return client::refused(built.error() + place);
     if (!*built) {
-        if (count <= 1) co_return refusal("a record is too large" + place);
+        if (count <= 1) co_return client::refused("a record is too large" + place);
         records_max_ = count / 2;
         co_return first;
     }

@@ -137,10 +137,7 @@ LogCalls::LogCalls(node::Core& core, const InternalAccess& access, Privileges pr
 bool LogCalls::ask(FromEngine question) {
     if (calls_.is_closed()) {
         // The statement may still be running, if its locks were revoked.
-        if (question.address.call != 0) {
-            fail(question.address.call,
-                 {.sqlstate = sqlstate::kAdminShutdown, .message = "the session has ended"});
-        }
+        if (question.address.call != 0) fail(question.address.call, session_ended());
         return true;
     }
     if (calls_.held() >= kCallsMax) return false;

@@ -67,9 +67,7 @@ bool NodeCalls::takes(const ipc::ToNode& question) {
 
 bool NodeCalls::ask(FromEngine question) {
     if (calls_.is_closed()) {
-        const contract::Error error{.sqlstate = sqlstate::kAdminShutdown,
-                                    .message = "the session has ended"};
-        (void)lane_.questions().send(question.address, ipc::to_message(error));
+        (void)lane_.questions().send(question.address, ipc::to_message(session_ended()));
         return true;
     }
     if (std::exchange(is_answering_, true)) return false;
