@@ -1,7 +1,6 @@
 /// Converts between the public types and those of the internal client.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 
 #include "base/bytes.h"

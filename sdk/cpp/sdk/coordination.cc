@@ -12,7 +12,6 @@
 #include "base/result.h"
 #include "client/coordination/requests.h"
 #include "dlog/sql.h"
-#include "port/clock.h"
 #include "sdk/core.h"
 #include "sdk/primitive_error.h"
 #include "sdk/rows_core.h"

@@ -15,7 +15,6 @@
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "protocol/messages/metadata.h"
-#include "sdk/convert.h"
 #include "sdk/core.h"
 #include "sdk/rows_core.h"
 

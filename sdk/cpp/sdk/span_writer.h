@@ -1,7 +1,6 @@
 /// Creates spans for a sample of a client's produce requests, and writes them to dlog_traces.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>

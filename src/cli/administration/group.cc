@@ -12,7 +12,6 @@
 #include "cli/session.h"
 #include "cli/settings.h"
 #include "cli/table.h"
-#include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
 #include "client/admin/groups.h"
 #include "client/admin/offset_reset.h"

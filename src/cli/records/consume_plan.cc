@@ -1,7 +1,5 @@
 #include "cli/records/consume_plan.h"
 
-#include <algorithm>
-
 #include "base/assert.h"
 #include "base/result.h"
 #include "cli/exit_code.h"

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/result.h"
-#include "cli/exit_code.h"
 #include "cli/records/partition_reader.h"
 #include "client/consumer/group_member.h"
 #include "port/clock.h"

@@ -1,7 +1,6 @@
 /// Reads the settings of many topics or groups in few requests.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>

@@ -1,7 +1,6 @@
 #include "transfer/pipeline_copies.h"
 
 #include <algorithm>
-#include <string_view>
 
 #include "schema/pipeline.h"
 #include "transfer/describe_configs.h"

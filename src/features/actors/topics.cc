@@ -1,7 +1,6 @@
 #include "actors/topics.h"
 
 #include <set>
-#include <utility>
 
 #include "actors/format.h"
 #include "base/result.h"

@@ -13,8 +13,6 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "objects/store.h"
-#include "port/clock.h"
-#include "port/ports.h"
 #include "port/task.h"
 #include "transfer/stored/destination.h"
 

@@ -19,7 +19,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "record/error.h"
-#include "record/reader.h"
 #include "transfer/topics.h"
 
 namespace dlog::backup {

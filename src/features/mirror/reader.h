@@ -3,7 +3,6 @@
 /// independently.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <map>

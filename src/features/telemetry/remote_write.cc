@@ -5,9 +5,6 @@
 #include <array>
 #include <bit>
 #include <cstdint>
-#include <optional>
-#include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/sqlstate.h"
 #include "contract/node.h"
 #include "duck/errors.h"
 #include "duck/types/json_fields.h"

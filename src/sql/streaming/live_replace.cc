@@ -1,6 +1,5 @@
 #include "streaming/live_replace.h"
 
-#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>

@@ -1,6 +1,5 @@
 #include "streaming/live_statement.h"
 
-#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>

@@ -1,7 +1,6 @@
 #include "sdk/hosting/cell.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "crypto/digest/base64.h"

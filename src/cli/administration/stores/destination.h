@@ -1,7 +1,6 @@
 /// Runs a command on the object store in its first argument, and reports progress.
 #pragma once
 
-#include <cstdint>
 #include <expected>
 #include <functional>
 #include <string>

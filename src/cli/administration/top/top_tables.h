@@ -1,7 +1,6 @@
 /// Turns a `dlog top` report into text tables, for plain output and for the screen.
 #pragma once
 
-#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>

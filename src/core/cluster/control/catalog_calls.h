@@ -5,7 +5,6 @@
 /// it fails with kRequestTimedOut: the outcome is then unknown, and the request may be repeated.
 #pragma once
 
-#include <expected>
 #include <optional>
 
 #include "base/buffer.h"

@@ -3,8 +3,6 @@
 /// decides, and all nodes replay.
 #pragma once
 
-#include <algorithm>
-#include <cstdint>
 #include <expected>
 #include <functional>
 #include <optional>

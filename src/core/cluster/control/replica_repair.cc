@@ -12,7 +12,6 @@
 #include "node/core.h"
 #include "partition/commit_times.h"
 #include "port/clock.h"
-#include "port/spawn.h"
 #include "record/batch.h"
 #include "record/run.h"
 #include "replicas/cluster.h"

@@ -2,7 +2,6 @@
 /// log. The structs are generated from schema/metadata_records.kafka.
 #pragma once
 
-#include <string>
 #include <variant>
 
 #include "base/buffer.h"

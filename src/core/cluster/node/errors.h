@@ -1,8 +1,6 @@
 /// The single mapping from the modules' errors to Kafka error codes.
 #pragma once
 
-#include <string_view>
-
 #include "partition/partition.h"
 #include "protocol/error_code.h"
 #include "record/error.h"

@@ -2,7 +2,6 @@
 /// needs no controller and clients can learn of it from any node.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>

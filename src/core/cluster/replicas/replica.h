@@ -20,7 +20,6 @@
 #include "partition/consensus.h"
 #include "partition/partition.h"
 #include "port/clock.h"
-#include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"

@@ -5,11 +5,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 
 #include "base/buffer.h"
-#include "base/ids.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "snapshots/snapshot.h"

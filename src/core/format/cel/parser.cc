@@ -2,7 +2,6 @@
 /// expands macros and folds constants as it goes. After the first error it sees only the end of the
 /// input, so no caller needs to check for errors.
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/joined.h"

@@ -2,7 +2,6 @@
 /// returns a verified range of the file.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <variant>

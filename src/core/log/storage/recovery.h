@@ -24,7 +24,6 @@
 /// - If an I/O error hides the log end, the partition stays offline.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>

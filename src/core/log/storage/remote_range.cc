@@ -4,7 +4,6 @@
 #include <functional>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "base/result.h"
 #include "record/builder.h"

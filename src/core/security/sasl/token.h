@@ -1,7 +1,6 @@
 /// Validates JSON Web Tokens (RFC 7519, RFC 7515) and extracts the user identity.
 #pragma once
 
-#include <cstddef>
 #include <expected>
 #include <string>
 #include <string_view>

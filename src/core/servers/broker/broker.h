@@ -11,9 +11,7 @@
 #include <vector>
 
 #include "access/principal.h"
-#include "base/buffer.h"
 #include "base/ids.h"
-#include "base/time.h"
 #include "node/node_config.h"
 #include "port/net.h"
 #include "port/ports.h"

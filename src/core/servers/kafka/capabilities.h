@@ -12,7 +12,6 @@
 #include "base/buffer.h"
 #include "kafka/authentication.h"
 #include "kafka/request.h"
-#include "node/metadata_snapshot.h"
 
 namespace dlog::kafka {
 

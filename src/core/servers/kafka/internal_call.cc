@@ -1,7 +1,5 @@
 #include "kafka/internal_call.h"
 
-#include <vector>
-
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "node/core.h"

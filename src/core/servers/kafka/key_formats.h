@@ -14,7 +14,6 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "access/principal.h"
 #include "metadata/alter_configs.h"

@@ -1,6 +1,5 @@
 #include "server/jwks.h"
 
-#include <algorithm>
 #include <cstdio>
 #include <cstring>
 #include <expected>

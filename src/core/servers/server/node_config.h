@@ -1,9 +1,6 @@
 /// Converts the configuration to the broker's NodeConfig.
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "node/node_config.h"
 #include "server/config.h"
 

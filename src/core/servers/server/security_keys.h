@@ -1,7 +1,6 @@
 /// The parts of `config_keys` that configure authentication, proofs and encryption.
 #pragma once
 
-#include <cstdint>
 #include <vector>
 
 #include "server/config_keys.h"

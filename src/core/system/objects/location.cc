@@ -1,7 +1,6 @@
 #include "objects/location.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"

@@ -4,7 +4,6 @@
 #include <coroutine>
 #include <cstdint>
 
-#include "base/assert.h"
 #include "base/time.h"
 #include "port/clock.h"
 

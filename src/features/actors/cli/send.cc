@@ -1,6 +1,5 @@
 // The commands that write to a mailbox: `actor ask`, `tell`, `restart`, `stop` and `replay`.
 #include <string>
-#include <utility>
 
 #include "actors/caller.h"
 #include "actors/cli/handlers.h"

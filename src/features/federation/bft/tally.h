@@ -1,7 +1,6 @@
 /// The votes of one type in one round.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <vector>

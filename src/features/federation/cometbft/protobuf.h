@@ -6,7 +6,6 @@
 #include <protozero/pbf_writer.hpp>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "base/bytes.h"
 #include "federation/cometbft/keys.h"

@@ -4,7 +4,6 @@
 #include <set>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/result.h"
 #include "federation/member/member.h"
 

@@ -1,7 +1,6 @@
 #include "federation/member/report.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/hex.h"
 #include "base/joined.h"

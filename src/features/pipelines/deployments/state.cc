@@ -1,6 +1,5 @@
 #include "pipelines/deployments/state.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/hex.h"

@@ -2,7 +2,6 @@
 /// the set of its keys is bounded.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <optional>

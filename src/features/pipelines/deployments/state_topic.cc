@@ -1,7 +1,6 @@
 #include "pipelines/deployments/state_topic.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/result.h"
 #include "client/admin/admin.h"

@@ -1,6 +1,5 @@
 #include "proofs/cli/witness_service.h"
 
-#include <cstdint>
 #include <utility>
 
 #include "base/buffer.h"

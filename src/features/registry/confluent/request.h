@@ -1,7 +1,6 @@
 /// Parses the requests of Confluent's REST API (docs/guides/sql/schema-registry.md).
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>

@@ -1,7 +1,6 @@
 /// Buffers rows on disk until a table file is built from them.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>

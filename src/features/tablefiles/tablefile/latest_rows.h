@@ -1,7 +1,6 @@
 /// Finds the winning row for each key by sorting the key hashes.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <vector>

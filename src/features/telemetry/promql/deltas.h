@@ -2,7 +2,6 @@
 /// running total would need one node that sees all of a series' samples once, and in order.
 #pragma once
 
-#include <span>
 #include <vector>
 
 #include "telemetry/promql/rows.h"

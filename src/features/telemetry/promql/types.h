@@ -1,7 +1,6 @@
 /// Function signatures and type checking for PromQL.
 #pragma once
 
-#include <cstddef>
 #include <expected>
 #include <span>
 #include <string>

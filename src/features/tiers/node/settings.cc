@@ -1,7 +1,5 @@
 #include "tiers/node/settings.h"
 
-#include <cstdint>
-
 namespace dlog::tiers {
 
 // NOLINTNEXTLINE(readability-function-size): a table without logic.

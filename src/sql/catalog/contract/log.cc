@@ -1,7 +1,5 @@
 #include "contract/log.h"
 
-#include <utility>
-
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sqlstate.h"

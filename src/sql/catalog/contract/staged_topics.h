@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "contract/held_records.h"
-#include "contract/log.h"
 
 namespace dlog::contract {
 

@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "contract/error.h"
 #include "contract/locks.h"
 
 namespace dlog::contract {

@@ -1,7 +1,6 @@
 /// Enums and domains in the catalog.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 

@@ -1,6 +1,5 @@
 #include "syscatalog/catalog_functions.h"
 
-#include <algorithm>
 #include <string>
 #include <string_view>
 #include <utility>

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <string>
 
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 

@@ -2,7 +2,6 @@
 /// one value at a time.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <span>
 #include <string_view>

@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/sql_lexer.h"
 #include "contract/client.h"
 #include "duck/errors.h"
 #include "pgcatalog/tables.h"

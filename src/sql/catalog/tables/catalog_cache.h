@@ -8,7 +8,6 @@
 #include <string>
 #include <tuple>
 
-#include "contract/log.h"
 #include "tables/table.h"
 
 namespace dlog::duck {

@@ -2,12 +2,10 @@
 /// for each cell would dominate the cost.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "duck/types/json_column.h"
 #include "tables/table.h"

@@ -1,6 +1,5 @@
 #include "session/client_functions.h"
 
-#include <algorithm>
 #include <utility>
 #include <vector>
 

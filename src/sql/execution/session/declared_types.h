@@ -3,9 +3,7 @@
 /// or a catalog column.
 #pragma once
 
-#include <cstdint>
 #include <span>
-#include <string>
 #include <string_view>
 #include <vector>
 

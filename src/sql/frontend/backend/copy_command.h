@@ -1,7 +1,6 @@
 /// COPY between a topic and the client (PostgreSQL's documentation, COPY).
 #pragma once
 
-#include <expected>
 #include <optional>
 #include <set>
 #include <string>

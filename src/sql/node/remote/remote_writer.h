@@ -6,7 +6,6 @@
 #include <memory>
 
 #include "contract/commit_lock.h"
-#include "contract/log.h"
 #include "remote/node_link.h"
 
 namespace dlog::remote {

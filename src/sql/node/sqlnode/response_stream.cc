@@ -1,7 +1,6 @@
 #include "sqlnode/response_stream.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <ranges>
 #include <string>
 #include <string_view>

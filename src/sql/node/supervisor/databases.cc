@@ -1,7 +1,5 @@
 #include "supervisor/databases.h"
 
-#include <algorithm>
-
 #include "access/tenant.h"
 #include "base/quotes.h"
 #include "base/sqlstate.h"

@@ -8,7 +8,6 @@
 #include <string_view>
 #include <vector>
 
-#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "tables/table.h"
 

@@ -7,7 +7,6 @@
 #include <mutex>
 #include <vector>
 
-#include "contract/log.h"
 #include "rowstore/overlay.h"
 #include "rowstore/store_history.h"
 #include "rowstore/store_reader.h"

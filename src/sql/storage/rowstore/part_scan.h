@@ -1,7 +1,6 @@
 /// Parallel scans of the visible rows in one part of a row store.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 
 #include "duck/duckdb.h"

@@ -16,7 +16,6 @@
 #include <string_view>
 #include <vector>
 
-#include "contract/log.h"
 #include "session/streamsession/live_session.h"
 #include "statements/live/progress.h"
 

@@ -1,6 +1,5 @@
 #include "functions/builtin.h"
 
-#include <algorithm>
 #include <map>
 #include <utility>
 

@@ -1,6 +1,5 @@
 #include "pgtypes/vectors.h"
 
-#include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <cstdlib>

@@ -1,7 +1,6 @@
 /// Limits a client that saturates a core which other clients need.
 #pragma once
 
-#include <cstddef>
 #include <map>
 #include <string>
 #include <utility>

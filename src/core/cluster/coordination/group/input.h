@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -17,7 +16,6 @@
 #include "coordination/decision.h"
 #include "coordination/deleted_topic.h"
 #include "coordination/group/share_progress.h"
-#include "protocol/error_code.h"
 #include "protocol/messages/consumer_group_describe.h"
 #include "protocol/messages/consumer_group_heartbeat.h"
 #include "protocol/messages/delete_groups.h"

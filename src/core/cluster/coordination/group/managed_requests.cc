@@ -2,7 +2,6 @@
 #include <memory>
 #include <utility>
 
-#include "base/assert.h"
 #include "coordination/group/coordinator_state.h"
 #include "coordination/group/share_group.h"
 #include "coordination/group/streams_group.h"

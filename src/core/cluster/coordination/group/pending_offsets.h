@@ -1,7 +1,6 @@
 /// Offsets committed in transactions that are still open (KIP-98, KIP-447).
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>

@@ -7,7 +7,6 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "coordination/group/assignors.h"
 #include "coordination/group/managed_group.h"

@@ -2,8 +2,6 @@
 /// cookies. Like the backup history, it is stored as settings of a node that does not exist.
 #pragma once
 
-#include <expected>
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -1,7 +1,6 @@
 #include "snapshots/splits/measure.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "node/cross_core.h"

@@ -1,7 +1,6 @@
 #include "snapshots/splits/sealer.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/log.h"

@@ -1,7 +1,6 @@
 #include "storage/timestamps/commit_page.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"

@@ -1,6 +1,5 @@
 #include "access/capability/macaroon.h"
 
-#include <cstdint>
 #include <optional>
 #include <utility>
 

@@ -12,7 +12,6 @@
 #include "guard/tenants/messages/usage_calls.h"
 #include "node/core.h"
 #include "node/part.h"
-#include "port/sync.h"
 
 namespace dlog::tenants {
 

@@ -1,5 +1,4 @@
 /// OffsetFetch: committed offsets. From version 8 on, a request can name several groups (KIP-709).
-#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>

@@ -1,7 +1,6 @@
 #include "kafka/handlers/produce_trace.h"
 
 #include <optional>
-#include <string>
 
 #include "base/assert.h"
 #include "kafka/gateway.h"

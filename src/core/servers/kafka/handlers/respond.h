@@ -1,7 +1,6 @@
 /// Decodes request bodies and encodes responses.
 #pragma once
 
-#include <string>
 #include <utility>
 
 #include "base/time.h"

@@ -1,6 +1,5 @@
 #include "kafka/share/dead_letters.h"
 
-#include <algorithm>
 #include <optional>
 #include <string_view>
 #include <utility>

@@ -1,7 +1,5 @@
 /// The membership and the administration of share groups. Their start offsets are committed
 /// offsets, so the last two handlers translate to OffsetCommit and OffsetDelete.
-#include <algorithm>
-#include <functional>
 #include <map>
 #include <utility>
 

@@ -9,7 +9,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "coordination/delivery/share_partition.h"
 #include "kafka/share/dead_letters.h"

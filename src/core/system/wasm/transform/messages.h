@@ -10,7 +10,6 @@
 #include <expected>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "wasm/transform/transformer.h"

@@ -1,6 +1,5 @@
 #include "federation/cli/federator/archive.h"
 
-#include <algorithm>
 #include <map>
 
 #include "base/result.h"

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "client/consumer/fetcher.h"
 #include "federation/cli/federator/driver.h"

@@ -2,7 +2,6 @@
 /// (c2sp.org/tlog-witness). Not even the whole cluster can deny what they have signed.
 #pragma once
 
-#include <cstdint>
 #include <string>
 
 #include "merkle/tree.h"

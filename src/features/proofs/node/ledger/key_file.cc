@@ -1,6 +1,5 @@
 #include "proofs/node/ledger/key_file.h"
 
-#include <cstdint>
 #include <utility>
 
 #include "base/buffer.h"

@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 
-#include "merkle/keys.h"
 #include "metadata/signing_keys.h"
 #include "proofs/node/ledger/signed_head.h"
 #include "proofs/node/ledger/signer.h"

@@ -1,7 +1,6 @@
 #include "telemetry/engine/jaeger/ui_json.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <set>

@@ -15,7 +15,6 @@
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/result.h"
-#include "base/sqlstate.h"
 #include "base/text.h"
 #include "builtins/json_parts.h"
 #include "telemetry/engine/logql/extractors.h"

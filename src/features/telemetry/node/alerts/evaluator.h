@@ -11,7 +11,6 @@
 #include "base/time.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
-#include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"

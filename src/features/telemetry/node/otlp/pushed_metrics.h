@@ -4,9 +4,7 @@
 
 #include <cstddef>
 #include <memory>
-#include <vector>
 
-#include "base/buffer.h"
 #include "base/lru.h"
 #include "base/time.h"
 #include "guard/memory_budget.h"

@@ -3,10 +3,8 @@
 
 #include <array>
 #include <cstddef>
-#include <cstdint>
 #include <expected>
 #include <map>
-#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>

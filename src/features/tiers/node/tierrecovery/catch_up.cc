@@ -1,7 +1,6 @@
 #include "tiers/node/tierrecovery/catch_up.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 #include <vector>
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <optional>
 #include <stdexcept>
-#include <utility>
 
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
 

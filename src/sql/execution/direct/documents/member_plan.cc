@@ -1,7 +1,6 @@
 #include "direct/documents/member_plan.h"
 
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 

@@ -20,7 +20,6 @@
 /// memory, fails the query as before.
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>

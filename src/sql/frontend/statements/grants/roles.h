@@ -1,7 +1,6 @@
 /// Presents the cluster's users, roles and ACLs as SQL roles and grants.
 #pragma once
 
-#include <cstdint>
 #include <map>
 #include <set>
 #include <string>

@@ -1,7 +1,5 @@
 #include "wire/ipc/node_messages.h"
 
-#include <string>
-
 #include "contract/locking/mode.h"
 
 namespace dlog::ipc {

@@ -1,7 +1,6 @@
 /// The node's connections to the object stores that SQL statements name.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>

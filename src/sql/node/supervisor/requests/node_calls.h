@@ -1,7 +1,6 @@
 /// Handles one SQL engine session's requests that do not concern the log (contract/node.h).
 #pragma once
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 

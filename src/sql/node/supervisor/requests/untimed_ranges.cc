@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <string>
-#include <utility>
 
 #include "client/ranges.h"
 #include "supervisor/errors.h"

@@ -1,7 +1,6 @@
 /// Builds a segment from a query of the table, so that it has exactly the values that SQL reads.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <span>

@@ -1,6 +1,5 @@
 #include "kafka/handlers/primitives/handlers.h"
 
-#include <string>
 #include <utility>
 
 #include "access/tenant.h"
