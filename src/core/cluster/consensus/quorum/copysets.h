@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
 #include <map>
 #include <optional>
 #include <span>
@@ -82,10 +81,5 @@ class Copysets {
 [[nodiscard]] double loss_probability(std::span<const NodeId> nodes, std::span<const Copyset> sets,
                                       std::size_t failed, Random& random,
                                       std::size_t samples = 200'000);
-
-/// Returns the replica sets of `partitions` randomly placed partitions.
-[[nodiscard]] std::vector<Copyset> random_placement(std::span<const NodeId> nodes,
-                                                    std::size_t replication_factor,
-                                                    std::size_t partitions, Random& random);
 
 }  // namespace dlog::consensus
