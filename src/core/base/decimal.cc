@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <cstdint>
+#include <utility>
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
@@ -43,13 +44,22 @@ std::string_view take_digit_run(std::string_view& text) {
     return digits;
 }
 
-/// Parses the empty string, or an exponent such as `e-3`.
-std::optional<std::int16_t> parse_exponent(std::string_view text) {
-    if (text.empty()) return 0;
-    if (lower_ascii(text[0]) != 'e') return std::nullopt;
-    const bool has_plus = text.size() > 2 && text[1] == '+' && is_digit(text[2]);
-    return parse_as<std::int16_t>(text.substr(has_plus ? 2 : 1));
+char take_number_sign(std::string_view& text) {
+    if (!text.starts_with('-') && !text.starts_with('+')) return 0;
+    const char sign = text[0];
+    text.remove_prefix(1);
+    return sign;
 }
+
+/// Counts the zeros before the first significant digit, on both sides of the point.
+std::size_t leading_zeros(const NumberParts& parts) {
+    const std::size_t zeros = parts.whole.find_first_not_of('0');
+    if (zeros != parts.whole.npos) return zeros;
+    return parts.whole.size() +
+           std::min(parts.fraction.find_first_not_of('0'), parts.fraction.size());
+}
+
+enum class Rounding : std::uint8_t { kHalfAwayFromZero, kTowardZero };
 
 using Magnitude = unsigned __int128;
 /// Holds the product of three magnitudes.
@@ -72,43 +82,84 @@ std::optional<Decimal::Units> signed_units(T magnitude, bool is_negative) {
 }
 
 template <class T>
-T divide_rounded(T dividend, T divisor) {
+T divide_rounded(T dividend, T divisor, Rounding rounding) {
     const T quotient = dividend / divisor;
+    if (rounding == Rounding::kTowardZero) return quotient;
     const T remainder = dividend - quotient * divisor;
     return remainder >= divisor - remainder ? quotient + 1 : quotient;
 }
 
 /// Computes (a × b × c) / (d × e), in 128 bits where possible: wide division is much slower.
 std::optional<Decimal::Units> rounded_ratio(std::array<Magnitude, 3> factors,
-                                            std::array<Magnitude, 2> divisors, bool is_negative) {
+                                            std::array<Magnitude, 2> divisors, bool is_negative,
+                                            Rounding rounding) {
     const auto [a, b, c] = factors;
     const auto [d, e] = divisors;
     Magnitude dividend = 0;
     Magnitude divisor = 0;
     if (__builtin_mul_overflow(a, b, &dividend) || __builtin_mul_overflow(dividend, c, &dividend) ||
         __builtin_mul_overflow(d, e, &divisor))
-        return signed_units(divide_rounded(WideMagnitude{a} * b * c, WideMagnitude{d} * e),
-                            is_negative);
-    return signed_units(divide_rounded(dividend, divisor), is_negative);
+        return signed_units(
+            divide_rounded(WideMagnitude{a} * b * c, WideMagnitude{d} * e, rounding), is_negative);
+    return signed_units(divide_rounded(dividend, divisor, rounding), is_negative);
+}
+
+std::optional<Decimal::Units> rounded_quotient(Decimal dividend, Decimal divisor, int scale,
+                                               Rounding rounding) {
+    DLOG_ASSERT(divisor.units != 0);
+    return rounded_ratio(
+        {magnitude_of(dividend), ten_to(scale - dividend.scale), ten_to(divisor.scale)},
+        {magnitude_of(divisor), 1}, (dividend.units < 0) != (divisor.units < 0), rounding);
 }
 
 }  // namespace
 
+std::string NumberParts::digits() const {
+    return std::string(whole).append(fraction).substr(leading_zeros(*this),
+                                                      static_cast<std::size_t>(precision()));
+}
+
+std::int64_t NumberParts::precision() const {
+    const std::size_t places = fraction.find_last_not_of('0') + 1;
+    const std::size_t end = places > 0 ? whole.size() + places : whole.find_last_not_of('0') + 1;
+    return end == 0 ? 0 : static_cast<std::int64_t>(end - leading_zeros(*this));
+}
+
+std::int64_t NumberParts::magnitude() const {
+    return std::ssize(whole) + exponent - static_cast<std::int64_t>(leading_zeros(*this));
+}
+
+std::optional<NumberParts> split_number(std::string_view text) {
+    constexpr std::int64_t kExponentMax = 1'000'000'000'000;
+    NumberParts parts{.sign = take_number_sign(text), .whole = take_digit_run(text)};
+    if (text.starts_with('.')) parts.fraction = take_digit_run(text = text.substr(1));
+    if (text.starts_with('e') || text.starts_with('E')) {
+        const bool is_negative = take_number_sign(text = text.substr(1)) == '-';
+        parts.exponent_digits = take_digit_run(text);
+        if (parts.exponent_digits.empty()) return std::nullopt;
+        parts.exponent = std::min(parse_prefix(parts.exponent_digits, kExponentMax), kExponentMax);
+        if (is_negative) parts.exponent = -parts.exponent;
+    }
+    if (!text.empty() || (parts.whole.empty() && parts.fraction.empty())) return std::nullopt;
+    return parts;
+}
+
 std::optional<ParsedDecimal> parse_decimal(std::string_view text, int scale_max) {
-    const bool is_negative = text.starts_with('-');
-    if (is_negative) text.remove_prefix(1);
-    const std::string_view whole = take_digit_run(text);
-    std::string_view fraction;
-    if (text.starts_with('.')) fraction = take_digit_run(text = text.substr(1));
-    const auto exponent = parse_exponent(text);
-    if (!exponent || (whole.empty() && fraction.empty())) return std::nullopt;
+    const auto parts = split_number(text);
+    return parts && parts->sign != '+' ? round_decimal(*parts, scale_max) : std::nullopt;
+}
+
+std::optional<ParsedDecimal> round_decimal(const NumberParts& parts, int scale_max) {
+    if (!std::in_range<std::int16_t>(parts.exponent)) return std::nullopt;
+    std::string_view fraction = parts.fraction;
     while (fraction.ends_with('0')) fraction.remove_suffix(1);
 
-    const std::int64_t scale = std::min<std::int64_t>(std::ssize(fraction) - *exponent, scale_max);
-    std::int64_t kept = std::ssize(whole) + *exponent + scale;
+    const std::int64_t scale =
+        std::min<std::int64_t>(std::ssize(fraction) - parts.exponent, scale_max);
+    std::int64_t kept = std::ssize(parts.whole) + parts.exponent + scale;
     ParsedDecimal parsed{.number = {.scale = static_cast<int>(scale)}};
     __int128& units = parsed.number.units;
-    for (const std::string_view digits : {whole, fraction}) {
+    for (const std::string_view digits : {parts.whole, fraction}) {
         for (const char digit : digits) {
             if (kept > 0 && !has_digits(units, kDecimalDigitsMax - 1)) return std::nullopt;
             if (kept > 0) units = units * 10 + (digit - '0');
@@ -119,7 +170,7 @@ std::optional<ParsedDecimal> parse_decimal(std::string_view text, int scale_max)
     const int final_scale = std::max(parsed.number.scale, 0);
     const auto scaled = units_at(parsed.number, final_scale);
     if (!scaled) return std::nullopt;
-    parsed.number = {is_negative ? -*scaled : *scaled, final_scale};
+    parsed.number = {parts.sign == '-' ? -*scaled : *scaled, final_scale};
     return parsed;
 }
 
@@ -195,14 +246,15 @@ std::optional<Decimal::Units> product_of(Decimal a, Decimal b, int scale) {
     return rounded_ratio({magnitude_of(a), magnitude_of(b), ten_to(std::max(-excess, 0))},
                          {ten_to(std::clamp(excess, 0, kDecimalDigitsMax)),
                           ten_to(std::max(excess - kDecimalDigitsMax, 0))},
-                         (a.units < 0) != (b.units < 0));
+                         (a.units < 0) != (b.units < 0), Rounding::kHalfAwayFromZero);
 }
 
 std::optional<Decimal::Units> quotient_of(Decimal dividend, Decimal divisor, int scale) {
-    DLOG_ASSERT(divisor.units != 0);
-    return rounded_ratio(
-        {magnitude_of(dividend), ten_to(scale - dividend.scale), ten_to(divisor.scale)},
-        {magnitude_of(divisor), 1}, (dividend.units < 0) != (divisor.units < 0));
+    return rounded_quotient(dividend, divisor, scale, Rounding::kHalfAwayFromZero);
+}
+
+std::optional<Decimal::Units> truncated_quotient_of(Decimal dividend, Decimal divisor, int scale) {
+    return rounded_quotient(dividend, divisor, scale, Rounding::kTowardZero);
 }
 
 std::optional<Decimal::Units> remainder_of(Decimal dividend, Decimal divisor, int scale) {

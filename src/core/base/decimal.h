@@ -1,8 +1,10 @@
-/// Exact decimal numbers of up to 38 digits, as in SQL, and fixed-point formatting of doubles.
+/// The syntax of decimal numbers of any length, exact arithmetic on up to 38 digits as in SQL, and
+/// fixed-point formatting of doubles.
 #pragma once
 
 #include <charconv>
 #include <compare>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +12,25 @@
 #include "base/assert.h"
 
 namespace dlog {
+
+/// The parts of a number such as `-12.50e3`, as views into its text.
+struct NumberParts {
+    char sign = 0;  ///< `+`, `-`, or 0 if there is none
+    std::string_view whole;
+    std::string_view fraction;
+    std::string_view exponent_digits;
+    std::int64_t exponent = 0;  ///< saturates at ±10^12
+
+    /// Returns the significant digits, which have no zero at either end. Zero has none.
+    [[nodiscard]] std::string digits() const;
+    /// Returns the number of significant digits.
+    [[nodiscard]] std::int64_t precision() const;
+    /// The absolute value is 0.`digits()` × 10^`magnitude()`.
+    [[nodiscard]] std::int64_t magnitude() const;
+};
+
+/// Returns nothing unless all of `text` is a number. One side of the point may be empty.
+[[nodiscard]] std::optional<NumberParts> split_number(std::string_view text);
 
 inline constexpr int kDecimalDigitsMax = 38;
 
@@ -28,6 +49,8 @@ struct ParsedDecimal {
 
 /// Parses `-12.5` or `1e3`, and rounds half away from zero to at most `scale_max` decimal places.
 [[nodiscard]] std::optional<ParsedDecimal> parse_decimal(std::string_view text, int scale_max);
+/// Rounds like `parse_decimal`. Returns nothing if the result has too many digits.
+[[nodiscard]] std::optional<ParsedDecimal> round_decimal(const NumberParts& parts, int scale_max);
 /// Returns nothing if the number would have to be rounded.
 [[nodiscard]] std::optional<Decimal> parse_exact_decimal(std::string_view text);
 /// Returns the number that a double prints as: 0.1, and not its binary approximation.
@@ -51,6 +74,9 @@ struct ParsedDecimal {
 /// `scale` is at least that of the dividend.
 [[nodiscard]] std::optional<Decimal::Units> quotient_of(Decimal dividend, Decimal divisor,
                                                         int scale);
+/// Like `quotient_of`, but rounds toward zero.
+[[nodiscard]] std::optional<Decimal::Units> truncated_quotient_of(Decimal dividend, Decimal divisor,
+                                                                  int scale);
 /// `scale` is at least that of both operands. The result has the sign of the dividend.
 [[nodiscard]] std::optional<Decimal::Units> remainder_of(Decimal dividend, Decimal divisor,
                                                          int scale);

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/assert.h"
+#include "base/decimal.h"
 #include "base/parse_number.h"
 #include "base/trim.h"
 
@@ -35,13 +36,6 @@ std::string_view unquoted_number(std::string_view text) {
         text = text.substr(1, text.size() - 2);
     }
     return text;
-}
-
-/// Returns the digits without sign, exponent, and leading or trailing zeros: "-0.0120e5" -> "12".
-std::string significant_digits(std::string_view number) {
-    std::string digits(number.substr(0, number.find_first_of("eE")));
-    std::erase(digits, '.');
-    return std::string(trim(digits, "-0"));
 }
 
 Rank rank_of_number(std::string_view text) {
@@ -132,12 +126,12 @@ bool is_rank_rounded(const CompactionStrategy& strategy, std::string_view value)
     if (std::ssize(text) <= Limits::digits10) return false;
     const auto number = parse_as<double>(text);
     if (!number || !std::isfinite(*number)) return false;
-    const std::string digits = significant_digits(text);
+    const std::string digits = split_number(text).value().digits();
     const auto prints_alike = [&](auto... precision) {
         char printed[32];
         const auto written = std::to_chars(printed, std::end(printed), *number,
                                            std::chars_format::scientific, precision...);
-        return significant_digits({printed, written.ptr}) == digits;
+        return split_number({printed, written.ptr}).value().digits() == digits;
     };
     // Programs print a double either in shortest form or with %.17g. From 2^53 upward, these two
     // forms can be different integers.

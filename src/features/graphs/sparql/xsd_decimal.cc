@@ -1,41 +1,15 @@
 #include "graphs/sparql/xsd_decimal.h"
 
-#include <algorithm>
 #include <cmath>
-
-#include "base/ascii.h"
 
 namespace dlog::sparql {
 
-namespace {
-
-using Units = XsdDecimal::Units;
-
-bool multiply(Units a, Units b, Units& product) {
-    return !__builtin_mul_overflow(a, b, &product);
-}
-
-}  // namespace
-
 std::optional<XsdDecimal> XsdDecimal::parse(std::string_view text) {
-    const bool is_negative = text.starts_with('-');
-    if (is_negative || text.starts_with('+')) text.remove_prefix(1);
-    const std::size_t point = std::min(text.find('.'), text.size());
-    const std::string_view fraction = text.substr(std::min(point + 1, text.size()));
-    if (point + fraction.size() == 0) return std::nullopt;
-    Units units = 0;
-    const auto add = [&](char c) {
-        return is_digit(c) && multiply(units, 10, units) &&
-               !__builtin_add_overflow(units, Units{c - '0'}, &units);
-    };
-    if (!std::ranges::all_of(text.substr(0, point), add)) return std::nullopt;
-    for (std::size_t i = 0; i < kDigits; ++i) {
-        if (!add(i < fraction.size() ? fraction[i] : '0')) return std::nullopt;
-    }
-    if (fraction.size() > kDigits && !std::ranges::all_of(fraction.substr(kDigits), is_digit)) {
-        return std::nullopt;
-    }
-    return of_units(is_negative ? -units : units);
+    auto parts = split_number(text);
+    if (!parts || !parts->exponent_digits.empty()) return std::nullopt;
+    parts->fraction = parts->fraction.substr(0, kDigits);
+    const auto parsed = round_decimal(*parts, kDigits);
+    return parsed ? of_units(product_of(parsed->number, {1}, kDigits)) : std::nullopt;
 }
 
 std::optional<XsdDecimal> XsdDecimal::from(double number) {
@@ -76,20 +50,16 @@ std::optional<XsdDecimal> XsdDecimal::minus(XsdDecimal other) const {
 }
 
 std::optional<XsdDecimal> XsdDecimal::times(XsdDecimal other) const {
-    const auto product = product_of({units_, kDigits}, {other.units_, kDigits}, kDigits);
-    return product ? of_units(*product) : std::nullopt;
+    return of_units(product_of({units_, kDigits}, {other.units_, kDigits}, kDigits));
 }
 
 std::optional<XsdDecimal> XsdDecimal::divided_by(XsdDecimal other) const {
     if (other.is_zero()) return std::nullopt;
-    Units quotient = units_ / other.units_;
-    Units rest = units_ % other.units_;
-    for (int i = 0; i < kDigits; ++i) {
-        if (!multiply(rest, 10, rest) || !multiply(quotient, 10, quotient)) return std::nullopt;
-        quotient += rest / other.units_;
-        rest %= other.units_;
-    }
-    return of_units(quotient);
+    // Without the divisor's trailing zeros, most divisions fit in 128 bits, which is much faster.
+    Decimal divisor{other.units_, kDigits};
+    for (; divisor.scale > 0 && divisor.units % 1000 == 0; divisor.scale -= 3)
+        divisor.units /= 1000;
+    return of_units(truncated_quotient_of({units_, kDigits}, divisor, kDigits));
 }
 
 XsdDecimal XsdDecimal::floor() const {

@@ -47,11 +47,11 @@ class XsdDecimal {
     /// Leaves enough headroom in `Units` to round to the next integer.
     static constexpr Units kMax = Units{kOne} * kOne * 100;
 
-    /// Returns nothing if the number is too large.
-    static std::optional<XsdDecimal> of_units(Units units) {
-        if (units > kMax || units < -kMax) return std::nullopt;
+    /// Returns nothing if the number is absent or too large.
+    static std::optional<XsdDecimal> of_units(std::optional<Units> units) {
+        if (!units || *units > kMax || *units < -kMax) return std::nullopt;
         XsdDecimal decimal;
-        decimal.units_ = units;
+        decimal.units_ = *units;
         return decimal;
     }
 

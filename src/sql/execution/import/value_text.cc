@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "base/decimal.h"
 #include "base/parse_number.h"
 #include "duck/duckdb.h"
 
@@ -64,44 +65,19 @@ std::optional<int> take_utc_offset(ValueCursor& cursor) {
     return sign * (hours * 60 + minutes) * 60;
 }
 
-std::string significant_digits_of(std::string_view text) {
-    std::string digits;
-    for (const char c : text.substr(0, text.find_first_of("eE")))
-        if (is_digit(c) && (c != '0' || !digits.empty())) digits += c;
-    digits.resize(digits.find_last_not_of('0') + 1);
-    return digits;
-}
-
 }  // namespace
 
 std::optional<NumberText> scan_number(std::string_view text) {
-    ValueCursor cursor{text};
-    NumberText number;
-    if (!cursor.take("-")) number.has_prefix = cursor.take("+");
-    const std::string_view whole = cursor.digits();
-    number.is_integer = cursor.text.empty();
-    number.has_prefix =
-        (number.has_prefix && number.is_integer) || (whole.size() > 1 && whole[0] == '0');
-    const std::string_view fraction = cursor.take(".") ? cursor.digits() : "";
-    std::int64_t exponent = 0;
-    if (cursor.take("e") || cursor.take("E")) {
-        const bool is_negative = !cursor.take("+") && cursor.take("-");
-        if (!parse_into(cursor.digits(4), exponent)) return std::nullopt;
-        if (is_negative) exponent = -exponent;
-    }
-    if (!cursor.text.empty() || (whole.empty() && fraction.empty())) return std::nullopt;
-    const auto digit = [&](std::size_t at) {
-        return at < whole.size() ? whole[at] : fraction[at - whole.size()];
-    };
-    std::size_t begin = 0;
-    std::size_t end = whole.size() + fraction.size();
-    while (begin < end && digit(begin) == '0') ++begin;
-    while (begin < end && digit(end - 1) == '0') --end;
-    if (begin == end) return number;
-    const std::int64_t point = std::ssize(whole) + exponent;
-    number.integer_digits = std::max<std::int64_t>(point - static_cast<std::int64_t>(begin), 0);
-    number.fraction_digits = std::max<std::int64_t>(static_cast<std::int64_t>(end) - point, 0);
-    number.significant_digits = static_cast<std::int64_t>(end - begin);
+    const auto parts = split_number(text);
+    if (!parts || parts->exponent_digits.size() > 4) return std::nullopt;
+    NumberText number{.significant_digits = parts->precision(),
+                      .is_integer = parts->whole.end() == text.end()};
+    number.has_prefix = (parts->sign == '+' && number.is_integer) ||
+                        (parts->whole.size() > 1 && parts->whole[0] == '0');
+    if (number.significant_digits == 0) return number;
+    const std::int64_t magnitude = parts->magnitude();
+    number.integer_digits = std::max<std::int64_t>(magnitude, 0);
+    number.fraction_digits = std::max<std::int64_t>(number.significant_digits - magnitude, 0);
     return number;
 }
 
@@ -118,7 +94,8 @@ bool fits_double(std::string_view text, const NumberText& number) {
         char* const end = std::to_chars(printed.begin(), printed.end(), value,
                                         std::chars_format::scientific, precision...)
                               .ptr;
-        return significant_digits_of({printed.begin(), end}) == significant_digits_of(text);
+        return split_number({printed.begin(), end}).value().digits() ==
+               split_number(text).value().digits();
     };
     // Programs print the shortest form, or a fixed number of digits as with %.17g and %.18e.
     return prints_the_same() || prints_the_same(static_cast<int>(number.significant_digits) - 1);

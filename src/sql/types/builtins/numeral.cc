@@ -1,9 +1,8 @@
 #include "builtins/numeral.h"
 
 #include <algorithm>
-#include <charconv>
 
-#include "base/ascii.h"
+#include "base/decimal.h"
 
 namespace dlog::builtins {
 namespace {
@@ -12,43 +11,17 @@ namespace {
 constexpr std::int64_t kWholeDigitsMax = 131'072;
 constexpr std::int64_t kFractionDigitsMax = 16'383;
 
-std::string_view take_digits(std::string_view& text) {
-    const std::string_view digits(text.begin(), std::ranges::find_if_not(text, is_digit));
-    text.remove_prefix(digits.size());
-    return digits;
-}
-
-/// Consumes an optional sign. Returns true if it was a minus.
-bool take_sign(std::string_view& text) {
-    const bool is_minus = text.starts_with('-');
-    if (is_minus || text.starts_with('+')) text.remove_prefix(1);
-    return is_minus;
-}
-
 }  // namespace
 
 std::optional<Numeral> Numeral::parse(std::string_view text) {
-    Numeral number;
-    number.is_negative = take_sign(text);
-    number.whole = take_digits(text);
-    if (text.starts_with('.')) {
-        text.remove_prefix(1);
-        number.fraction = take_digits(text);
-    }
-    if (number.whole.empty() && number.fraction.empty()) return std::nullopt;
-    std::int32_t exponent = 0;
-    if (!text.empty() && lower_ascii(text[0]) == 'e') {
-        text.remove_prefix(1);
-        const bool is_small = take_sign(text);
-        const std::string_view digits = take_digits(text);
-        if (std::from_chars(digits.begin(), digits.end(), exponent).ec != std::errc())
-            return std::nullopt;
-        if (is_small) exponent = -exponent;
-    }
-    if (!text.empty() || std::ssize(number.whole) + exponent > kWholeDigitsMax ||
-        std::ssize(number.fraction) - exponent > kFractionDigitsMax)
+    const auto parts = split_number(text);
+    if (!parts || std::ssize(parts->whole) + parts->exponent > kWholeDigitsMax ||
+        std::ssize(parts->fraction) - parts->exponent > kFractionDigitsMax)
         return std::nullopt;
-    number.shift(exponent);
+    Numeral number{.is_negative = parts->sign == '-',
+                   .whole = std::string(parts->whole),
+                   .fraction = std::string(parts->fraction)};
+    number.shift(parts->exponent);
     if (number.is_zero()) number.is_negative = false;
     return number;
 }
