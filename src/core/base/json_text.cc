@@ -7,10 +7,9 @@
 
 namespace dlog {
 
-void append_json_escape(std::string& to, char32_t code) {
+void append_json_escape(std::string& to, char32_t code, std::string_view hex_digits) {
     constexpr std::string_view kShort = "\"\\\b\f\n\r\t";
     constexpr std::string_view kLetters = "\"\\bfnrt";
-    constexpr std::string_view kDigits = "0123456789ABCDEF";
     static_assert(kShort.size() == kLetters.size());
     DLOG_ASSERT(code < 0x10000, code);
     to += '\\';
@@ -20,10 +19,10 @@ void append_json_escape(std::string& to, char32_t code) {
         return;
     }
     to += 'u';
-    for (int shift = 12; shift >= 0; shift -= 4) to += kDigits[code >> shift & 15];
+    for (int shift = 12; shift >= 0; shift -= 4) to += hex_digits[code >> shift & 15];
 }
 
-void append_json_string(std::string& to, std::string_view text) {
+void append_json_string(std::string& to, std::string_view text, std::string_view hex_digits) {
     const auto is_escaped = [](char c) {
         return static_cast<unsigned char>(c) < 0x20 || c == '"' || c == '\\';
     };
@@ -33,7 +32,7 @@ void append_json_string(std::string& to, std::string_view text) {
             static_cast<std::size_t>(std::ranges::find_if(text, is_escaped) - text.begin());
         to += text.substr(0, plain);
         if (plain == text.size()) break;
-        append_json_escape(to, static_cast<unsigned char>(text[plain]));
+        append_json_escape(to, static_cast<unsigned char>(text[plain]), hex_digits);
         text.remove_prefix(plain + 1);
     }
     to += '"';

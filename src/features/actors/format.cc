@@ -1,11 +1,11 @@
 #include "actors/format.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/json.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
+#include "base/json_tree.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -13,9 +13,7 @@
 namespace dlog::actors {
 
 std::optional<std::string> compact_json(std::string_view text) {
-    // The parser would stop at a NUL, and skip a byte order mark.
-    if (text.contains('\0') || text.starts_with('\xEF') || !nlohmann::json::accept(text))
-        return std::nullopt;
+    if (!is_json_text(text)) return std::nullopt;
     std::string compact;
     while (!text.empty()) {
         const std::size_t size = text[0] == '"' ? json_value_size(text) : 1;

@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/format_version.h"
 #include "base/hex.h"
+#include "base/json_cursor.h"
 #include "base/time_text.h"
 
 namespace dlog::backup {
@@ -20,21 +21,9 @@ using nlohmann::json;
 constexpr std::int64_t kOffsetMax = std::int64_t{1} << 62;
 constexpr std::int64_t kFileBytesMax = std::int64_t{1} << 36;
 constexpr std::int64_t kIndexFileBytesMax = 16 << 20;
-constexpr int kDepthMax = 32;
+constexpr std::size_t kDepthMax = 32;
 
 /// The JSON library copies and prints values recursively, so nesting depth must be limited.
-bool is_too_deep(std::string_view text) {
-    std::int64_t depth = 0;
-    bool is_in_string = false;
-    for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; ++i) {
-        const char c = text[i];
-        if (c == '\\') ++i;
-        if (c == '"') is_in_string = !is_in_string;
-        if (!is_in_string) depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-    }
-    return depth > kDepthMax;
-}
-
 bool has_right_checksum(std::string_view text) {
     const std::size_t head_bytes = with_checksum("").size();
     return text.size() >= head_bytes && with_checksum(text.substr(head_bytes)) == text;
@@ -293,8 +282,9 @@ Manifest Reader::manifest(const json& value) {
 
 Result<Manifest> parse_manifest(std::string_view text) {
     if (!has_right_checksum(text)) return failed("is corrupt: checksum mismatch");
-    const json value =
-        is_too_deep(text) ? json() : json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
+    const json value = json_depth(text) > kDepthMax
+                           ? json()
+                           : json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
     if (!value.is_object()) return failed("is corrupt: it is not a JSON manifest");
     const auto version = value.find("dlog_backup");
     if (version != value.end() && version->is_number_integer() &&

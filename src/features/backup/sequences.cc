@@ -3,9 +3,8 @@
 #include <string>
 #include <utility>
 
-#include <nlohmann/json.hpp>
-
 #include "base/assert.h"
+#include "base/json_tree.h"
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "record/builder.h"
@@ -16,7 +15,7 @@ namespace dlog::backup {
 
 namespace {
 
-/// The row has four scalar members. The limit also bounds the nesting depth for the JSON parser.
+/// The row has four scalar members.
 constexpr std::size_t kSequenceRowBytesMax = 512;
 
 std::optional<std::int64_t> last_value_in(const record::Record& record) {
@@ -24,14 +23,10 @@ std::optional<std::int64_t> last_value_in(const record::Record& record) {
         record.value->size() > kSequenceRowBytesMax) {
         return std::nullopt;
     }
-    const auto row = nlohmann::json::parse(as_text(*record.value), nullptr, false);
-    const auto found = row.find("last_value");
-    if (found == row.end()) return std::nullopt;
-    if (found->is_number_integer()) return found->get<std::int64_t>();
-    // SQL writes large integers as JSON strings.
-    std::int64_t value = 0;
-    if (!found->is_string() || !parse_into(found->get<std::string>(), value)) return std::nullopt;
-    return value;
+    const auto row = parse_json(as_text(*record.value));
+    const JsonValue* const found = row ? row->find("last_value") : nullptr;
+    // The kind is not checked, because SQL writes large integers as JSON strings.
+    return found ? parse_as<std::int64_t>(found->text) : std::nullopt;
 }
 
 }  // namespace

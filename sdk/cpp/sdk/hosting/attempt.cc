@@ -9,6 +9,7 @@
 #include "actors/format.h"
 #include "base/ascii.h"
 #include "base/joined.h"
+#include "base/json_cursor.h"
 #include "base/text.h"
 
 namespace dlog {
@@ -17,7 +18,7 @@ namespace hosting {
 
 namespace {
 
-constexpr int kStateDepthMax = 32;
+constexpr std::size_t kStateDepthMax = 32;
 
 /// Returns the row's JSON: the handler's `fields`, and the members of `before` that it does not
 /// know.
@@ -37,7 +38,7 @@ Outcome store_state(std::string_view before, std::string_view fields, std::int32
     out.integer(version);
     out.text += '}';
     if (out.text.size() > kStateBytesMax) return {"failed", "the state exceeds 1 MiB"};
-    if (depth_of(out.text) > kStateDepthMax)
+    if (json_depth(out.text) > kStateDepthMax)
         return {"failed", "the state is nested more than 32 levels deep"};
     return {"ok", "", std::move(out.text)};
 }

@@ -8,7 +8,7 @@
 #include "actors/format.h"
 #include "base/calendar.h"
 #include "base/json.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/parse_number.h"
 #include "base/text.h"
 #include "base/time_text.h"
@@ -19,7 +19,7 @@ namespace dlog {
 namespace {
 
 /// Reading a struct that contains itself is recursive, so the depth is limited.
-constexpr int kJsonDepthMax = 200;
+constexpr std::size_t kJsonDepthMax = 200;
 /// The years 1 to 9999, which Python can represent.
 constexpr std::int64_t kFirstUs = days_of({.year = 1}) * 86'400'000'000;
 constexpr std::int64_t kEndUs = days_of({.year = 10'000}) * 86'400'000'000;
@@ -35,7 +35,7 @@ bool mismatch(sdk::JsonReader& in, std::string_view expected, std::string_view j
 Result<Json> Json::parse(std::string_view text) {
     auto compact = actors::compact_json(text);
     if (!compact) return std::unexpected(sdk::json_error("the text is not JSON in UTF-8"));
-    if (hosting::depth_of(*compact) > kJsonDepthMax)
+    if (json_depth(*compact) > kJsonDepthMax)
         return std::unexpected(sdk::json_error("the JSON is nested more than 200 levels deep"));
     return sdk::JsonAccess::trusted(*std::move(compact));
 }

@@ -4,7 +4,7 @@
 
 #include "actors/format.h"
 #include "base/ascii.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/text.h"
 
 namespace dlog::hosting {
@@ -82,17 +82,6 @@ Members members_of(std::string_view json) {
     Members members;
     static_cast<void>(sdk::JsonReader().children(json, '{', members));
     return members;
-}
-
-int depth_of(std::string_view json) {
-    int depth = 0;
-    int deepest = 0;
-    while (!json.empty()) {
-        if (json[0] == '[' || json[0] == '{') deepest = std::max(deepest, ++depth);
-        if (json[0] == ']' || json[0] == '}') --depth;
-        json.remove_prefix(json[0] == '"' ? json_value_size(json) : 1);
-    }
-    return deepest;
 }
 
 bool is_topic_name(std::string_view name) {

@@ -18,9 +18,8 @@ using Members = sdk::JsonReader::Children;
 
 /// Returns valid UTF-8 without NUL that is not empty, and has at most `bytes_max` bytes.
 [[nodiscard]] std::string bounded(std::string_view text, std::size_t bytes_max = 1024);
-/// These two take compact JSON. A value that is not an object has no members.
+/// Takes compact JSON. A value that is not an object has no members.
 [[nodiscard]] Members members_of(std::string_view json);
-[[nodiscard]] int depth_of(std::string_view json);
 
 [[nodiscard]] bool is_topic_name(std::string_view name);
 /// The names of a type's other topics are excluded, so that a forged address cannot reach them.

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/hybrid_time.h"
 #include "base/json.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/parse_number.h"
 
 namespace dlog::primitives {

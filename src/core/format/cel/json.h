@@ -1,6 +1,5 @@
 /// JSON text (RFC 8259) as CEL values. It is read in place and one level at a time: a rule runs for
-/// each produced record, where building a document would cost several times the rule. Unlike
-/// base/json_children.h, it validates the text in the same pass.
+/// each produced record, where building a document would cost several times the rule.
 #pragma once
 
 #include <cstddef>

@@ -22,7 +22,6 @@ namespace dlog::idl {
 namespace {
 
 using serde::Field;
-using serde::Json;
 using serde::Kind;
 using serde::Logical;
 using serde::Type;
@@ -48,22 +47,23 @@ Result<void> check_avro_name(std::string_view name) {
                            "do not start with a digit");
 }
 
-Result<const Json*> attribute(const Json& object, std::string_view name, Json::Kind kind) {
-    const Json* const value = object.find(name);
+Result<const JsonValue*> attribute(const JsonValue& object, std::string_view name,
+                                   JsonValue::Kind kind) {
+    const JsonValue* const value = object.find(name);
     if (value != nullptr && value->is(kind)) return value;
-    const char* const noun = kind == Json::Kind::kArray    ? "an array"
-                             : kind == Json::Kind::kNumber ? "a number"
-                                                           : "a string";
+    const char* const noun = kind == JsonValue::Kind::kArray    ? "an array"
+                             : kind == JsonValue::Kind::kNumber ? "a number"
+                                                                : "a string";
     return std::unexpected(excerpt(object) + " needs " + noun + " as its \"" + std::string(name) +
                            '"');
 }
 
-Result<std::vector<std::string>> strings_of(const Json& object, std::string_view name) {
+Result<std::vector<std::string>> strings_of(const JsonValue& object, std::string_view name) {
     std::vector<std::string> texts;
     if (object.find(name) == nullptr) return texts;
-    DLOG_TRY_ASSIGN(const Json* array, attribute(object, name, Json::Kind::kArray));
-    for (const Json& item : array->children) {
-        if (!item.is(Json::Kind::kString))
+    DLOG_TRY_ASSIGN(const JsonValue* array, attribute(object, name, JsonValue::Kind::kArray));
+    for (const JsonValue& item : array->children) {
+        if (!item.is(JsonValue::Kind::kString))
             return std::unexpected('"' + std::string(name) + "\" must contain only strings");
         texts.push_back(item.text);
     }
@@ -80,7 +80,7 @@ std::string_view namespace_of(std::string_view full_name) {
 }
 
 /// An invalid logical type is ignored, as the specification requires.
-void apply_logical_type(const Json& object, Type& type) {
+void apply_logical_type(const JsonValue& object, Type& type) {
     struct Known {
         std::string_view name;
         serde::Form form;
@@ -96,7 +96,7 @@ void apply_logical_type(const Json& object, Type& type) {
         {"local-timestamp-millis", {Kind::kLong, Logical::kLocalTimestamp, 3}},
         {"local-timestamp-micros", {Kind::kLong, Logical::kLocalTimestamp, 6}},
         {"local-timestamp-nanos", {Kind::kLong, Logical::kLocalTimestamp, 9}}};
-    const Json* const name = object.find("logicalType");
+    const JsonValue* const name = object.find("logicalType");
     if (name == nullptr) return;
     for (const Known& known : kKnown) {
         if (known.name == name->text && type.is(known.form.kind)) type.form = known.form;
@@ -105,7 +105,7 @@ void apply_logical_type(const Json& object, Type& type) {
         type.form.logical = Logical::kUuid;
     if (name->text != "decimal" || (!type.is(Kind::kBytes) && !type.is(Kind::kFixed))) return;
     const auto number = [&](std::string_view key) {
-        const Json* const value = object.find(key);
+        const JsonValue* const value = object.find(key);
         return value == nullptr ? 0 : parse_as<std::int32_t>(value->text).value_or(-1);
     };
     const std::int32_t precision = number("precision");
@@ -118,8 +118,8 @@ void apply_logical_type(const Json& object, Type& type) {
 /// The canonical text of a JSON object.
 class Attributes {
   public:
-    explicit Attributes(const Json& object) {
-        for (const Json& member : object.children) others_[member.name] = &member;
+    explicit Attributes(const JsonValue& object) {
+        for (const JsonValue& member : object.children) others_[member.name] = &member;
     }
 
     /// Adds an attribute with this JSON in place of its own. Empty JSON drops the attribute.
@@ -145,7 +145,7 @@ class Attributes {
     }
 
   private:
-    std::map<std::string_view, const Json*> others_;
+    std::map<std::string_view, const JsonValue*> others_;
     std::string text_;
 };
 
@@ -185,7 +185,7 @@ class AvroCompiler {
     };
     struct Named {
         TypeId id = 0;
-        const Json* definition = nullptr;
+        const JsonValue* definition = nullptr;
         std::size_t document = 0;
     };
 
@@ -206,7 +206,7 @@ class AvroCompiler {
     }
 
     Result<Parsed> parse_document(std::string_view text) {
-        DLOG_TRY_ASSIGN(Json json, serde::parse_json(text));
+        DLOG_TRY_ASSIGN(JsonValue json, parse_json(text));
         return parse(documents_.emplace_back(std::move(json)), "");
     }
 
@@ -228,11 +228,11 @@ class AvroCompiler {
         return Parsed{declare(full).id, json_of(primitive_kind(shown) ? full : shown)};
     }
 
-    Result<Parsed> parse_union(const Json& array, std::string_view space) {
+    Result<Parsed> parse_union(const JsonValue& array, std::string_view space) {
         Type type{.form = {.kind = Kind::kUnion}};
         std::set<std::string> tags;
         std::vector<std::string> texts;
-        for (const Json& item : array.children) {
+        for (const JsonValue& item : array.children) {
             DLOG_TRY_ASSIGN(Parsed branch, parse(item, space));
             const std::string tag(name_of(table_[branch.id]));
             if (table_[branch.id].is(Kind::kUnion))
@@ -246,17 +246,18 @@ class AvroCompiler {
     }
 
     /// Adds a field to the record, and returns its text.
-    Result<std::string> parse_field(const Json& json, TypeId id, Type& record) {
-        DLOG_TRY_ASSIGN(const Json* name, attribute(json, "name", Json::Kind::kString));
+    Result<std::string> parse_field(const JsonValue& json, TypeId id, Type& record) {
+        DLOG_TRY_ASSIGN(const JsonValue* name, attribute(json, "name", JsonValue::Kind::kString));
         DLOG_TRY(check_avro_name(name->text));
-        const Json* const declared = json.find("type");
+        const JsonValue* const declared = json.find("type");
         if (declared == nullptr) return std::unexpected("the field " + name->text + " has no type");
         const auto type = parse(*declared, namespace_of(record.name));
         if (!type && type.error().starts_with("field ")) return std::unexpected(type.error());
         if (!type)
             return std::unexpected("field " + record.name + '.' + name->text + ": " + type.error());
         DLOG_TRY_ASSIGN(auto aliases, strings_of(json, "aliases"));
-        if (const Json* value = json.find("default")) defaults_[{id, record.fields.size()}] = value;
+        if (const JsonValue* value = json.find("default"))
+            defaults_[{id, record.fields.size()}] = value;
         record.fields.push_back({.name = name->text,
                                  .type = type->id,
                                  .number = static_cast<std::int32_t>(record.fields.size()),
@@ -269,31 +270,34 @@ class AvroCompiler {
     }
 
     /// Fills in a record, enum or fixed.
-    Result<void> parse_body(const Json& json, TypeId id, Type& type, Attributes& text) {
+    Result<void> parse_body(const JsonValue& json, TypeId id, Type& type, Attributes& text) {
         if (type.is(Kind::kFixed)) {
-            DLOG_TRY_ASSIGN(const Json* size, attribute(json, "size", Json::Kind::kNumber));
+            DLOG_TRY_ASSIGN(const JsonValue* size,
+                            attribute(json, "size", JsonValue::Kind::kNumber));
             if (!parse_into(size->text, type.size))
                 return std::unexpected("the size of " + type.name + " is invalid");
             apply_logical_type(json, type);
             text.copy({"size"});
         } else if (type.is(Kind::kEnum)) {
-            DLOG_TRY(attribute(json, "symbols", Json::Kind::kArray));
+            DLOG_TRY(attribute(json, "symbols", JsonValue::Kind::kArray));
             DLOG_TRY_ASSIGN(const auto symbols, strings_of(json, "symbols"));
             for (const std::string& symbol : symbols) {
                 DLOG_TRY(check_avro_name(symbol));
                 const auto number = static_cast<std::int32_t>(type.fields.size());
                 type.fields.push_back({.name = symbol, .number = number});
             }
-            if (const Json* value = json.find("default"); value && !value->is(Json::Kind::kNull)) {
+            if (const JsonValue* value = json.find("default");
+                value && !value->is(JsonValue::Kind::kNull)) {
                 if (std::ranges::count(symbols, value->text) == 0)
                     return std::unexpected("the default of " + type.name + " is not a symbol");
                 type.default_symbol = value->text;
             }
             text.copy({"symbols", "default"});
         } else {
-            DLOG_TRY_ASSIGN(const Json* fields, attribute(json, "fields", Json::Kind::kArray));
+            DLOG_TRY_ASSIGN(const JsonValue* fields,
+                            attribute(json, "fields", JsonValue::Kind::kArray));
             std::vector<std::string> texts;
-            for (const Json& field : fields->children) {
+            for (const JsonValue& field : fields->children) {
                 DLOG_TRY_ASSIGN(texts.emplace_back(), parse_field(field, id, type));
             }
             text.set("fields", '[' + joined(texts, ",") + ']');
@@ -306,10 +310,10 @@ class AvroCompiler {
         return {};
     }
 
-    Result<Parsed> parse_named(const Json& json, Kind kind, std::string_view outer_space) {
-        DLOG_TRY_ASSIGN(const Json* name, attribute(json, "name", Json::Kind::kString));
-        const Json* const own_space = json.find("namespace");
-        const bool has_space = own_space != nullptr && own_space->is(Json::Kind::kString);
+    Result<Parsed> parse_named(const JsonValue& json, Kind kind, std::string_view outer_space) {
+        DLOG_TRY_ASSIGN(const JsonValue* name, attribute(json, "name", JsonValue::Kind::kString));
+        const JsonValue* const own_space = json.find("namespace");
+        const bool has_space = own_space != nullptr && own_space->is(JsonValue::Kind::kString);
         const std::string full = qualified(has_space ? own_space->text : outer_space, name->text);
         const std::string_view space = namespace_of(full);
         const std::string simple = full.substr(full.rfind('.') + 1);
@@ -340,8 +344,8 @@ class AvroCompiler {
         return Parsed{named.id, std::move(text).finish()};
     }
 
-    static bool is_same_definition(const Json& one, const Json& other) {
-        const auto text_of = [](const Json& json) {
+    static bool is_same_definition(const JsonValue& one, const JsonValue& other) {
+        const auto text_of = [](const JsonValue& json) {
             Attributes text(json);
             text.set("name", "");
             text.set("namespace", "");
@@ -350,11 +354,13 @@ class AvroCompiler {
         return text_of(one) == text_of(other);
     }
 
-    Result<Parsed> parse(const Json& json, std::string_view space) {
-        if (json.is(Json::Kind::kString)) return parse_name(json.text, space);
-        if (json.is(Json::Kind::kArray)) return parse_union(json, space);
-        if (!json.is(Json::Kind::kObject)) return std::unexpected(excerpt(json) + " is not a type");
-        DLOG_TRY_ASSIGN(const Json* declared, attribute(json, "type", Json::Kind::kString));
+    Result<Parsed> parse(const JsonValue& json, std::string_view space) {
+        if (json.is(JsonValue::Kind::kString)) return parse_name(json.text, space);
+        if (json.is(JsonValue::Kind::kArray)) return parse_union(json, space);
+        if (!json.is(JsonValue::Kind::kObject))
+            return std::unexpected(excerpt(json) + " is not a type");
+        DLOG_TRY_ASSIGN(const JsonValue* declared,
+                        attribute(json, "type", JsonValue::Kind::kString));
         const std::string& name = declared->text;
         if (name == "record" || name == "error") return parse_named(json, Kind::kRecord, space);
         if (name == "enum") return parse_named(json, Kind::kEnum, space);
@@ -364,14 +370,14 @@ class AvroCompiler {
         Type type;
         if (name == "array" || name == "map") {
             const std::string key = name == "map" ? "values" : "items";
-            const Json* const item = json.find(key);
+            const JsonValue* const item = json.find(key);
             if (item == nullptr) return std::unexpected(excerpt(json) + " has no \"" + key + '"');
             DLOG_TRY_ASSIGN(const Parsed parsed, parse(*item, space));
             text.set(key, parsed.text);
             type = {.form = {.kind = name == "map" ? Kind::kMap : Kind::kArray}, .item = parsed.id};
         } else {
             const auto kind = primitive_kind(name);
-            const auto is_type = [](const Json& member) { return member.name == "type"; };
+            const auto is_type = [](const JsonValue& member) { return member.name == "type"; };
             if (!kind || std::ranges::all_of(json.children, is_type))
                 return parse_name(name, space);
             type.form.kind = *kind;
@@ -381,7 +387,7 @@ class AvroCompiler {
     }
 
     serde::Table table_;
-    std::deque<Json> documents_;
+    std::deque<JsonValue> documents_;
     std::map<std::string, Named> names_;
     std::map<Kind, TypeId> primitives_;
     AvroDefaults defaults_;

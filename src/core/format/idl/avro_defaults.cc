@@ -11,7 +11,6 @@
 namespace dlog::idl {
 namespace {
 
-using serde::Json;
 using serde::Kind;
 
 /// The functions return false if the value does not fit the type.
@@ -20,12 +19,12 @@ struct DefaultConverter {
     /// A record's default can refer to itself through the defaults of its fields.
     static constexpr int kDepthMax = 24;
 
-    bool append_scalar(const serde::Type& type, const Json& json) {
+    bool append_scalar(const serde::Type& type, const JsonValue& json) {
         std::string bytes;
         serde::Scalar value;
         if (type.is(Kind::kBytes) || type.is(Kind::kFixed)) {
             // Each character from U+0000 to U+00FF is one byte.
-            if (!json.is(Json::Kind::kString)) return false;
+            if (!json.is(JsonValue::Kind::kString)) return false;
             for (std::string_view text = json.text; !text.empty();) {
                 const char32_t code = take_character(text).code;
                 if (code > 0xff) return false;
@@ -39,7 +38,7 @@ struct DefaultConverter {
         } else {
             const auto parsed = serde::parse_scalar(type, json, bytes);
             // Only "NaN" and the infinities are numbers in the form of a string.
-            const bool is_quoted = json.is(Json::Kind::kString) && !type.is(Kind::kString);
+            const bool is_quoted = json.is(JsonValue::Kind::kString) && !type.is(Kind::kString);
             if (!parsed || (is_quoted && std::isfinite(parsed->real))) return false;
             value = *parsed;
         }
@@ -48,7 +47,7 @@ struct DefaultConverter {
     }
 
     /// Takes the first branch that fits, as Avro 1.12 does.
-    bool append_union(const serde::Type& type, const Json& json, int depth) {
+    bool append_union(const serde::Type& type, const JsonValue& json, int depth) {
         const std::size_t start = out.size();
         return std::ranges::any_of(type.fields, [&](const serde::Field& branch) {
             out.resize(start);
@@ -60,10 +59,10 @@ struct DefaultConverter {
         });
     }
 
-    bool append_record(serde::TypeId id, const Json& json, int depth) {
+    bool append_record(serde::TypeId id, const JsonValue& json, int depth) {
         const std::vector<serde::Field>& fields = table[id].fields;
         for (std::size_t i = 0; i < fields.size(); ++i) {
-            const Json* member = json.find(fields[i].name);
+            const JsonValue* member = json.find(fields[i].name);
             work += json.children.size() / 16;
             if (const auto own = defaults.find({id, i}); !member && own != defaults.end())
                 member = own->second;
@@ -81,22 +80,22 @@ struct DefaultConverter {
         out += ':';
     }
 
-    bool append(serde::TypeId id, const Json& json, int depth) {
+    bool append(serde::TypeId id, const JsonValue& json, int depth) {
         const serde::Type& type = table[id];
         work += 4 + json.text.size() + static_cast<std::size_t>(type.form.scale);
         if (work > kWorkMax || depth > kDepthMax) return false;
         if (type.is(Kind::kUnion)) return append_union(type, json, depth);
         if (type.is(Kind::kEnum)) {
             append_json_string(out, json.text);
-            return json.is(Json::Kind::kString) &&
+            return json.is(JsonValue::Kind::kString) &&
                    std::ranges::count(type.fields, json.text, &serde::Field::name) > 0;
         }
         if (type.form.kind < Kind::kEnum) return append_scalar(type, json);
         const bool is_array = type.is(Kind::kArray);
-        if (!json.is(is_array ? Json::Kind::kArray : Json::Kind::kObject)) return false;
+        if (!json.is(is_array ? JsonValue::Kind::kArray : JsonValue::Kind::kObject)) return false;
         if (type.is(Kind::kRecord)) return append_record(id, json, depth);
         char before = is_array ? '[' : '{';
-        for (const Json& child : json.children) {
+        for (const JsonValue& child : json.children) {
             if (is_array) out += before;
             if (!is_array) append_name(before, child.name);
             if (!append(type.item, child, depth + 1)) return false;

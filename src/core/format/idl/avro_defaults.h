@@ -5,13 +5,13 @@
 #include <map>
 #include <utility>
 
-#include "serde/json_tree.h"
+#include "base/json_tree.h"
 #include "serde/table.h"
 
 namespace dlog::idl {
 
 /// The `default` attributes, by record and field position.
-using AvroDefaults = std::map<std::pair<serde::TypeId, std::size_t>, const serde::Json*>;
+using AvroDefaults = std::map<std::pair<serde::TypeId, std::size_t>, const JsonValue*>;
 
 /// Sets `default_json`. A default that does not fit its type is ignored rather than rejected,
 /// because Confluent's registry accepts such schemas. Fails if the defaults expand too much.

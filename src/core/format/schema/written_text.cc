@@ -4,9 +4,9 @@
 #include <array>
 #include <charconv>
 #include <cstddef>
-#include <nlohmann/json.hpp>
 
 #include "base/ascii.h"
+#include "base/json_tree.h"
 #include "base/parse_number.h"
 #include "base/text.h"
 
@@ -125,12 +125,6 @@ bool is_written_uuid(std::string_view text) {
     return true;
 }
 
-/// The JSON library would skip a byte order mark and stop at a zero byte.
-bool is_json(std::string_view text) {
-    return !text.starts_with("\xEF\xBB\xBF") && !text.contains('\0') &&
-           nlohmann::json::accept(text.begin(), text.end());
-}
-
 bool is_infinite(std::string_view text) {
     return text == "infinity" || text == "-infinity";
 }
@@ -150,7 +144,7 @@ bool is_written(std::string_view text, const ColumnType& type) {
             return is_written_number(text, type.scale, type.width > type.scale);
         case TypeKind::kText:
             if (type.name == "CHAR" && text.ends_with(' ')) return false;
-            return is_utf8(text) && (type.name != "JSON" || is_json(text));
+            return is_utf8(text) && (type.name != "JSON" || is_json_text(text));
         case TypeKind::kDate:
             return is_infinite(text) || (skip_written_date(text) && text.empty());
         case TypeKind::kTimestamp:

@@ -115,7 +115,7 @@ Result<void> Codec::encode(std::string_view json, std::string& payload,
     } else {
         const auto root = loaded_->find_root(message);
         if (!root) return std::unexpected("the schema has no message " + printable(message));
-        DLOG_TRY_ASSIGN(const Json value, parse_json(json));
+        DLOG_TRY_ASSIGN(const JsonValue value, parse_json(json));
         DLOG_TRY(encode_payload(loaded_->table, *root, value, encoded));
     }
     // A payload that exceeds the decoder's limits could be written, but never read.

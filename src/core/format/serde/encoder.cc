@@ -39,10 +39,10 @@ class Encoder {
 
     /// Calls `write` with each field of the record, and its member or null.
     template <class Write>
-    Result<void> for_each_field(const Type& type, const Json& object, Write write) {
-        if (!object.is(Json::Kind::kObject)) return std::unexpected(misfit(type, object));
-        std::map<std::string_view, const Json*> members;
-        for (const Json& member : object.children) members[member.name] = &member;
+    Result<void> for_each_field(const Type& type, const JsonValue& object, Write write) {
+        if (!object.is(JsonValue::Kind::kObject)) return std::unexpected(misfit(type, object));
+        std::map<std::string_view, const JsonValue*> members;
+        for (const JsonValue& member : object.children) members[member.name] = &member;
         for (const Field& field : type.fields) {
             const auto member = members.extract(field.name);
             Result<void> result = charge(8, 0);
@@ -52,7 +52,7 @@ class Encoder {
             return result;
         }
         for (const auto& [name, member] : members) {
-            if (member->is(Json::Kind::kNull)) continue;
+            if (member->is(JsonValue::Kind::kNull)) continue;
             return std::unexpected(type.name + " has no field " + printable(name.substr(0, 100)));
         }
         return {};
@@ -71,20 +71,20 @@ class AvroEncoder : public Encoder {
   public:
     using Encoder::Encoder;
 
-    Result<void> write(const Type& type, const Json& json, int depth) {
+    Result<void> write(const Type& type, const JsonValue& json, int depth) {
         DLOG_TRY(charge(8, depth));
         if (type.is(Kind::kUnion)) return write_union(type, json, depth);
         if (type.form.kind <= Kind::kEnum) return write_scalar(type, json);
         if (type.is(Kind::kRecord)) {
-            return for_each_field(type, json, [&](const Field& field, const Json* member) {
+            return for_each_field(type, json, [&](const Field& field, const JsonValue* member) {
                 return write_field(field, member, depth + 1);
             });
         }
         const bool is_map = type.is(Kind::kMap);
-        if (!json.is(is_map ? Json::Kind::kObject : Json::Kind::kArray))
+        if (!json.is(is_map ? JsonValue::Kind::kObject : JsonValue::Kind::kArray))
             return std::unexpected(misfit(type, json));
         if (!json.children.empty()) append_zig_zag(out_, std::ssize(json.children));
-        for (const Json& child : json.children) {
+        for (const JsonValue& child : json.children) {
             if (is_map) write_string(child.name);
             DLOG_TRY(write(table_[type.item], child, depth + 1));
         }
@@ -104,26 +104,26 @@ class AvroEncoder : public Encoder {
         return branch == type.fields.end() ? nullptr : &*branch;
     }
 
-    Result<void> write_field(const Field& field, const Json* member, int depth) {
+    Result<void> write_field(const Field& field, const JsonValue* member, int depth) {
         const Type& type = table_[field.type];
         const bool is_nullable = type.is(Kind::kNull) || null_branch(type) != nullptr;
-        if (member != nullptr && member->is(Json::Kind::kNull) && !is_nullable)
+        if (member != nullptr && member->is(JsonValue::Kind::kNull) && !is_nullable)
             return std::unexpected(kNotNullable);
         if (member != nullptr) return write(type, *member, depth);
         if (field.default_json.empty()) {
-            if (is_nullable) return write(type, Json{}, depth);
+            if (is_nullable) return write(type, JsonValue{}, depth);
             return std::unexpected("a value is required, because the field has no default");
         }
         DLOG_TRY(charge(field.default_json.size(), depth));
-        DLOG_TRY_ASSIGN(const Json value, parse_json(field.default_json));
+        DLOG_TRY_ASSIGN(const JsonValue value, parse_json(field.default_json));
         return write(type, value, depth);
     }
 
-    Result<void> write_union(const Type& type, const Json& json, int depth) {
-        const Json* value = &json;
+    Result<void> write_union(const Type& type, const JsonValue& json, int depth) {
+        const JsonValue* value = &json;
         const Field* branch =
-            json.is(Json::Kind::kNull) ? null_branch(type) : sole_branch(table_, type);
-        if (branch == nullptr && json.is(Json::Kind::kObject) && json.children.size() == 1) {
+            json.is(JsonValue::Kind::kNull) ? null_branch(type) : sole_branch(table_, type);
+        if (branch == nullptr && json.is(JsonValue::Kind::kObject) && json.children.size() == 1) {
             value = json.children.data();
             const auto tagged = std::ranges::find(type.fields, value->name, &Field::name);
             if (tagged != type.fields.end()) branch = &*tagged;
@@ -137,7 +137,7 @@ class AvroEncoder : public Encoder {
         return write(table_[branch->type], *value, depth + 1);
     }
 
-    Result<void> write_scalar(const Type& type, const Json& json) {
+    Result<void> write_scalar(const Type& type, const JsonValue& json) {
         DLOG_TRY_ASSIGN(const Scalar value, parse_scalar(type, json, storage_));
         if (type.is(Kind::kEnum) &&
             (value.integer < 0 || value.integer >= std::ssize(type.fields) ||
@@ -166,14 +166,14 @@ class ProtobufEncoder : public Encoder {
   public:
     using Encoder::Encoder;
 
-    Result<void> write_message(const Type& type, const Json& json, int depth) {
+    Result<void> write_message(const Type& type, const JsonValue& json, int depth) {
         DLOG_TRY(charge(8, depth));
         if (type.form.logical == Logical::kWrapper) return write_field(type.fields[0], json, depth);
         if (type.form.logical == Logical::kValue) return write_dynamic(type, json, depth);
         if (type.form.logical != Logical::kNone) return write_well_known(type, json);
         std::set<std::int32_t> oneofs;
-        return for_each_field(type, json, [&](const Field& field, const Json* member) {
-            if (member == nullptr || member->is(Json::Kind::kNull)) {
+        return for_each_field(type, json, [&](const Field& field, const JsonValue* member) {
+            if (member == nullptr || member->is(JsonValue::Kind::kNull)) {
                 if (member != nullptr && field.presence == Presence::kImplicit)
                     return Result<void>(std::unexpect, kNotNullable);
                 if (field.presence != Presence::kRequired) return Result<void>();
@@ -202,7 +202,7 @@ class ProtobufEncoder : public Encoder {
         return {};
     }
 
-    Result<void> write_scalar(const Type& type, const Json& json) {
+    Result<void> write_scalar(const Type& type, const JsonValue& json) {
         DLOG_TRY_ASSIGN(const Scalar value, parse_scalar(type, json, storage_));
         auto bits = static_cast<std::uint64_t>(value.integer);
         if (type.is(Kind::kFloat))
@@ -221,7 +221,7 @@ class ProtobufEncoder : public Encoder {
         return {};
     }
 
-    Result<void> write_one(const Field& field, const Type& type, const Json& json, int depth) {
+    Result<void> write_one(const Field& field, const Type& type, const JsonValue& json, int depth) {
         if (type.form.kind <= Kind::kEnum) {
             write_tag(field.number, wire_of(type.form.kind, type.encoding));
             return write_scalar(type, json);
@@ -235,7 +235,7 @@ class ProtobufEncoder : public Encoder {
         return {};
     }
 
-    Result<void> write_field(const Field& field, const Json& json, int depth) {
+    Result<void> write_field(const Field& field, const JsonValue& json, int depth) {
         const Type& type = table_[field.type];
         if (type.form.kind <= Kind::kRecord) {
             const std::size_t start = out_.size();
@@ -246,18 +246,18 @@ class ProtobufEncoder : public Encoder {
             if (is_zero && field.presence == Presence::kImplicit) out_.resize(start);
             return {};
         }
-        if (!json.is(type.is(Kind::kMap) ? Json::Kind::kObject : Json::Kind::kArray))
+        if (!json.is(type.is(Kind::kMap) ? JsonValue::Kind::kObject : JsonValue::Kind::kArray))
             return std::unexpected(misfit(type, json));
         const Type& item = table_[type.item];
         if (field.is_packed && !json.children.empty()) {
             return write_delimited(field.number, [&]() -> Result<void> {
-                for (const Json& child : json.children) DLOG_TRY(write_scalar(item, child));
+                for (const JsonValue& child : json.children) DLOG_TRY(write_scalar(item, child));
                 return {};
             });
         }
-        for (const Json& child : json.children) {
+        for (const JsonValue& child : json.children) {
             const auto write_entry = [&]() -> Result<void> {
-                const Json key{.kind = Json::Kind::kString, .text = child.name};
+                const JsonValue key{.kind = JsonValue::Kind::kString, .text = child.name};
                 DLOG_TRY(write_one(type.fields[0], table_[type.fields[0].type], key, depth));
                 return write_one(type.fields[1], item, child, depth);
             };
@@ -268,15 +268,15 @@ class ProtobufEncoder : public Encoder {
     }
 
     /// Writes a google.protobuf.Value.
-    Result<void> write_dynamic(const Type& type, const Json& json, int depth) {
-        constexpr std::int32_t kNumbers[] = {1, 4, 2, 3, 6, 5};  // by Json::Kind
+    Result<void> write_dynamic(const Type& type, const JsonValue& json, int depth) {
+        constexpr std::int32_t kNumbers[] = {1, 4, 2, 3, 6, 5};  // by JsonValue::Kind
         const std::int32_t number = kNumbers[std::to_underlying(json.kind)];
         const auto field = std::ranges::find(type.fields, number, &Field::number);
         if (field == type.fields.end()) return std::unexpected(misfit(type, json));
         return write_field(*field, json, depth);
     }
 
-    Result<void> write_well_known(const Type& type, const Json& json) {
+    Result<void> write_well_known(const Type& type, const JsonValue& json) {
         const Logical logical = type.form.logical;
         std::vector<std::int64_t> parts;  // by field number, from 1
         if (logical == Logical::kDecimal) {
@@ -308,7 +308,7 @@ class ProtobufEncoder : public Encoder {
 
 }  // namespace
 
-Result<void> encode_payload(const Table& table, const MessagePath& root, const Json& json,
+Result<void> encode_payload(const Table& table, const MessagePath& root, const JsonValue& json,
                             std::string& payload) {
     if (table.type == SchemaType::kAvro) {
         AvroEncoder encoder(table, payload);

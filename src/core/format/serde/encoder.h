@@ -3,13 +3,13 @@
 
 #include <string>
 
-#include "serde/json_tree.h"
+#include "base/json_tree.h"
 #include "serde/table.h"
 
 namespace dlog::serde {
 
 /// Appends the payload, also if it fails. For Avro, `root` has no indexes.
 [[nodiscard]] Result<void> encode_payload(const Table& table, const MessagePath& root,
-                                          const Json& json, std::string& payload);
+                                          const JsonValue& json, std::string& payload);
 
 }  // namespace dlog::serde

@@ -1,7 +1,9 @@
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/decimal.h"
 #include "base/hex.h"
 #include "base/parse_number.h"
 #include "serde/scalars.h"
@@ -9,7 +11,7 @@
 namespace dlog::serde {
 namespace {
 
-/// Consumes the parts of a number or a time. A missing part invalidates the whole text.
+/// Consumes the parts of a time. A missing part invalidates the whole text.
 struct TextParts {
     bool take(std::string_view word) {
         if (!text.starts_with(word)) return false;
@@ -96,9 +98,9 @@ std::optional<std::string> parse_uuid(std::string text) {
     return bytes;
 }
 
-std::optional<std::string> parse_bytes(const Type& type, const Json& json) {
+std::optional<std::string> parse_bytes(const Type& type, const JsonValue& json) {
     if (type.form.logical != Logical::kDecimal) {
-        if (!json.is(Json::Kind::kString)) return std::nullopt;
+        if (!json.is(JsonValue::Kind::kString)) return std::nullopt;
         return type.form.logical == Logical::kUuid ? parse_uuid(json.text) : parse_blob(json.text);
     }
     auto decimal = parse_decimal(type, json.text);
@@ -121,27 +123,27 @@ std::optional<std::int64_t> parse_count(const Form& form, std::string_view text)
     return static_cast<std::int64_t>(count);
 }
 
-std::optional<std::int64_t> parse_integer(const Type& type, const Json& json) {
+std::optional<std::int64_t> parse_integer(const Type& type, const JsonValue& json) {
     if (type.is(Kind::kUnsignedLong)) return parse_as<std::uint64_t>(json.text);
     if (type.is(Kind::kUnsignedInt)) return parse_as<std::uint32_t>(json.text);
-    const bool is_time = type.form.logical != Logical::kNone && json.is(Json::Kind::kString);
+    const bool is_time = type.form.logical != Logical::kNone && json.is(JsonValue::Kind::kString);
     const auto number =
         is_time ? parse_count(type.form, json.text) : parse_as<std::int64_t>(json.text);
     if (number && type.is(Kind::kInt) && !std::in_range<std::int32_t>(*number)) return std::nullopt;
     return number;
 }
 
-std::optional<std::int64_t> parse_symbol(const Type& type, const Json& json) {
-    if (type.form.logical == Logical::kNull && json.is(Json::Kind::kNull)) return 0;
-    if (json.is(Json::Kind::kNumber)) return parse_as<std::int32_t>(json.text);
-    if (!json.is(Json::Kind::kString)) return std::nullopt;
+std::optional<std::int64_t> parse_symbol(const Type& type, const JsonValue& json) {
+    if (type.form.logical == Logical::kNull && json.is(JsonValue::Kind::kNull)) return 0;
+    if (json.is(JsonValue::Kind::kNumber)) return parse_as<std::int32_t>(json.text);
+    if (!json.is(JsonValue::Kind::kString)) return std::nullopt;
     const auto symbol = std::ranges::find(type.fields, json.text, &Field::name);
     if (symbol != type.fields.end()) return symbol->number;
     // A Protobuf enum is open. SQL shows a number without a symbol as text.
     return parse_as<std::int32_t>(json.text);
 }
 
-std::optional<Scalar> find_scalar(const Type& type, const Json& json, std::string& storage) {
+std::optional<Scalar> find_scalar(const Type& type, const JsonValue& json, std::string& storage) {
     const auto integer = [](std::optional<std::int64_t> number) {
         return number ? std::optional(Scalar{.integer = *number}) : std::nullopt;
     };
@@ -150,7 +152,7 @@ std::optional<Scalar> find_scalar(const Type& type, const Json& json, std::strin
     };
     switch (type.form.kind) {
         case Kind::kNull:
-            return json.is(Json::Kind::kNull) ? integer(0) : std::nullopt;
+            return json.is(JsonValue::Kind::kNull) ? integer(0) : std::nullopt;
         case Kind::kBoolean:
             return json.text == "true"    ? integer(1)
                    : json.text == "false" ? integer(0)
@@ -162,7 +164,7 @@ std::optional<Scalar> find_scalar(const Type& type, const Json& json, std::strin
         case Kind::kEnum:
             return integer(parse_symbol(type, json));
         case Kind::kString:
-            if (!json.is(Json::Kind::kString)) return std::nullopt;
+            if (!json.is(JsonValue::Kind::kString)) return std::nullopt;
             return Scalar{.bytes = json.text};
         case Kind::kBytes:
         case Kind::kFixed: {
@@ -179,24 +181,16 @@ std::optional<Scalar> find_scalar(const Type& type, const Json& json, std::strin
 
 }  // namespace
 
-Result<Scalar> parse_scalar(const Type& type, const Json& json, std::string& storage) {
+Result<Scalar> parse_scalar(const Type& type, const JsonValue& json, std::string& storage) {
     if (const auto scalar = find_scalar(type, json, storage)) return *scalar;
     return std::unexpected(misfit(type, json));
 }
 
 std::optional<Decimal> parse_decimal(const Type& type, std::string_view text) {
-    TextParts parts{text};
-    const bool is_negative = parts.take("-");
-    std::string digits(parts.digits());
-    const std::string_view fraction = parts.take(".") ? parts.digits() : "";
-    digits += fraction;
-    auto scale = static_cast<std::int64_t>(fraction.size());
-    if (parts.take("e-") || parts.take("E-")) {
-        scale += parts.number("", 0, kScaleMax);
-    } else if (parts.take("e+") || parts.take("E+") || parts.take("e") || parts.take("E")) {
-        scale -= parts.number("", 0, kScaleMax);
-    }
-    if (!parts.is_complete() || digits.empty()) return std::nullopt;
+    const auto parts = split_number(text);
+    if (!parts || parts->sign == '+' || std::abs(parts->exponent) > kScaleMax) return std::nullopt;
+    std::string digits = std::string(parts->whole).append(parts->fraction);
+    std::int64_t scale = std::ssize(parts->fraction) - parts->exponent;
     const std::int32_t wanted = type.form.scale;
     digits.erase(0, digits.find_first_not_of('0'));
     if (digits.empty()) scale = wanted;
@@ -205,7 +199,7 @@ std::optional<Decimal> parse_decimal(const Type& type, std::string_view text) {
     const auto precision = std::max<std::int64_t>(std::ssize(digits), 1);
     if (type.precision > 0 && (scale != wanted || precision > type.precision)) return std::nullopt;
     if (scale > kScaleMax || precision > std::int64_t{kDecimalBytesMax} * 3) return std::nullopt;
-    std::string bytes = twos_complement(digits, is_negative);
+    std::string bytes = twos_complement(digits, parts->sign == '-');
     if (bytes.size() > kDecimalBytesMax) return std::nullopt;
     return Decimal{.bytes = std::move(bytes),
                    .precision = static_cast<std::int32_t>(precision),
@@ -231,7 +225,7 @@ std::optional<Moment> parse_moment(Logical logical, std::string_view text) {
     return parts.is_complete() ? std::optional(moment) : std::nullopt;
 }
 
-std::string misfit(const Type& type, const Json& json) {
+std::string misfit(const Type& type, const JsonValue& json) {
     const std::string scale = std::to_string(type.form.scale);
     std::string name(name_of(type));
     switch (type.form.logical) {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/calendar.h"
-#include "serde/json_tree.h"
+#include "base/json_tree.h"
 #include "serde/table.h"
 
 namespace dlog::serde {
@@ -46,7 +46,8 @@ void append_date(std::string& to, const CivilDate& date);
 void append_moment(std::string& to, Logical logical, Moment moment);
 
 /// The inverse of `append_scalar`, also for enums. `storage` holds converted bytes.
-[[nodiscard]] Result<Scalar> parse_scalar(const Type& type, const Json& json, std::string& storage);
+[[nodiscard]] Result<Scalar> parse_scalar(const Type& type, const JsonValue& json,
+                                          std::string& storage);
 
 struct Decimal {
     std::string bytes;  ///< as for `append_decimal`, and as short as possible
@@ -58,6 +59,6 @@ struct Decimal {
 /// Reads a date, time or timestamp in SQL's form or RFC 3339's.
 [[nodiscard]] std::optional<Moment> parse_moment(Logical logical, std::string_view text);
 /// Returns the error for a value that the type cannot hold.
-[[nodiscard]] std::string misfit(const Type& type, const Json& json);
+[[nodiscard]] std::string misfit(const Type& type, const JsonValue& json);
 
 }  // namespace dlog::serde

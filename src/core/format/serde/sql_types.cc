@@ -6,8 +6,8 @@
 
 #include "base/ascii.h"
 #include "base/joined.h"
+#include "base/json_tree.h"
 #include "base/quotes.h"
-#include "serde/json_tree.h"
 
 namespace dlog::serde {
 namespace {
@@ -127,13 +127,13 @@ schema::Column SqlTypes::column_of(const Field& field, bool is_json) const {
                                  ? field.presence == Presence::kExplicit
                                  : is_null(field) || (type.is(Kind::kUnion) &&
                                                       std::ranges::any_of(type.fields, is_null));
-    const Json value = parse_json(field.default_json).value_or(Json{});
-    const bool is_string = value.is(Json::Kind::kString);
-    if (!is_json && (value.is(Json::Kind::kBoolean) || value.is(Json::Kind::kNumber) ||
+    const JsonValue value = parse_json(field.default_json).value_or(JsonValue{});
+    const bool is_string = value.is(JsonValue::Kind::kString);
+    if (!is_json && (value.is(JsonValue::Kind::kBoolean) || value.is(JsonValue::Kind::kNumber) ||
                      (is_string && !value.text.contains('\0'))))
         column.default_value = is_string ? in_quotes(value.text, '\'') : value.text;
     // The cast from JSON would not resolve the escapes of nested bytes.
-    const bool is_nested = value.is(Json::Kind::kArray) || value.is(Json::Kind::kObject);
+    const bool is_nested = value.is(JsonValue::Kind::kArray) || value.is(JsonValue::Kind::kObject);
     if (is_nested && !field.default_json.contains('\\'))
         column.default_value = in_quotes(field.default_json, '\'') + "::JSON";
     column.is_required = !is_nullable;

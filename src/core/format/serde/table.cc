@@ -7,8 +7,8 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/json_tree.h"
 #include "base/text.h"
-#include "serde/json_tree.h"
 #include "serde/wire.h"
 
 namespace dlog::serde {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/json_tree.h"
 #include "serde/codec.h"
-#include "serde/json_tree.h"
 
 namespace dlog::serde {
 
@@ -17,7 +17,7 @@ inline void check_properties(const Codec& writer, const Codec& reader, std::stri
     if (!decoder || writer.type() == SchemaType::kJson) return;
     std::string json;
     const bool is_valid = decoder->decode(payload, json).has_value();
-    const Result<Json> whole = parse_json(json);
+    const Result<JsonValue> whole = parse_json(json);
     // nlohmann's parser rejects the numbers that exceed a double, which a decimal may.
     DLOG_ASSERT(is_valid ? whole || json.size() > 300 : json.empty(), json);
 

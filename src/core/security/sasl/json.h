@@ -1,4 +1,4 @@
-/// Reads untrusted JSON (RFC 8259) by path. Only json.cc includes the JSON library.
+/// Typed access by path to the members of an untrusted JSON object.
 #pragma once
 
 #include <cstddef>
@@ -8,12 +8,17 @@
 #include <string_view>
 #include <vector>
 
+namespace dlog {
+struct JsonValue;
+}
+
 namespace dlog::sasl {
 
 /// A JSON object. If several members have the same name, the last one wins.
 class Json {
   public:
-    /// Returns nullopt if `text` is not a JSON object, or is longer than `kBytesMax`.
+    /// Returns nullopt if `text` is not a JSON object, is longer than `kBytesMax`, or has more
+    /// than 250,000 values or 256 levels.
     [[nodiscard]] static std::optional<Json> parse(std::string_view text);
     static constexpr std::size_t kBytesMax = 1 << 20;
 
@@ -36,9 +41,8 @@ class Json {
     [[nodiscard]] std::vector<std::string> members() const;
 
   private:
-    struct Value;
-    explicit Json(std::shared_ptr<const Value> value) : value_(std::move(value)) {}
-    std::shared_ptr<const Value> value_;
+    explicit Json(std::shared_ptr<const JsonValue> object) : object_(std::move(object)) {}
+    std::shared_ptr<const JsonValue> object_;  ///< shares ownership of the whole document
 };
 
 }  // namespace dlog::sasl

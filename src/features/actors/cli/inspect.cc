@@ -9,7 +9,7 @@
 #include "actors/describe.h"
 #include "actors/topics.h"
 #include "base/json.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "base/time_text.h"

@@ -5,8 +5,8 @@
 #include <limits>
 #include <system_error>
 
+#include "base/ascii.h"
 #include "base/result.h"
-#include "base/utf8.h"
 #include "graphs/cypher/temporal.h"
 
 namespace dlog::cypher {
@@ -56,50 +56,37 @@ std::optional<Value> plain_value(std::string_view tag, const Value& value) {
 }  // namespace
 
 std::unexpected<Error> JsonReader::fail_here(std::string_view what) const {
-    return fail(Reason::kStorage, at_,
-                "invalid JSON at byte " + std::to_string(at_) + ": " + std::string(what));
-}
-
-void JsonReader::skip_whitespace() {
-    while (at_ < text_.size() && std::string_view(" \t\r\n").contains(text_[at_])) ++at_;
-}
-
-bool JsonReader::take(char c) {
-    skip_whitespace();
-    if (at_ == text_.size() || text_[at_] != c) return false;
-    ++at_;
-    return true;
+    const std::size_t at = cursor_.position();
+    return fail(Reason::kStorage, at,
+                "invalid JSON at byte " + std::to_string(at) + ": " + std::string(what));
 }
 
 Result<Value> JsonReader::read(bool may_have_tag) {
     DLOG_TRY_ASSIGN(Value value, read_value(may_have_tag));
-    skip_whitespace();
-    if (at_ < text_.size()) return fail_here("unexpected data after the value");
+    if (!cursor_.is_at_end()) return fail_here("unexpected data after the value");
     return value;
 }
 
 Result<Value> JsonReader::read_value(bool may_have_tag) {
-    if (take('"')) {
+    const char first = cursor_.peek();
+    if (first == '"') {
         DLOG_TRY_ASSIGN(std::string text, read_text());
         return Value(std::move(text));
     }
     if (depth_ == kDepthMax) return fail_here("nested too deeply");
-    if (take('[')) return read_list();
-    if (take('{')) return read_object(may_have_tag);
-    const auto word = [&](std::string_view name) {
-        if (!text_.substr(at_).starts_with(name)) return false;
-        at_ += name.size();
-        return true;
-    };
-    if (word("null")) return Value();
-    if (word("true")) return Value(true);
-    if (word("false")) return Value(false);
+    if (is_digit(first)) return read_number();
+    if (cursor_.take('[')) return read_list();
+    if (cursor_.take('{')) return read_object(may_have_tag);
+    if (cursor_.take("null")) return Value();
+    if (cursor_.take("true")) return Value(true);
+    if (cursor_.take("false")) return Value(false);
     return read_number();
 }
 
+/// Also accepts NaN and Infinity, which DuckDB writes as bare words.
 Result<Value> JsonReader::read_number() {
-    const char* const begin = text_.data() + at_;
-    const char* const end = text_.data() + text_.size();
+    const char* const begin = cursor_.rest().begin();
+    const char* const end = cursor_.rest().end();
     std::int64_t integer = 0;
     const auto whole = std::from_chars(begin, end, integer);
     const bool is_whole =
@@ -108,19 +95,19 @@ Result<Value> JsonReader::read_number() {
     double number = 0;
     const auto any = is_whole ? whole : std::from_chars(begin, end, number);
     if (any.ec != std::errc()) return fail_here("expected a value");
-    at_ += static_cast<std::size_t>(any.ptr - begin);
+    cursor_.skip_to(any.ptr);
     return is_whole ? Value(integer) : Value(number);
 }
 
 Result<Value> JsonReader::read_list() {
     ++depth_;
     List list;
-    if (!take(']')) {
+    if (!cursor_.take(']')) {
         do {
             DLOG_TRY_ASSIGN(Value value, read_value());
             list.push_back(std::move(value));
-        } while (take(','));
-        if (!take(']')) return fail_here("a comma or ] is missing");
+        } while (cursor_.take(','));
+        if (!cursor_.take(']')) return fail_here("a comma or ] is missing");
     }
     --depth_;
     return Value(std::move(list));
@@ -130,11 +117,11 @@ Result<Value> JsonReader::read_object(bool may_have_tag) {
     ++depth_;
     Map members;
     std::string tag;
-    if (!take('}')) {
+    if (!cursor_.take('}')) {
         do {
-            if (!take('"')) return fail_here("expected a member name");
+            if (cursor_.peek() != '"') return fail_here("expected a member name");
             DLOG_TRY_ASSIGN(std::string name, read_text());
-            if (!take(':')) return fail_here("a colon is missing");
+            if (!cursor_.take(':')) return fail_here("a colon is missing");
             if (name.starts_with("~~"))
                 name.erase(0, 1);
             else if (may_have_tag && members.empty() && name.starts_with('~'))
@@ -146,8 +133,8 @@ Result<Value> JsonReader::read_object(bool may_have_tag) {
             DLOG_TRY_ASSIGN(Value value, read_value(!has_properties));
             content_ = outer;
             members.insert_or_assign(std::move(name), std::move(value));
-        } while (take(','));
-        if (!take('}')) return fail_here("a comma or } is missing");
+        } while (cursor_.take(','));
+        if (!cursor_.take('}')) return fail_here("a comma or } is missing");
     }
     --depth_;
     if (!tag.empty()) return tagged(tag, std::move(members));
@@ -155,46 +142,11 @@ Result<Value> JsonReader::read_object(bool may_have_tag) {
 }
 
 Result<std::string> JsonReader::read_text() {
-    std::string text;
-    for (;;) {
-        const std::size_t plain = std::min(text_.find_first_of("\"\\", at_), text_.size());
-        text += text_.substr(at_, plain - at_);
-        at_ = plain;
-        if (at_ == text_.size()) return fail_here("unterminated string");
-        if (text_[at_++] == '"') return text;
-        DLOG_TRY(read_escape(text));
-    }
-}
-
-Result<char32_t> JsonReader::read_unit() {
-    std::uint32_t value = 0;
-    const char* const begin = text_.data() + at_;
-    if (at_ + 4 > text_.size() || std::from_chars(begin, begin + 4, value, 16).ptr != begin + 4)
-        return fail_here("\\u needs four hexadecimal digits");
-    at_ += 4;
-    return value;
-}
-
-Result<void> JsonReader::read_escape(std::string& to) {
-    constexpr std::string_view kLetters = "\"\\/bfnrt";
-    constexpr std::string_view kMeaning = "\"\\/\b\f\n\r\t";
-    const char c = at_ < text_.size() ? text_[at_++] : '\0';
-    if (const auto letter = kLetters.find(c); letter != kLetters.npos && c != '\0') {
-        to += kMeaning[letter];
-        return {};
-    }
-    if (c != 'u') return fail_here("invalid escape sequence");
-    DLOG_TRY_ASSIGN(char32_t character, read_unit());
-    const std::size_t end = at_;
-    if (!is_character(character) && text_.substr(at_).starts_with("\\u")) {
-        at_ += 2;
-        DLOG_TRY_ASSIGN(const char32_t low, read_unit());
-        character = join_surrogates(character, low);
-        // The two escapes are not a surrogate pair, so the second is read separately.
-        if (character == kNoCharacter) at_ = end;
-    }
-    append_utf8(to, character);
-    return {};
+    const std::string_view quoted = cursor_.take_string();
+    if (quoted.empty())
+        return fail_here(cursor_.is_at_end() ? "unterminated string" : "invalid escape sequence");
+    if (cursor_.has_escapes()) return string_in(quoted);
+    return std::string(quoted.substr(1, quoted.size() - 2));
 }
 
 Result<Value> JsonReader::tagged(const std::string& tag, Map members) {

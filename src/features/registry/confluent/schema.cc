@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/hex.h"
+#include "base/json_cursor.h"
 #include "base/result.h"
 #include "crypto/digest/hash.h"
 #include "registry/confluent/schema_json.h"
@@ -14,20 +15,8 @@ namespace dlog::confluent {
 namespace {
 
 /// Copying and printing a JSON value are recursive.
-constexpr int kJsonDepthMax = 32;
+constexpr std::size_t kJsonDepthMax = 32;
 constexpr std::size_t kGuidLength = 36;
-
-bool is_too_deep(std::string_view text) {
-    int depth = 0;
-    bool is_in_string = false;
-    for (std::size_t at = 0; at < text.size() && depth <= kJsonDepthMax; ++at) {
-        const char c = text[at];
-        if (c == '\\') ++at;
-        if (c == '"') is_in_string = !is_in_string;
-        if (!is_in_string) depth += int{c == '{' || c == '['} - int{c == '}' || c == ']'};
-    }
-    return depth > kJsonDepthMax;
-}
 
 template <class T>
 Result<std::optional<T>> typed_member(const Json& object, const char* name,
@@ -65,7 +54,8 @@ Result<std::vector<Reference>> read_references(const Json& object) {
 }  // namespace
 
 Result<Json> parse_json(std::string_view text) {
-    if (is_too_deep(text)) return fail(Code::kBadRequest, "The JSON is nested too deeply.");
+    if (json_depth(text) > kJsonDepthMax)
+        return fail(Code::kBadRequest, "The JSON is nested too deeply.");
     Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
     if (json.is_discarded()) return fail(Code::kBadRequest, "The text is not valid JSON.");
     return json;

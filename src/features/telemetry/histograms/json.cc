@@ -4,7 +4,7 @@
 #include <charconv>
 #include <cmath>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/parse_number.h"
 
 namespace dlog::histograms {

@@ -1,7 +1,6 @@
 #include "telemetry/promql/labels.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <utility>
@@ -9,9 +8,8 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/joined.h"
+#include "base/json_cursor.h"
 #include "base/text.h"
-#include "base/trim.h"
-#include "base/utf8.h"
 #include "telemetry/promql/text.h"
 
 namespace dlog::promql {
@@ -39,74 +37,6 @@ Label take_label(std::string_view& rest) {
     return {.name = take_text(rest), .value = take_text(rest)};
 }
 
-/// A minimal JSON parser for labels: it reads only an object of strings (RFC 8259).
-class JsonReader {
-  public:
-    explicit JsonReader(std::string_view text) : rest_(text) {}
-
-    /// Appends names and values alternately to `texts`.
-    bool read_object(std::vector<std::string>& texts) {
-        if (!accept('{')) return false;
-        if (accept('}')) return true;
-        do {
-            if (!read_string(texts.emplace_back()) || !accept(':') ||
-                !read_string(texts.emplace_back()))
-                return false;
-        } while (accept(','));
-        return accept('}');
-    }
-
-  private:
-    bool accept(char c) {
-        rest_ = trim(rest_);
-        if (!rest_.starts_with(c)) return false;
-        rest_.remove_prefix(1);
-        return true;
-    }
-
-    bool read_string(std::string& to) {
-        if (!accept('"')) return false;
-        while (true) {
-            const std::size_t end = rest_.find_first_of("\"\\");
-            if (end == std::string_view::npos) return false;
-            to += rest_.substr(0, end);
-            const bool is_closed = rest_[end] == '"';
-            rest_.remove_prefix(end + 1);
-            if (is_closed) return true;
-            if (!read_escape(to)) return false;
-        }
-    }
-
-    bool read_escape(std::string& to) {
-        constexpr std::string_view kLetters = "\"\\/bfnrt";
-        if (rest_.empty()) return false;
-        if (const std::size_t at = kLetters.find(rest_[0]); at != std::string_view::npos) {
-            to += "\"\\/\b\f\n\r\t"[at];
-            rest_.remove_prefix(1);
-            return true;
-        }
-        char32_t code = read_unit();
-        if (!is_character(code) && rest_.starts_with('\\')) {
-            rest_.remove_prefix(1);
-            code = join_surrogates(code, read_unit());
-        }
-        append_utf8(to, code);
-        return is_character(code);
-    }
-
-    /// Reads a Unicode escape such as "u00e9", after its backslash.
-    char32_t read_unit() {
-        std::uint16_t unit = 0;
-        if (rest_.size() < 5 || rest_[0] != 'u') return kNoCharacter;
-        const char* end = rest_.data() + 5;
-        if (std::from_chars(rest_.data() + 1, end, unit, 16).ptr != end) return kNoCharacter;
-        rest_.remove_prefix(5);
-        return unit;
-    }
-
-    std::string_view rest_;
-};
-
 bool needs_quotes(std::string_view name) {
     return name.empty() || is_digit(name[0]) || !std::ranges::all_of(name, is_name_character);
 }
@@ -125,7 +55,14 @@ Labels::Labels(const std::vector<Label>& labels) {
 
 std::optional<Labels> Labels::from_json(std::string_view name, std::string_view json) {
     std::vector<std::string> texts;
-    if (!JsonReader(json).read_object(texts)) return std::nullopt;
+    JsonCursor cursor(json);
+    const auto take_member = [&](std::string_view key) {
+        const std::string_view value = cursor.take_string();
+        texts.push_back(string_in(key));
+        texts.push_back(string_in(value));
+        return !value.empty();
+    };
+    if (cursor.peek() != '{' || !cursor.take_children(take_member)) return std::nullopt;
     std::vector<Label> labels;
     for (std::size_t i = 0; i < texts.size(); i += 2) labels.push_back({texts[i], texts[i + 1]});
     labels.push_back({kNameLabel, name});

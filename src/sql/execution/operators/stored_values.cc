@@ -3,7 +3,7 @@
 #include <map>
 #include <utility>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"

@@ -6,14 +6,12 @@
 
 #include "base/ascii.h"
 #include "base/hex.h"
+#include "base/json_text.h"
 #include "base/parse_number.h"
 #include "base/trim.h"
 
 namespace dlog::builtins {
 namespace {
-
-constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
-constexpr std::string_view kEscapes = "\"\\bfnrt";
 
 bool is_key(std::string_view quoted, std::string_view key) {
     if (quoted.contains('\\')) return string_in(quoted) == key;
@@ -59,17 +57,7 @@ std::size_t count_children(std::string_view json) {
 }
 
 void append_string(std::string& to, std::string_view text) {
-    to += '"';
-    for (const char c : text) {
-        const auto byte = static_cast<std::uint8_t>(c);
-        if (byte >= ' ' && c != '"' && c != '\\')
-            to += c;
-        else if (kEscaped.contains(c))
-            to.append({'\\', kEscapes[kEscaped.find(c)]});
-        else
-            to.append("\\u").append(hex(byte, 4));
-    }
-    to += '"';
+    append_json_string(to, text, kHexDigits);
 }
 
 std::optional<std::string> as_text(std::string_view json) {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 
 namespace dlog::builtins {
 

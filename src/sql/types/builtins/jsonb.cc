@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "base/hex.h"
 #include "base/sqlstate.h"
 #include "builtins/numeral.h"
 #include "builtins/result.h"
@@ -24,14 +23,13 @@ constexpr std::size_t kShortNumberBytes = 100;
 
 class Parser {
   public:
-    explicit Parser(std::string_view text) : rest_(text) {}
+    explicit Parser(std::string_view text) : cursor_(text) {}
 
     Result<std::string> parse() {
         std::string jsonb;
-        jsonb.reserve(rest_.size() + rest_.size() / 4);
+        jsonb.reserve(cursor_.rest().size() * 5 / 4);
         DLOG_TRY(read_value(jsonb, 0));
-        skip_whitespace();
-        if (!rest_.empty()) return invalid();
+        if (!cursor_.is_at_end()) return invalid(cursor_.rest());
         return jsonb;
     }
 
@@ -43,53 +41,44 @@ class Parser {
         std::size_t end = 0;
     };
 
-    [[nodiscard]] std::unexpected<contract::Error> invalid() const {
+    [[nodiscard]] static std::unexpected<contract::Error> invalid(std::string_view rest) {
         auto error =
             fail(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type json");
-        error.error().detail = rest_.empty() ? "The input string ended unexpectedly."
-                                             : "Unexpected input at " + cited(rest_) + ".";
+        error.error().detail = rest.empty() ? "The input string ended unexpectedly."
+                                            : "Unexpected input at " + cited(rest) + ".";
         return error;
     }
 
-    void skip_whitespace() {
-        while (at(0) == ' ' || at(0) == '\n' || at(0) == '\t' || at(0) == '\r')
-            rest_.remove_prefix(1);
-    }
-    bool take(std::string_view word) {
-        skip_whitespace();
-        if (!rest_.starts_with(word)) return false;
-        rest_.remove_prefix(word.size());
-        return true;
-    }
-    [[nodiscard]] char at(std::size_t place) const {
-        return place < rest_.size() ? rest_[place] : '\0';
-    }
-
     Done read_value(std::string& to, std::size_t level) {
-        skip_whitespace();
-        if ((at(0) == '[' || at(0) == '{') && level == kJsonbLevelsMax)
+        const char first = cursor_.peek();
+        if ((first == '[' || first == '{') && level == kJsonbLevelsMax)
             return fail(
                 sqlstate::kStatementTooComplex,
                 "the JSON has more than " + std::to_string(kJsonbLevelsMax) + " nesting levels");
-        if (take("[")) return read_array(to, level + 1);
-        if (take("{")) return read_object(to, level + 1);
-        if (at(0) == '"') {
-            DLOG_TRY_ASSIGN(const std::string_view quoted, read_string());
-            append_normalized(to, quoted);
-            return {};
-        }
-        for (const std::string_view word : {"true", "false", "null"}) {
-            if (!take(word)) continue;
-            to += word;
-            return {};
-        }
-        return read_number(to);
+        if (cursor_.take('[')) return read_array(to, level + 1);
+        if (cursor_.take('{')) return read_object(to, level + 1);
+        const std::string_view rest = cursor_.rest();
+        const std::string_view scalar = first == '"' ? read_string(to) : cursor_.take_value(0);
+        if (scalar.empty()) return invalid(rest);
+        if (first == '-' || is_digit(first)) return append_number(to, scalar);
+        if (first != '"') to += scalar;
+        return {};
+    }
+
+    /// Appends the string with normalized escapes. Returns it as written, or empty if invalid.
+    std::string_view read_string(std::string& to) {
+        const std::string_view quoted = cursor_.take_string();
+        if (cursor_.has_escapes())
+            append_string(to, string_in(quoted));
+        else
+            to += quoted;
+        return quoted;
     }
 
     Done read_array(std::string& to, std::size_t level) {
         to += '[';
-        for (bool is_first = true; !take("]"); is_first = false) {
-            if (!is_first && !take(",")) return invalid();
+        for (bool is_first = true; !cursor_.take(']'); is_first = false) {
+            if (!is_first && !cursor_.take(',')) return invalid(cursor_.rest());
             if (!is_first) to += ", ";
             DLOG_TRY(read_value(to, level));
         }
@@ -100,18 +89,18 @@ class Parser {
     Done read_object(std::string& to, std::size_t level) {
         const std::size_t first = members_.size();
         to += '{';
-        while (!take("}")) {
-            if (members_.size() > first && !take(",")) return invalid();
+        while (!cursor_.take('}')) {
+            if (members_.size() > first && !cursor_.take(',')) return invalid(cursor_.rest());
             if (members_.size() > first) to += ", ";
-            DLOG_TRY_ASSIGN(const std::string_view quoted, read_string());
-            if (!take(":")) return invalid();
             const std::size_t start = to.size();
-            append_normalized(to, quoted);
-            to += ": ";
-            DLOG_TRY(read_value(to, level));
-            const std::string_view key = quoted.contains('\\')
+            const std::string_view quoted = read_string(to);
+            if (quoted.empty()) return invalid(cursor_.rest());
+            const std::string_view key = cursor_.has_escapes()
                                              ? escaped_keys_.emplace_front(string_in(quoted))
                                              : quoted.substr(1, quoted.size() - 2);
+            if (!cursor_.take(':')) return invalid(cursor_.rest());
+            to += ": ";
+            DLOG_TRY(read_value(to, level));
             members_.push_back({.key = key, .start = start, .end = to.size()});
         }
         sort_members(std::span(members_).subspan(first), to);
@@ -137,76 +126,23 @@ class Parser {
         }
     }
 
-    static void append_normalized(std::string& to, std::string_view quoted) {
-        if (quoted.contains('\\')) return append_string(to, string_in(quoted));
-        to += quoted;
-    }
-
-    /// Returns the UTF-16 code unit of the \uXXXX escape at this position, or kNoCharacter.
-    [[nodiscard]] char32_t unit_at(std::size_t place) const {
-        if (at(place) != '\\' || at(place + 1) != 'u') return kNoCharacter;
-        char32_t unit = 0;
-        for (std::size_t i = 2; i < 6; ++i) {
-            const int digit = hex_value(at(place + i));
-            if (digit < 0) return kNoCharacter;
-            unit = unit * 16 + static_cast<char32_t>(digit);
-        }
-        return unit;
-    }
-    /// Returns 0 if there is no valid escape at this position.
-    [[nodiscard]] std::size_t escape_size(std::size_t place) const {
-        if (std::string_view("\"\\/bfnrt").contains(at(place + 1))) return 2;
-        if (is_character(unit_at(place))) return 6;
-        return join_surrogates(unit_at(place), unit_at(place + 6)) == kNoCharacter ? 0 : 12;
-    }
-
-    /// Returns the string as it is written, with its quotes.
-    Result<std::string_view> read_string() {
-        skip_whitespace();
-        if (at(0) != '"') return invalid();
-        std::size_t end = 1;
-        while (at(end) != '"') {
-            const std::size_t size = at(end) == '\\' ? escape_size(end) : 1;
-            if (size == 0 || static_cast<std::uint8_t>(at(end)) < ' ') return invalid();
-            end += size;
-        }
-        const std::string_view quoted = rest_.substr(0, end + 1);
-        rest_.remove_prefix(quoted.size());
-        return quoted;
-    }
-
-    Done read_number(std::string& to) {
-        std::size_t end = at(0) == '-' ? 1 : 0;
-        const auto skip_digits = [&] {
-            const std::size_t first = end;
-            while (is_digit(at(end))) ++end;
-            return end > first;
-        };
-        const bool has_leading_zero = at(end) == '0' && is_digit(at(end + 1));
-        if (has_leading_zero || !skip_digits()) return invalid();
-        if (at(end) == '.') {
-            ++end;
-            if (!skip_digits()) return invalid();
-        }
-        if (lower_ascii(at(end)) == 'e') {
-            end += at(end + 1) == '+' || at(end + 1) == '-' ? 2 : 1;
-            if (!skip_digits()) return invalid();
-        } else if (end <= kShortNumberBytes && !rest_.starts_with("-0")) {
-            to += rest_.substr(0, end);
-            rest_.remove_prefix(end);
+    Done append_number(std::string& to, std::string_view written) {
+        const bool has_exponent =
+            std::ranges::any_of(written, [](char c) { return lower_ascii(c) == 'e'; });
+        if (!has_exponent && written.size() <= kShortNumberBytes && !written.starts_with("-0")) {
+            to += written;
             return {};
         }
-        const auto number = Numeral::parse(rest_.substr(0, end));
+        const auto number = Numeral::parse(written);
         const std::string text = number ? number->text() : "";
-        added_digits_ += std::max(text.size(), end) - end;
+        added_digits_ += std::max(text.size(), written.size()) - written.size();
         if (!number || added_digits_ > kAddedDigitsMax)
             return fail(sqlstate::kNumericValueOutOfRange, "value overflows numeric format");
         to += text;
-        rest_.remove_prefix(end);
         return {};
     }
 
-    std::string_view rest_;
+    JsonCursor cursor_;
     std::size_t added_digits_ = 0;
     std::vector<Member> members_;
     std::forward_list<std::string> escaped_keys_;

@@ -13,6 +13,7 @@
 #include <duckdb/catalog/catalog_entry/scalar_function_catalog_entry.hpp>
 #include <duckdb/execution/expression_executor.hpp>
 
+#include "base/json_cursor.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/memory_limit.h"
@@ -118,21 +119,9 @@ Cost cost_of_pairs(const WatchedArguments& given, std::size_t row) {
 }
 
 void expect_few_levels(std::string_view json) {
-    std::size_t level = 0;
-    bool is_quoted = false;
-    for (std::size_t i = 0; i < json.size(); ++i) {
-        const char c = json[i];
-        if (c == '"') is_quoted = !is_quoted;
-        if (is_quoted) {
-            if (c == '\\') ++i;
-            continue;
-        }
-        if (c == '[' || c == '{') ++level;
-        if ((c == ']' || c == '}') && level > 0) --level;
-        if (level > kLevelsMax)
-            raise(sqlstate::kProgramLimitExceeded,
-                  "the JSON has more than " + std::to_string(kLevelsMax) + " levels of nesting");
-    }
+    if (json_depth(json) > kLevelsMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "the JSON has more than " + std::to_string(kLevelsMax) + " levels of nesting");
 }
 
 /// json_structure(json), json_contains(json, other) and json_merge_patch(json...)

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/text.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 
 namespace dlog::cdc {

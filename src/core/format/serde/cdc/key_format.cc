@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/parse_number.h"
 #include "base/row_key.h"

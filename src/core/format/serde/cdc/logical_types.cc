@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "base/calendar.h"
 #include "base/hex.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/json_text.h"
 #include "base/parse_number.h"
 #include "base/result.h"

@@ -1,9 +1,9 @@
 #include "serde/decoding/record_decoder.h"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/json_cursor.h"
 #include "serde/decoding/table_keys.h"
 #include "serde/frame.h"
 
@@ -17,8 +17,8 @@ constexpr std::size_t kDecodersBytesMax = 64 << 20;
 std::string_view unquote_key(std::string& json) {
     if (json.size() < 2 || json.front() != '"' || json.back() != '"') return json;
     if (!json.contains('\\')) return std::string_view(json).substr(1, json.size() - 2);
-    const auto parsed = nlohmann::json::parse(json, nullptr, /*allow_exceptions=*/false);
-    if (parsed.is_string()) json = parsed.get<std::string>();
+    JsonCursor cursor(json);
+    if (!cursor.take_string().empty() && cursor.is_at_end()) json = string_in(json);
     return json;
 }
 

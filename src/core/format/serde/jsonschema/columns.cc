@@ -51,7 +51,7 @@ class ColumnTypes {
         for (const NodeId node : nodes) {
             for (const Constraint& constraint : program_.nodes[node].constraints) {
                 Types listed = constraint.values.empty() ? kAnyType : 0;
-                for (const Value* const value : constraint.values) {
+                for (const JsonValue* const value : constraint.values) {
                     listed |= type_of(*value);
                     work_ += 1 + value->text.size() / 16;
                 }
@@ -66,7 +66,7 @@ class ColumnTypes {
         std::set<std::string_view> names;
         for (const NodeId node : nodes)
             if (const Constraint* const named = program_.nodes[node].find(Keyword::kProperties))
-                for (const Value* const member : named->operand->in_written_order())
+                for (const JsonValue* const member : named->operand->in_written_order())
                     if (names.insert(member->name).second)
                         columns.push_back(
                             {member->name, sql_type_of(*named->schema_named(member->name))});

@@ -56,7 +56,7 @@ struct Conjunction {
     [[nodiscard]] std::set<std::string_view> required() const {
         std::set<std::string_view> names;
         for (const Constraint* const list : find_all(Keyword::kRequired))
-            for (const Value& name : list->operand->items) names.insert(name.text);
+            for (const JsonValue& name : list->operand->children) names.insert(name.text);
         return names;
     }
 };
@@ -123,8 +123,8 @@ class Proof {
         if (read->keyword != written->keyword) return false;
         if (info_of(read->keyword).shape < Shape::kSchema)
             return compare(*read->operand, *written->operand, steps_) == 0;
-        if (!std::ranges::equal(read->operand->items, written->operand->items, {}, &Value::name,
-                                &Value::name))
+        if (!std::ranges::equal(read->operand->children, written->operand->children, {},
+                                &JsonValue::name, &JsonValue::name))
             return false;
         for (std::size_t i = 0; i < read->schemas.size(); ++i)
             open.emplace_back(read->schemas[i], written->schemas[i]);
@@ -180,7 +180,7 @@ class Proof {
         return reasons;
     }
 
-    bool has_instance(const Conjunction& all, const Value& value) {
+    bool has_instance(const Conjunction& all, const JsonValue& value) {
         return (all.types & type_of(value)) != 0 &&
                std::ranges::all_of(
                    all.nodes, [&](NodeId node) { return validator_of(all).accepts(node, value); });
@@ -188,10 +188,10 @@ class Proof {
 
     Reasons check_values(NodeId node, const Constraint& list, const Conjunction& shape,
                          const std::string& path) {
-        for (const Value* const value : list.values) {
+        for (const JsonValue* const value : list.values) {
             if (!has_instance(shape, *value) || reads_.accepts(node, *value)) continue;
             std::string text;
-            append_json(text, *value, MemberOrder::kWritten);
+            append_json(text, *value);
             return {path + ": the reader rejects the writer's value " + text.substr(0, 100)};
         }
         return {};
@@ -251,7 +251,7 @@ class Proof {
                 return (shape.types & ~constraint.types) == 0;
             case kRequired: {
                 const std::set<std::string_view> required = shape.required();
-                for (const Value& name : constraint.operand->items)
+                for (const JsonValue& name : constraint.operand->children)
                     if (!required.contains(name.text))
                         add(reasons, {path + ": the reader requires the property " +
                                       json_string(name.text) + ", and the writer does not"});
@@ -332,7 +332,7 @@ class Proof {
         if (common == 0 || steps_ > kProofStepsMax) return true;
         for (const Conjunction* const side : {&one, &other})
             if (const Constraint* const list = side->find_either(Keyword::kConst, Keyword::kEnum))
-                return std::ranges::none_of(list->values, [&](const Value* value) {
+                return std::ranges::none_of(list->values, [&](const JsonValue* value) {
                     return has_instance(one, *value) && has_instance(other, *value);
                 });
         if (common != kObject || depth == 0) return false;
@@ -360,9 +360,9 @@ class Proof {
                           Reasons& reasons) {
         std::set<std::string_view> names;
         for (const Constraint* const named : shape.find_all(Keyword::kProperties))
-            for (const Value& member : named->operand->items) names.insert(member.name);
+            for (const JsonValue& member : named->operand->children) names.insert(member.name);
         if (const Constraint* const named = node.find(Keyword::kProperties))
-            for (const Value& member : named->operand->items) names.insert(member.name);
+            for (const JsonValue& member : named->operand->children) names.insert(member.name);
         for (const std::string_view name : names) {
             const Conjunction member = member_of(shape, name);
             const std::string place = path + '/' + std::string(name);
@@ -377,7 +377,7 @@ class Proof {
         }
         if (const Constraint* const matched = node.find(Keyword::kPatternProperties))
             for (std::size_t i = 0; i < matched->schemas.size(); ++i)
-                check_other_members(node, matched->schemas[i], &matched->operand->items[i].name,
+                check_other_members(node, matched->schemas[i], &matched->operand->children[i].name,
                                     shape, path, reasons);
         if (const Constraint* const rest = node.find(Keyword::kAdditionalProperties))
             check_other_members(node, rest->schemas[0], nullptr, shape, path, reasons);
@@ -411,7 +411,7 @@ class Proof {
         std::vector<NodeId> cases = rest->schemas;
         const Constraint* const own = pattern ? nullptr : read.find(Keyword::kPatternProperties);
         for (std::size_t i = 0; matched != nullptr && i < matched->schemas.size(); ++i)
-            if (own == nullptr || !own->schema_named(matched->operand->items[i].name))
+            if (own == nullptr || !own->schema_named(matched->operand->children[i].name))
                 cases.push_back(matched->schemas[i]);
         return cases;
     }

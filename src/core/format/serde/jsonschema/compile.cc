@@ -77,23 +77,23 @@ char byte_of_hex(std::string_view hex) {
 }
 
 /// Returns the member or element that one token of a JSON Pointer selects (RFC 6901), or null.
-const Value* select_token(const Value& parent, std::string_view token) {
-    if (parent.kind != Value::Kind::kArray)
+const JsonValue* select_token(const JsonValue& parent, std::string_view token) {
+    if (parent.kind != JsonValue::Kind::kArray)
         return parent.find(unescaped(
             token, '~', 1, [](std::string_view code) { return code == "1" ? '/' : '~'; }));
     const auto index = parse_as<std::size_t>(token);
-    return index && *index < parent.items.size() ? &parent.items[*index] : nullptr;
+    return index && *index < parent.children.size() ? &parent.children[*index] : nullptr;
 }
 
-const std::string* find_text(const Value& schema, std::string_view name) {
-    const Value* const member = schema.find(name);
-    return member != nullptr && member->kind == Value::Kind::kString ? &member->text : nullptr;
+const std::string* find_text(const JsonValue& schema, std::string_view name) {
+    const JsonValue* const member = schema.find(name);
+    return member != nullptr && member->kind == JsonValue::Kind::kString ? &member->text : nullptr;
 }
 
 class Compiler {
   public:
     /// The root comes first. `document` must outlive the compiler.
-    void add_document(std::string_view name, const Value& document) {
+    void add_document(std::string_view name, const JsonValue& document) {
         const int draft =
             documents_.empty() ? kDefaultDraft : scopes_.at(documents_[0].second).draft;
         documents_.emplace_back(name, &document);
@@ -119,8 +119,8 @@ class Compiler {
         std::string location;  ///< for errors
         int draft = kDefaultDraft;
 
-        [[nodiscard]] Scope below(const Value& parent, const Value& item) const {
-            const bool is_member = parent.kind == Value::Kind::kObject;
+        [[nodiscard]] Scope below(const JsonValue& parent, const JsonValue& item) const {
+            const bool is_member = parent.kind == JsonValue::Kind::kObject;
             return {base,
                     location + '/' +
                         (is_member ? item.name.substr(0, 100) : std::to_string(item.position)),
@@ -130,34 +130,35 @@ class Compiler {
 
     // ---- Step 1
 
-    void index(const Value& schema, Scope scope) {
+    void index(const JsonValue& schema, Scope scope) {
         if (scopes_.contains(&schema)) return;
         if (const std::string* const uri = find_text(schema, "$schema"))
             scope.draft = draft_named(*uri);
         identify(schema, scope);
         scopes_.emplace(&schema, scope);
-        if (schema.kind != Value::Kind::kObject) return;
-        for (const Value& operand : schema.items) {
+        if (schema.kind != JsonValue::Kind::kObject) return;
+        for (const JsonValue& operand : schema.children) {
             const Shape shape = shape_of(operand);
             const Scope inner = scope.below(schema, operand);
             if (shape == Shape::kSchema) index(operand, inner);
             if (shape > Shape::kSchema)
-                for (const Value& item : operand.items) index(item, inner.below(operand, item));
+                for (const JsonValue& item : operand.children)
+                    index(item, inner.below(operand, item));
         }
     }
 
     /// The shape of a keyword in any draft. It is kValue if the keyword is unknown.
-    static Shape shape_of(const Value& operand) {
+    static Shape shape_of(const JsonValue& operand) {
         const std::string& name = operand.name;
         if (name == "definitions" || name == "$defs" || name == "dependencies")
             return Shape::kSchemasByName;
         if (name == "additionalItems") return Shape::kSchema;
-        if (name == "items" && operand.kind == Value::Kind::kArray) return Shape::kSchemas;
+        if (name == "items" && operand.kind == JsonValue::Kind::kArray) return Shape::kSchemas;
         const auto found = std::ranges::find(keywords(), name, &KeywordInfo::name);
         return found == keywords().end() ? Shape::kValue : found->shape;
     }
 
-    void identify(const Value& schema, Scope& scope) {
+    void identify(const JsonValue& schema, Scope& scope) {
         const std::string* const id = find_text(schema, scope.draft == 4 ? "id" : "$id");
         if (id != nullptr && (scope.draft > 7 || schema.find("$ref") == nullptr)) {
             const std::size_t hash = std::min(id->find('#'), id->size());
@@ -171,24 +172,24 @@ class Compiler {
             identified_.emplace(scope.base + '#' + *anchor, &schema);
             dynamic_anchors_[*anchor].insert(&schema);
         }
-        if (const Value* const flag = schema.find("$recursiveAnchor"); flag && flag->is_true())
+        if (const JsonValue* const flag = schema.find("$recursiveAnchor"); flag && flag->is_true())
             dynamic_anchors_[""].insert(&schema);
     }
 
     // ---- Step 2
 
-    std::string fail(const Value& schema, const std::string& problem) {
+    std::string fail(const JsonValue& schema, const std::string& problem) {
         if (error_.empty()) error_ = scopes_.at(&schema).location + problem;
         return {};
     }
 
-    std::string node_of(const Value& schema) {
+    std::string node_of(const JsonValue& schema) {
         const auto [entry, is_new] = nodes_.emplace(&schema, reached_.size());
         if (is_new) reached_.push_back(&schema);
         return std::to_string(entry->second);
     }
 
-    const Value* find_resource(const std::string& base, std::string_view reference) const {
+    const JsonValue* find_resource(const std::string& base, std::string_view reference) const {
         const std::string uri = resolve_uri(base, reference);
         if (const auto found = identified_.find(uri); found != identified_.end())
             return found->second;
@@ -197,9 +198,10 @@ class Compiler {
         return nullptr;
     }
 
-    const Value* find_target(const Value& schema, std::string_view reference) {
+    const JsonValue* find_target(const JsonValue& schema, std::string_view reference) {
         const std::size_t hash = std::min(reference.find('#'), reference.size());
-        const Value* target = find_resource(scopes_.at(&schema).base, reference.substr(0, hash));
+        const JsonValue* target =
+            find_resource(scopes_.at(&schema).base, reference.substr(0, hash));
         if (target == nullptr || hash + 1 >= reference.size()) return target;
         const std::string fragment = unescaped(reference.substr(hash + 1), '%', 2, byte_of_hex);
         Scope scope = scopes_.at(target);
@@ -209,7 +211,7 @@ class Compiler {
         }
         const std::vector<std::string_view> tokens = split_at(fragment, '/');
         for (const std::string_view token : std::span(tokens).subspan(1)) {
-            const Value* const item = select_token(*target, token);
+            const JsonValue* const item = select_token(*target, token);
             if (item == nullptr) return nullptr;
             scope = scopes_.contains(item) ? scopes_.at(item) : scope.below(*target, *item);
             target = item;
@@ -221,17 +223,17 @@ class Compiler {
 
     /// Returns the outermost schema with the dynamic anchor that `target` has, or null if that
     /// depends on the path of the evaluation.
-    const Value* find_outermost(const Value& target, std::string_view reference) {
+    const JsonValue* find_outermost(const JsonValue& target, std::string_view reference) {
         const std::string anchor(reference.substr(reference.find('#') + 1));
-        const std::set<const Value*>& candidates = dynamic_anchors_[anchor];
+        const std::set<const JsonValue*>& candidates = dynamic_anchors_[anchor];
         if (!candidates.contains(&target) || candidates.size() == 1) return &target;
-        for (const Value* const candidate : candidates)
+        for (const JsonValue* const candidate : candidates)
             if (scopes_.at(candidate).base == scopes_.at(documents_[0].second).base)
                 return candidate;
         return nullptr;
     }
 
-    std::string translate_references(const Value& schema, int draft) {
+    std::string translate_references(const JsonValue& schema, int draft) {
         std::vector<std::string> targets;
         for (const std::string name : {"$ref", "$recursiveRef", "$dynamicRef"}) {
             const bool is_dynamic = name != "$ref";
@@ -239,7 +241,7 @@ class Compiler {
             if (is_dynamic && draft != (name == "$dynamicRef" ? 9 : 8)) continue;
             const std::string* const reference = find_text(schema, name);
             if (reference == nullptr) return fail(schema, '/' + name + " must be a string");
-            const Value* target = find_target(schema, *reference);
+            const JsonValue* target = find_target(schema, *reference);
             if (target == nullptr)
                 return fail(schema, '/' + name + ": " + json_string(*reference) +
                                         " is neither in the schema nor in its references");
@@ -254,18 +256,19 @@ class Compiler {
     }
 
     /// Returns `,"KEYWORD":OPERAND`. Of an object, it takes the members that `is_wanted` selects.
-    std::string translate_keyword(const Value& schema, Keyword keyword, const Value& operand,
-                                  bool (*is_wanted)(const Value&) = nullptr) {
+    std::string translate_keyword(const JsonValue& schema, Keyword keyword,
+                                  const JsonValue& operand,
+                                  bool (*is_wanted)(const JsonValue&) = nullptr) {
         const KeywordInfo& info = info_of(keyword);
         std::string text;
         if (info.shape == Shape::kSchema) {
             text = node_of(operand);
         } else if (info.shape > Shape::kSchema || is_wanted != nullptr) {
             const bool is_object = info.shape != Shape::kSchemas;
-            if (operand.kind != (is_object ? Value::Kind::kObject : Value::Kind::kArray))
+            if (operand.kind != (is_object ? JsonValue::Kind::kObject : JsonValue::Kind::kArray))
                 return fail(schema,
                             '/' + operand.name + " must be an " + (is_object ? "object" : "array"));
-            for (const Value* const item : operand.in_written_order()) {
+            for (const JsonValue* const item : operand.in_written_order()) {
                 if (is_wanted != nullptr && !is_wanted(*item)) continue;
                 (text += text.empty() ? "" : ",") += is_object ? json_string(item->name) + ':' : "";
                 if (info.shape > Shape::kSchema)
@@ -277,7 +280,7 @@ class Compiler {
         } else {
             append_json(text, operand, MemberOrder::kSorted);
         }
-        const auto translated = parse_json(text);
+        const auto translated = parse_strict_json(text);
         if (!translated) return fail(schema, '/' + operand.name + ": " + translated.error());
         if (const auto checked = make_constraint(keyword, *translated); !checked)
             return fail(schema, '/' + operand.name + " must be " + checked.error());
@@ -285,34 +288,35 @@ class Compiler {
     }
 
     /// Translates the keyword, and those of earlier drafts that it has replaced.
-    std::string translate_in_draft(const Value& schema, Keyword keyword, int draft) {
-        const Value* const operand = schema.find(info_of(keyword).name);
-        const auto as = [&](Keyword name, const Value* value,
-                            bool (*is_wanted)(const Value&) = {}) {
+    std::string translate_in_draft(const JsonValue& schema, Keyword keyword, int draft) {
+        const JsonValue* const operand = schema.find(info_of(keyword).name);
+        const auto as = [&](Keyword name, const JsonValue* value,
+                            bool (*is_wanted)(const JsonValue&) = {}) {
             return value == nullptr ? "" : translate_keyword(schema, name, *value, is_wanted);
         };
         if (draft < 8 && keyword == Keyword::kDependentRequired)
             return as(keyword, schema.find("dependencies"),
-                      [](const Value& item) { return item.kind == Value::Kind::kArray; });
+                      [](const JsonValue& item) { return item.kind == JsonValue::Kind::kArray; });
         if (draft < 8 && keyword == Keyword::kDependentSchemas)
             return as(keyword, schema.find("dependencies"),
-                      [](const Value& item) { return item.kind != Value::Kind::kArray; });
+                      [](const JsonValue& item) { return item.kind != JsonValue::Kind::kArray; });
         if (operand == nullptr || draft < info_of(keyword).draft || keyword == Keyword::kRef)
             return {};
-        if (draft < 9 && keyword == Keyword::kItems && operand->kind == Value::Kind::kArray)
+        if (draft < 9 && keyword == Keyword::kItems && operand->kind == JsonValue::Kind::kArray)
             return as(Keyword::kPrefixItems, operand) + as(keyword, schema.find("additionalItems"));
         if (draft == 4 && (keyword == Keyword::kMinimum || keyword == Keyword::kMaximum)) {
             const auto exclusive = static_cast<Keyword>(std::to_underlying(keyword) + 1);
-            const Value* const flag = schema.find(info_of(exclusive).name);
+            const JsonValue* const flag = schema.find(info_of(exclusive).name);
             if (flag != nullptr && flag->is_true()) return as(exclusive, operand);
         }
         return as(keyword, operand);
     }
 
-    std::string translate(const Value& schema) {
+    std::string translate(const JsonValue& schema) {
         const int draft = scopes_.at(&schema).draft;
-        if (schema.kind == Value::Kind::kBoolean) return schema.is_true() ? "{}" : R"({"type":[]})";
-        if (schema.kind != Value::Kind::kObject)
+        if (schema.kind == JsonValue::Kind::kBoolean)
+            return schema.is_true() ? "{}" : R"({"type":[]})";
+        if (schema.kind != JsonValue::Kind::kObject)
             return fail(schema, " must be a schema: an object, true or false");
         if (draft == kUnknownDraft)
             return fail(schema, ": $schema must name draft 4, 6, 7, 2019-09 or 2020-12");
@@ -324,13 +328,13 @@ class Compiler {
         return '{' + members.erase(0, 1) + '}';
     }
 
-    std::vector<std::pair<std::string_view, const Value*>> documents_;
-    std::map<const Value*, Scope> scopes_;
-    std::map<std::string, const Value*> identified_;  ///< by URI
+    std::vector<std::pair<std::string_view, const JsonValue*>> documents_;
+    std::map<const JsonValue*, Scope> scopes_;
+    std::map<std::string, const JsonValue*> identified_;  ///< by URI
     /// By name. `$recursiveAnchor` has the empty name.
-    std::map<std::string, std::set<const Value*>> dynamic_anchors_;
-    std::map<const Value*, std::size_t> nodes_;
-    std::vector<const Value*> reached_;  ///< by node
+    std::map<std::string, std::set<const JsonValue*>> dynamic_anchors_;
+    std::map<const JsonValue*, std::size_t> nodes_;
+    std::vector<const JsonValue*> reached_;  ///< by node
     std::string error_;
 };
 
@@ -340,10 +344,10 @@ std::expected<Compiled, std::string> compile(std::string_view text,
                                              std::span<const Reference> references) {
     std::vector<Reference> sources = {{.name = "", .text = text}};
     sources.insert(sources.end(), references.begin(), references.end());
-    std::deque<Value> documents;
+    std::deque<JsonValue> documents;
     Compiler compiler;
     for (const Reference& source : sources) {
-        auto document = parse_json(source.text);
+        auto document = parse_strict_json(source.text);
         if (!document)
             return std::unexpected(
                 (documents.empty() ? "" : "in " + json_string(source.name) + ", ") +
@@ -354,7 +358,7 @@ std::expected<Compiled, std::string> compile(std::string_view text,
     if (!program) return std::unexpected(program.error());
     if (const auto loaded = Schema::load(*program); !loaded) return std::unexpected(loaded.error());
     Compiled compiled{.canonical = {}, .normalized = {}, .program = *std::move(program)};
-    append_json(compiled.canonical, documents[0], MemberOrder::kWritten);
+    append_json(compiled.canonical, documents[0]);
     append_json(compiled.normalized, documents[0], MemberOrder::kSorted);
     return compiled;
 }

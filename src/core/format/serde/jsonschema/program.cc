@@ -124,23 +124,24 @@ std::expected<void, std::string> add_pattern(std::string_view pattern, Constrain
     return {};
 }
 
-std::size_t memory_of(const Value& value) {
+std::size_t memory_of(const JsonValue& value) {
     std::size_t bytes = sizeof value + value.name.size() + value.text.size();
-    for (const Value& item : value.items) bytes += memory_of(item);
+    for (const JsonValue& item : value.children) bytes += memory_of(item);
     return bytes;
 }
 
-bool is_list_of_names(const Value& value) {
-    return value.kind == Value::Kind::kArray &&
-           std::ranges::all_of(value.items,
-                               [](const Value& item) { return item.kind == Value::Kind::kString; });
+bool is_list_of_names(const JsonValue& value) {
+    return value.kind == JsonValue::Kind::kArray &&
+           std::ranges::all_of(value.children, [](const JsonValue& item) {
+               return item.kind == JsonValue::Kind::kString;
+           });
 }
 
-std::optional<Types> types_named(const Value& operand) {
-    if (operand.kind != Value::Kind::kString && !is_list_of_names(operand)) return std::nullopt;
+std::optional<Types> types_named(const JsonValue& operand) {
+    if (operand.kind != JsonValue::Kind::kString && !is_list_of_names(operand)) return std::nullopt;
     Types types = 0;
-    for (const Value& name :
-         operand.kind == Value::Kind::kString ? std::span(&operand, 1) : operand.items) {
+    for (const JsonValue& name :
+         operand.kind == JsonValue::Kind::kString ? std::span(&operand, 1) : operand.children) {
         const auto* const found = std::ranges::find_if(
             kTypeNames, [&](const auto& type) { return type.first == name.text; });
         if (found == std::end(kTypeNames)) return std::nullopt;
@@ -150,16 +151,16 @@ std::optional<Types> types_named(const Value& operand) {
 }
 
 /// Returns what the operand must be, or nothing if it is that.
-std::string_view find_shape_error(Shape shape, const Value& operand, const Number& number) {
+std::string_view find_shape_error(Shape shape, const JsonValue& operand, const Number& number) {
     const auto unless = [](bool is_valid, std::string_view text) { return is_valid ? "" : text; };
-    const bool is_number = operand.kind == Value::Kind::kNumber;
-    const bool is_object = operand.kind == Value::Kind::kObject;
+    const bool is_number = operand.kind == JsonValue::Kind::kNumber;
+    const bool is_object = operand.kind == JsonValue::Kind::kObject;
     switch (shape) {
         case Shape::kTypes:
             return unless(types_named(operand).has_value(), "a type name, or an array of them");
         case Shape::kValues:
         case Shape::kSchemas:
-            return unless(operand.kind == Value::Kind::kArray, "an array");
+            return unless(operand.kind == JsonValue::Kind::kArray, "an array");
         case Shape::kNumber:
             return unless(is_number, "a number");
         case Shape::kDivisor:
@@ -169,13 +170,13 @@ std::string_view find_shape_error(Shape shape, const Value& operand, const Numbe
             return unless(is_number && number.is_whole() && !number.is_negative,
                           "a non-negative integer");
         case Shape::kFlag:
-            return unless(operand.kind == Value::Kind::kBoolean, "true or false");
+            return unless(operand.kind == JsonValue::Kind::kBoolean, "true or false");
         case Shape::kPattern:
-            return unless(operand.kind == Value::Kind::kString, "a string");
+            return unless(operand.kind == JsonValue::Kind::kString, "a string");
         case Shape::kNames:
             return unless(is_list_of_names(operand), "an array of strings");
         case Shape::kNamesByName:
-            return unless(is_object && std::ranges::all_of(operand.items, is_list_of_names),
+            return unless(is_object && std::ranges::all_of(operand.children, is_list_of_names),
                           "an object of arrays of strings");
         case Shape::kSchemasByName:
             return unless(is_object, "an object");
@@ -189,12 +190,12 @@ class ProgramLoader {
     explicit ProgramLoader(Program& program) : program_(program) {}
 
     std::expected<void, std::string> load() {
-        const Value& source = program_.source;
-        if (source.kind != Value::Kind::kArray || source.items.empty()) return malformed();
-        for (const Value& keywords : source.items)
+        const JsonValue& source = program_.source;
+        if (source.kind != JsonValue::Kind::kArray || source.children.empty()) return malformed();
+        for (const JsonValue& keywords : source.children)
             if (auto added = add_node(keywords); !added) return added;
         program_.memory_bytes += memory_of(source);
-        heights_.resize(source.items.size());
+        heights_.resize(source.children.size());
         for (NodeId node = 0; node < heights_.size(); ++node)
             if (!has_bounded_height(node, Program::kInPlaceDepthMax))
                 return std::unexpected(
@@ -209,10 +210,10 @@ class ProgramLoader {
         return std::unexpected("the compiled JSON Schema is malformed");
     }
 
-    std::expected<void, std::string> add_node(const Value& keywords) {
+    std::expected<void, std::string> add_node(const JsonValue& keywords) {
         Node& node = program_.nodes.emplace_back();
         for (std::size_t i = 0; i < std::size(kKeywords); ++i) {
-            const Value* const operand = keywords.find(kKeywords[i].name);
+            const JsonValue* const operand = keywords.find(kKeywords[i].name);
             if (operand == nullptr) continue;
             auto constraint = make_constraint(static_cast<Keyword>(i), *operand);
             if (!constraint || !link(*constraint)) return malformed();
@@ -225,17 +226,17 @@ class ProgramLoader {
             }
             node.constraints.push_back(*std::move(constraint));
         }
-        if (node.constraints.size() != keywords.items.size()) return malformed();
+        if (node.constraints.size() != keywords.children.size()) return malformed();
         return {};
     }
 
     bool link(Constraint& constraint) const {
         const Shape shape = info_of(constraint.keyword).shape;
         if (shape < Shape::kSchema) return true;
-        for (const Value& index : shape == Shape::kSchema ? std::span(constraint.operand, 1)
-                                                          : constraint.operand->items) {
+        for (const JsonValue& index : shape == Shape::kSchema ? std::span(constraint.operand, 1)
+                                                              : constraint.operand->children) {
             const auto node = parse_as<NodeId>(index.text);
-            if (!node || *node >= program_.source.items.size()) return false;
+            if (!node || *node >= program_.source.children.size()) return false;
             constraint.schemas.push_back(*node);
         }
         return true;
@@ -264,9 +265,10 @@ class ProgramLoader {
 
 }  // namespace
 
-Types type_of(const Value& value) {
+Types type_of(const JsonValue& value) {
     constexpr Types kByKind[] = {kNull, kBoolean, kInteger, kString, kArray, kObject};
-    if (value.kind == Value::Kind::kNumber && !Number::of(value.text).is_whole()) return kFraction;
+    if (value.kind == JsonValue::Kind::kNumber && !Number::of(value.text).is_whole())
+        return kFraction;
     return kByKind[std::to_underlying(value.kind)];
 }
 
@@ -279,29 +281,29 @@ const KeywordInfo& info_of(Keyword keyword) {
 }
 
 std::optional<NodeId> Constraint::schema_named(std::string_view name) const {
-    const Value* const member = operand->find(name);
+    const JsonValue* const member = operand->find(name);
     if (member == nullptr) return std::nullopt;
-    return schemas[static_cast<std::size_t>(member - operand->items.data())];
+    return schemas[static_cast<std::size_t>(member - operand->children.data())];
 }
 
-std::expected<Constraint, std::string> make_constraint(Keyword keyword, const Value& operand) {
+std::expected<Constraint, std::string> make_constraint(Keyword keyword, const JsonValue& operand) {
     Constraint constraint{.keyword = keyword, .operand = &operand};
     const Shape shape = info_of(keyword).shape;
-    if (operand.kind == Value::Kind::kNumber) constraint.number = Number::of(operand.text);
+    if (operand.kind == JsonValue::Kind::kNumber) constraint.number = Number::of(operand.text);
     if (const auto error = find_shape_error(shape, operand, constraint.number); !error.empty())
         return std::unexpected(std::string(error));
     if (shape == Shape::kTypes) constraint.types = *types_named(operand);
     if (shape == Shape::kValue) constraint.values = {&operand};
     if (shape == Shape::kValues) constraint.values = operand.in_written_order();
     std::int64_t steps = 0;
-    std::ranges::sort(constraint.values, [&](const Value* one, const Value* other) {
+    std::ranges::sort(constraint.values, [&](const JsonValue* one, const JsonValue* other) {
         return compare(*one, *other, steps) < 0;
     });
     std::expected<void, std::string> added;
     if (shape == Shape::kPattern) added = add_pattern(operand.text, constraint);
     if (keyword == Keyword::kPatternProperties) {
-        if (operand.items.size() > kPatternsMax) return std::unexpected("fewer patterns");
-        for (const Value& member : operand.items)
+        if (operand.children.size() > kPatternsMax) return std::unexpected("fewer patterns");
+        for (const JsonValue& member : operand.children)
             if (added) added = add_pattern(member.name, constraint);
     }
     if (!added) return std::unexpected(added.error());
@@ -314,7 +316,7 @@ const Constraint* Node::find(Keyword keyword) const {
 }
 
 std::expected<void, std::string> load_program(std::string_view text, Program& program) {
-    auto source = parse_json(text);
+    auto source = parse_strict_json(text);
     if (!source) return std::unexpected(source.error());
     program.source = *std::move(source);
     return ProgramLoader(program).load();

@@ -22,7 +22,7 @@ inline constexpr Types kNull = 1, kBoolean = 2, kInteger = 4, kFraction = 8, kSt
 inline constexpr Types kNumber = kInteger | kFraction;
 inline constexpr Types kAnyType = 127;
 
-[[nodiscard]] Types type_of(const Value& value);
+[[nodiscard]] Types type_of(const JsonValue& value);
 
 /// In the order of evaluation: cheap ones first, and last those that depend on the others.
 // clang-format off
@@ -75,12 +75,12 @@ struct Pattern {
 /// A keyword and its operand. The operand's shape determines which other members are set.
 struct Constraint {
     Keyword keyword = Keyword::kType;
-    const Value* operand = nullptr;
+    const JsonValue* operand = nullptr;
     /// One for each item of the operand, or one for a single subschema or pattern.
     std::vector<NodeId> schemas = {};
     std::vector<Pattern> patterns = {};
     /// The values of `const` or `enum`, sorted.
-    std::vector<const Value*> values = {};
+    std::vector<const JsonValue*> values = {};
     Number number = {};
     Types types = kAnyType;
     std::size_t pattern_bytes = 0;  ///< the most memory that `patterns` can take
@@ -91,7 +91,7 @@ struct Constraint {
 
 /// Checks the operand's shape, except for subschemas. The error says what is expected.
 [[nodiscard]] std::expected<Constraint, std::string> make_constraint(Keyword keyword,
-                                                                     const Value& operand);
+                                                                     const JsonValue& operand);
 
 struct Node {
     /// Sorted by keyword.
@@ -103,7 +103,7 @@ struct Node {
 /// Invariant: no chain of in-place subschemas is a cycle, or longer than `kInPlaceDepthMax`.
 struct Program {
     /// The operands point into this.
-    Value source;
+    JsonValue source;
     std::vector<Node> nodes;
     std::size_t memory_bytes = 0;
 

@@ -31,9 +31,9 @@ std::string error_of(std::string_view schema, std::string_view instance) {
     return schema_of(schema).find_error(instance).value_or("");
 }
 
-std::string text_of(const Value& value) {
+std::string text_of(const JsonValue& value) {
     std::string text;
-    append_json(text, value, MemberOrder::kWritten);
+    append_json(text, value);
     return text;
 }
 
@@ -52,12 +52,12 @@ struct Suite {
                     file_text(file));
         for (const auto& file : fs::directory_iterator(root / "tests" / draft)) {
             if (!file.is_regular_file()) continue;
-            const Value groups = parse_json(file_text(file)).value();
-            for (const Value& group : groups.items) run(group, uri, files);
+            const JsonValue groups = parse_strict_json(file_text(file)).value();
+            for (const JsonValue& group : groups.children) run(group, uri, files);
         }
     }
 
-    void run(const Value& group, const std::string& uri,
+    void run(const JsonValue& group, const std::string& uri,
              const std::vector<std::pair<std::string, std::string>>& files) {
         std::string text = text_of(*group.find("schema"));
         if (text.starts_with("{\"") && !group.find("schema")->find("$schema"))
@@ -74,11 +74,11 @@ struct Suite {
             CHECK_MESSAGE((error.contains("//json-schema.org/") || error.contains("$schema must") ||
                            error.contains("several possible") || error.contains("\\p{Letter}")),
                           error);
-            rejected += group.find("tests")->items.size();
+            rejected += group.find("tests")->children.size();
             return;
         }
         const Schema& schema = schemas.emplace_back(Schema::load(compiled->program).value());
-        for (const Value& test : group.find("tests")->items) {
+        for (const JsonValue& test : group.find("tests")->children) {
             const std::string& instance = instances.emplace_back(text_of(*test.find("data")));
             CHECK_MESSAGE(!schema.find_error(instance) == test.find("valid")->is_true(), instance);
         }

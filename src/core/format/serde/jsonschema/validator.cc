@@ -37,7 +37,7 @@ bool is_within(const Constraint& bound, const Number& number) {
 
 }  // namespace
 
-bool Validator::reject(const Constraint& constraint, const Value* member) {
+bool Validator::reject(const Constraint& constraint, const JsonValue* member) {
     violated_ = &constraint;
     missing_ = member;
     path_.clear();
@@ -49,8 +49,9 @@ std::string Validator::error() const {
     std::string place;
     for (auto step = path_.rbegin(); step != path_.rend(); ++step) {
         const auto& [parent, item] = *step;
-        place += '/' + (parent->kind == Value::Kind::kObject ? item->name.substr(0, kQuotedBytesMax)
-                                                             : std::to_string(item->position));
+        place +=
+            '/' + (parent->kind == JsonValue::Kind::kObject ? item->name.substr(0, kQuotedBytesMax)
+                                                            : std::to_string(item->position));
     }
     place = place.empty() ? "the value" : json_string(place);
     if (missing_ != nullptr)
@@ -59,13 +60,12 @@ std::string Validator::error() const {
     if (violated_->types == 0) return place + " is not allowed";
     const KeywordInfo& info = info_of(violated_->keyword);
     std::string operand;
-    if (info.shape < Shape::kSchema)
-        append_json(operand = ": ", *violated_->operand, MemberOrder::kWritten);
+    if (info.shape < Shape::kSchema) append_json(operand = ": ", *violated_->operand);
     if (operand.size() > kQuotedBytesMax) operand.clear();
     return place + " violates " + json_string(info.name) + operand;
 }
 
-bool Validator::evaluate(NodeId id, const Value& instance, Evaluated* evaluated) {
+bool Validator::evaluate(NodeId id, const JsonValue& instance, Evaluated* evaluated) {
     if (depth_ == kRecursionMax) steps_ = steps_max_;
     steps_ += 1 + std::ssize(instance.text) / 8;
     if (is_exhausted()) return false;
@@ -74,7 +74,7 @@ bool Validator::evaluate(NodeId id, const Value& instance, Evaluated* evaluated)
     Evaluated own;
     if (evaluated != nullptr || (!node.constraints.empty() &&
                                  node.constraints.back().keyword >= Keyword::kUnevaluatedItems)) {
-        own.resize(instance.items.size());
+        own.resize(instance.children.size());
         steps_ += std::ssize(own) / 4;
     }
     const Frame frame{node, instance, own.empty() ? nullptr : &own};
@@ -93,7 +93,7 @@ bool Validator::evaluate(NodeId id, const Value& instance, Evaluated* evaluated)
 }
 
 bool Validator::evaluate_item(NodeId node, const Frame& frame, std::size_t index) {
-    const Value& item = frame.instance.items[index];
+    const JsonValue& item = frame.instance.children[index];
     if (!evaluate(node, item, nullptr)) {
         if (!is_exhausted()) path_.emplace_back(&frame.instance, &item);
         return false;
@@ -105,7 +105,7 @@ bool Validator::evaluate_item(NodeId node, const Frame& frame, std::size_t index
 bool Validator::check(const Constraint& constraint, const Frame& frame) {
     if (is_in_place(constraint.keyword)) return check_in_place(constraint, frame);
     if (constraint.keyword >= Keyword::kUnevaluatedItems) {
-        for (std::size_t i = 0; i < frame.instance.items.size(); ++i)
+        for (std::size_t i = 0; i < frame.instance.children.size(); ++i)
             if (!(*frame.evaluated)[i] && !evaluate_item(constraint.schemas[0], frame, i))
                 return false;
         return true;
@@ -124,13 +124,13 @@ bool Validator::matches(const Pattern& pattern, std::string_view text) {
     return !is_exhausted() && pattern.search.find(text, 0, {});
 }
 
-bool Validator::check_scalar(const Constraint& constraint, const Value& instance) {
+bool Validator::check_scalar(const Constraint& constraint, const JsonValue& instance) {
     steps_ += std::ssize(instance.text) / 8;
     switch (constraint.keyword) {
         case Keyword::kConst:
         case Keyword::kEnum:
             return std::ranges::binary_search(constraint.values, &instance,
-                                              [&](const Value* one, const Value* other) {
+                                              [&](const JsonValue* one, const JsonValue* other) {
                                                   return compare(*one, *other, steps_) < 0;
                                               });
         case Keyword::kMultipleOf:
@@ -146,19 +146,19 @@ bool Validator::check_scalar(const Constraint& constraint, const Value& instance
     }
 }
 
-bool Validator::has_unique_items(const Value& instance) {
-    std::vector<const Value*> items = instance.in_written_order();
-    std::ranges::sort(items, [&](const Value* one, const Value* other) {
+bool Validator::has_unique_items(const JsonValue& instance) {
+    std::vector<const JsonValue*> items = instance.in_written_order();
+    std::ranges::sort(items, [&](const JsonValue* one, const JsonValue* other) {
         return compare(*one, *other, steps_) < 0;
     });
-    return std::ranges::adjacent_find(items, [&](const Value* one, const Value* other) {
+    return std::ranges::adjacent_find(items, [&](const JsonValue* one, const JsonValue* other) {
                return compare(*one, *other, steps_) == 0;
            }) == items.end();
 }
 
 bool Validator::check_contains(const Constraint& constraint, const Frame& frame) {
     std::size_t count = 0;
-    for (std::size_t i = 0; i < frame.instance.items.size() && !is_exhausted(); ++i) {
+    for (std::size_t i = 0; i < frame.instance.children.size() && !is_exhausted(); ++i) {
         path_.clear();
         if (evaluate_item(constraint.schemas[0], frame, i)) ++count;
     }
@@ -169,7 +169,7 @@ bool Validator::check_contains(const Constraint& constraint, const Frame& frame)
 }
 
 bool Validator::check_array(const Constraint& constraint, const Frame& frame) {
-    const std::size_t size = frame.instance.items.size();
+    const std::size_t size = frame.instance.children.size();
     switch (constraint.keyword) {
         case Keyword::kMinItems:
         case Keyword::kMaxItems:
@@ -208,17 +208,17 @@ std::vector<NodeId> Validator::member_schemas(const Node& node, std::string_view
 }
 
 bool Validator::check_members(const Frame& frame) {
-    for (std::size_t i = 0; i < frame.instance.items.size(); ++i) {
-        for (const NodeId schema : member_schemas(frame.node, frame.instance.items[i].name))
+    for (std::size_t i = 0; i < frame.instance.children.size(); ++i) {
+        for (const NodeId schema : member_schemas(frame.node, frame.instance.children[i].name))
             if (!evaluate_item(schema, frame, i)) return false;
         if (is_exhausted()) return false;
     }
     return true;
 }
 
-bool Validator::has_members(const Constraint& constraint, const Value& names,
-                            const Value& instance) {
-    for (const Value& name : names.items) {
+bool Validator::has_members(const Constraint& constraint, const JsonValue& names,
+                            const JsonValue& instance) {
+    for (const JsonValue& name : names.children) {
         steps_ += 1 + std::ssize(name.text) / 16;
         if (is_exhausted() || instance.find(name.text) == nullptr) return reject(constraint, &name);
     }
@@ -226,21 +226,21 @@ bool Validator::has_members(const Constraint& constraint, const Value& names,
 }
 
 bool Validator::check_object(const Constraint& constraint, const Frame& frame) {
-    const Value& instance = frame.instance;
+    const JsonValue& instance = frame.instance;
     switch (constraint.keyword) {
         case Keyword::kMinProperties:
         case Keyword::kMaxProperties:
-            return is_within(constraint, number_of(instance.items.size())) || reject(constraint);
+            return is_within(constraint, number_of(instance.children.size())) || reject(constraint);
         case Keyword::kRequired:
             return has_members(constraint, *constraint.operand, instance);
         case Keyword::kDependentRequired:
-            steps_ += std::ssize(constraint.operand->items);
-            return std::ranges::all_of(constraint.operand->items, [&](const Value& names) {
+            steps_ += std::ssize(constraint.operand->children);
+            return std::ranges::all_of(constraint.operand->children, [&](const JsonValue& names) {
                 return !instance.find(names.name) || has_members(constraint, names, instance);
             });
         case Keyword::kPropertyNames:
-            return std::ranges::all_of(instance.items, [&](const Value& member) {
-                const Value name{.kind = Value::Kind::kString, .text = member.name};
+            return std::ranges::all_of(instance.children, [&](const JsonValue& member) {
+                const JsonValue name{.kind = JsonValue::Kind::kString, .text = member.name};
                 return evaluate(constraint.schemas[0], name, nullptr) || reject(constraint);
             });
         default: {
@@ -258,7 +258,7 @@ bool Validator::check_in_place(const Constraint& constraint, const Frame& frame)
         case Keyword::kDependentSchemas:
             steps_ += std::ssize(constraint.schemas);
             for (std::size_t i = 0; i < constraint.schemas.size(); ++i)
-                if (frame.instance.find(constraint.operand->items[i].name) != nullptr &&
+                if (frame.instance.find(constraint.operand->children[i].name) != nullptr &&
                     !holds(constraint.schemas[i]))
                     return false;
             return true;
@@ -285,7 +285,7 @@ bool Validator::check_in_place(const Constraint& constraint, const Frame& frame)
 
 std::optional<std::string> Schema::find_error(std::string_view json, std::size_t* work) const {
     if (work != nullptr) *work += kParseStepsPerByte * json.size();
-    const auto instance = parse_json(json);
+    const auto instance = parse_strict_json(json);
     if (!instance) return instance.error();
     Validator validator(*program_,
                         std::min(kStepsMin + kStepsPerByte * std::ssize(json), kStepsMax));

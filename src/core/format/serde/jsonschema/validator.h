@@ -17,7 +17,7 @@ class Validator {
         : program_(program), steps_max_(steps_max) {}
 
     /// The result is meaningless once `is_exhausted` is true.
-    [[nodiscard]] bool accepts(NodeId node, const Value& instance) {
+    [[nodiscard]] bool accepts(NodeId node, const JsonValue& instance) {
         return evaluate(node, instance, nullptr);
     }
     /// Whether the evaluation has exceeded its steps, or the limit on its recursion.
@@ -36,23 +36,24 @@ class Validator {
     /// The evaluation of one node. `evaluated` is null unless a keyword needs it.
     struct Frame {
         const Node& node;
-        const Value& instance;
+        const JsonValue& instance;
         Evaluated* evaluated;
     };
 
-    bool evaluate(NodeId id, const Value& instance, Evaluated* evaluated);
+    bool evaluate(NodeId id, const JsonValue& instance, Evaluated* evaluated);
     bool evaluate_item(NodeId node, const Frame& frame, std::size_t index);
     bool check(const Constraint& constraint, const Frame& frame);
-    bool check_scalar(const Constraint& constraint, const Value& instance);
+    bool check_scalar(const Constraint& constraint, const JsonValue& instance);
     bool check_array(const Constraint& constraint, const Frame& frame);
     bool check_object(const Constraint& constraint, const Frame& frame);
     bool check_in_place(const Constraint& constraint, const Frame& frame);
     bool check_contains(const Constraint& constraint, const Frame& frame);
     bool check_members(const Frame& frame);
-    bool has_members(const Constraint& constraint, const Value& names, const Value& instance);
-    bool has_unique_items(const Value& instance);
+    bool has_members(const Constraint& constraint, const JsonValue& names,
+                     const JsonValue& instance);
+    bool has_unique_items(const JsonValue& instance);
     bool matches(const Pattern& pattern, std::string_view text);
-    bool reject(const Constraint& constraint, const Value* member = nullptr);
+    bool reject(const Constraint& constraint, const JsonValue* member = nullptr);
 
     const Program& program_;
     const std::int64_t steps_max_;
@@ -65,8 +66,8 @@ class Validator {
     /// The last rejection: its keyword, a missing member's name, and the path to the rejected
     /// value, innermost first, as pairs of a parent and its item.
     const Constraint* violated_ = nullptr;
-    const Value* missing_ = nullptr;
-    std::vector<std::pair<const Value*, const Value*>> path_;
+    const JsonValue* missing_ = nullptr;
+    std::vector<std::pair<const JsonValue*, const JsonValue*>> path_;
 };
 
 }  // namespace dlog::jsonschema

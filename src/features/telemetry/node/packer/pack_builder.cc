@@ -4,7 +4,7 @@
 #include <cmath>
 #include <memory>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/parse_number.h"
 #include "codec/compression.h"
 #include "telemetry/histograms/json.h"
