@@ -104,9 +104,41 @@ function(dlog_component name)
     install(TARGETS ${name} COMPONENT program RUNTIME DESTINATION lib/dlog)
 endfunction()
 
+# Moves FILES from `sources` to the object library dlog_<module>_PART, which is compiled as KIND. Reads the variables of
+# dlog_module_library_.
+function(dlog_module_part_ part kind files)
+    list(REMOVE_ITEM sources ${files})
+    set(sources ${sources} PARENT_SCOPE)
+    dlog_unite(${id}_${part} files)
+    add_library(dlog_${id}_${part} OBJECT ${files})
+    target_link_libraries(dlog_${id}_${part} PRIVATE dlog_options ${dependencies})
+    dlog_compile_as(dlog_${id}_${part} ${kind} ${header_set})
+    if(generated)
+        add_dependencies(dlog_${id}_${part} dlog_${id}_messages)
+    endif()
+endfunction()
+
+# Sets OUT to the `sources` that the further arguments name: x is the module's file x.cc, and x/ a subdirectory.
+function(dlog_select_sources_ out)
+    set(selected "")
+    foreach(name IN LISTS ARGN)
+        string(REGEX REPLACE "/$" "/.+" pattern ${name})
+        set(found ${sources})
+        list(FILTER found INCLUDE REGEX "/${module}/${pattern}\\.cc$")
+        if(NOT found)
+            message(FATAL_ERROR "The module ${module} has no source ${name}")
+        endif()
+        list(APPEND selected ${found})
+    endforeach()
+    set(${out} ${selected} PARENT_SCOPE)
+endfunction()
+
 # The library of a module. Reads the variables of dlog_module.
 function(dlog_module_library_)
     dlog_generate_messages(${module} "${ARG_MESSAGE_FILES}" generated)
+    if(generated AND (ARG_HOT OR ARG_COLD_FILES OR ARG_NOT_IN_NODE))
+        add_custom_target(dlog_${id}_messages DEPENDS ${generated})
+    endif()
     if(ARG_HOT)
         list(JOIN ARG_HOT "|" pattern)
         set(top /)
@@ -115,16 +147,17 @@ function(dlog_module_library_)
         endif()
         set(hot ${sources})
         list(FILTER hot INCLUDE REGEX "/${module}/((${pattern})/[^/]+|${top})$")
-        list(REMOVE_ITEM sources ${hot})
-        dlog_unite(${id}_hot hot)
-        add_library(dlog_${id}_hot OBJECT ${hot})
-        target_link_libraries(dlog_${id}_hot PRIVATE dlog_options ${dependencies})
-        dlog_compile_as(dlog_${id}_hot HOT ${header_set})
+        dlog_module_part_(hot HOT "${hot}")
         list(APPEND ARG_LIBRARIES dlog_${id}_hot)
-        if(generated)
-            add_custom_target(dlog_${id}_messages DEPENDS ${generated})
-            add_dependencies(dlog_${id}_hot dlog_${id}_messages)
-        endif()
+    endif()
+    if(ARG_COLD_FILES)
+        dlog_select_sources_(cold ${ARG_COLD_FILES})
+        dlog_module_part_(cold COLD "${cold}")
+        list(APPEND ARG_LIBRARIES dlog_${id}_cold)
+    endif()
+    if(ARG_NOT_IN_NODE)
+        dlog_select_sources_(late ${ARG_NOT_IN_NODE})
+        dlog_module_part_(late HOT "${late}")
     endif()
     list(TRANSFORM ARG_SPLIT_AT PREPEND ${DLOG_DIR_${id}}/)
     dlog_unite(${id} sources ${ARG_SPLIT_AT})
@@ -132,6 +165,12 @@ function(dlog_module_library_)
     # A thin archive refers to its objects. Copies of them would take 300 MB.
     set_target_properties(dlog_${id} PROPERTIES STATIC_LIBRARY_OPTIONS --thin)
     target_link_libraries(dlog_${id} PUBLIC dlog_options ${dependencies} PRIVATE ${ARG_LIBRARIES})
+    if(ARG_NOT_IN_NODE)
+        # ninja builds an archive as a whole, so these objects go directly into the programs that use the module.
+        set(is_program $<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>)
+        set(is_node $<STREQUAL:$<TARGET_PROPERTY:NAME>,dlog-server>)
+        target_sources(dlog_${id} INTERFACE $<$<AND:${is_program},$<NOT:${is_node}>>:$<TARGET_OBJECTS:dlog_${id}_late>>)
+    endif()
     if(ARG_DUCKDB)
         dlog_use_duckdb(dlog_${id})
     elseif(ARG_COLD)
@@ -193,14 +232,18 @@ endfunction()
 
 set(DLOG_NOT_IN_LIBRARY "(/testing_[a-z_]+|_test|_fuzz|_bench|_main)\\.cc$")
 
-# dlog_module(NAME [COLD [HOT directories...] | DUCKDB] [SPLIT_AT prefixes...] [LIBRARIES libs...]
-#           [TEST_LIBRARIES libs...] [MESSAGE_FILES count])
+# dlog_module(NAME [COLD [HOT directories...] | COLD_FILES names... | DUCKDB] [NOT_IN_NODE names...]
+#           [SPLIT_AT prefixes...] [LIBRARIES libs...] [TEST_LIBRARIES libs...] [MESSAGE_FILES count])
 #   COLD           compiles the module for size, except the subdirectories in HOT, where . is its own
+#   COLD_FILES     compiles only these for size: x is the file x.cc, and x/ a subdirectory. The additional unit
+#                  pays off only for thousands of lines of coroutines.
+#   NOT_IN_NODE    files that dlog-server does not need, so that the first ./run compiles them while it serves
 #   DUCKDB         the module includes DuckDB's headers
 #   SPLIT_AT       file name prefixes at which another translation unit begins, for a large module (units.cmake)
 #   MESSAGE_FILES  the number of files for the codecs of a directory schema/; the default is 1
 function(dlog_module module)
-    cmake_parse_arguments(ARG "COLD;DUCKDB" "MESSAGE_FILES" "HOT;SPLIT_AT;LIBRARIES;TEST_LIBRARIES" ${ARGN})
+    cmake_parse_arguments(ARG "COLD;DUCKDB" "MESSAGE_FILES"
+        "HOT;COLD_FILES;NOT_IN_NODE;SPLIT_AT;LIBRARIES;TEST_LIBRARIES" ${ARGN})
     string(REPLACE "/" "_" id ${module})
     list(TRANSFORM DLOG_USES_${id} PREPEND dlog_ OUTPUT_VARIABLE dependencies)
     dlog_module_files(${module} *.cc files)

@@ -66,11 +66,17 @@ dlog_module(snapshots)
 dlog_module(autopilot COLD HOT planner)
 
 dlog_module(client COLD HOT . consumer producer)
-dlog_module(transfer)
+dlog_module(transfer COLD_FILES access_plan apply_state catalog cluster_state create_copy describe_configs group_offsets
+    inventory json pipeline_copies promote referenced_topics topics)
 
 # servers
 dlog_module(guard)
-dlog_module(kafka SPLIT_AT handlers/j share/)
+set(administration acls alter_replica_log_dirs client_quotas configs/ copies/alter_copies copies/describe_catalog
+    delegation_tokens delete_records describe_cluster describe_log_dirs describe_producers describe_quorum
+    describe_schemas elect_leaders group_admin reassignments rescue_partitions scram_users topics transaction_admin
+    unregister_broker update_features)
+list(TRANSFORM administration PREPEND handlers/)
+dlog_module(kafka COLD_FILES ${administration} SPLIT_AT handlers/j share/)
 dlog_module(web)
 dlog_module(console COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/console.cmake)

@@ -1,9 +1,10 @@
 dlog_compile_separately(lockmanager/transaction.cc) # for its mutant
 
 # The modules without DuckDB.
-dlog_module(contract)
-dlog_module(statements LIBRARIES pg_query)
-dlog_module(pgtypes)
+dlog_module(contract NOT_IN_NODE cluster_time held_records staged_commit staged_log staged_topics transaction_snapshot)
+dlog_module(statements LIBRARIES pg_query NOT_IN_NODE live/cut_delta live/definition live/options live/progress
+    live/record_counts live/resume_token live/time_index parser/ routines/)
+dlog_module(pgtypes NOT_IN_NODE arrays binary calendar geometry network numbers ranges time_input types vectors zones)
 dlog_module(builtins)
 dlog_module(pgcatalog COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/facts.cmake)
@@ -24,7 +25,8 @@ dlog_engine_library(execution/o storage streaming)
 dlog_module(remote)
 dlog_module(runner)
 dlog_module(lockmanager)
-dlog_module(supervisor)
+dlog_module(supervisor COLD_FILES column_counts column_sweeper commits/ddl databases engine_host requests/access_calls
+    requests/ddl_calls requests/hidden_dependents session_list table_copies)
 dlog_module(sqlnode COLD HOT postgres)
 dlog_feature(sqlnode NODE sqlnode)
 

@@ -223,6 +223,11 @@ bool Labels::operator<(const Labels& other) const {
     return !theirs.empty();
 }
 
+std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
+    if (name.empty()) return std::nullopt;
+    return Labels::from_json(name, json.empty() ? "{}" : json);
+}
+
 bool is_label_name(std::string_view name) {
     return !name.empty() && is_utf8(name);
 }

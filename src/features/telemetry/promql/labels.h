@@ -63,6 +63,9 @@ class Labels {
     std::string bytes_;
 };
 
+/// Returns the labels of a row, or nothing if the row is not a valid series.
+[[nodiscard]] std::optional<Labels> labels_of(std::string_view name, std::string_view json);
+
 /// Any non-empty UTF-8 string is a valid label name.
 [[nodiscard]] bool is_label_name(std::string_view name);
 

@@ -96,11 +96,6 @@ Result<void> take_sum_at(const contract::Chunk& chunk, std::size_t row,
 
 }  // namespace
 
-std::optional<Labels> labels_of(std::string_view name, std::string_view json) {
-    if (name.empty()) return std::nullopt;
-    return Labels::from_json(name, json.empty() ? "{}" : json);
-}
-
 std::string SampleTable::statement(std::string_view columns, std::string_view condition) const {
     return "SELECT " + std::string(columns) + " FROM " + relation_ + " WHERE " +
            std::string(condition);

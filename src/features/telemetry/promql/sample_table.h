@@ -111,7 +111,4 @@ class SampleTable {
     std::string relation_{kSampleTopic};
 };
 
-/// Returns the labels of a row, or nothing if the row is not a valid series.
-[[nodiscard]] std::optional<Labels> labels_of(std::string_view name, std::string_view json);
-
 }  // namespace dlog::promql

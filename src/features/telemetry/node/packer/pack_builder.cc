@@ -9,8 +9,8 @@
 #include "codec/compression.h"
 #include "telemetry/histograms/json.h"
 #include "telemetry/json_values.h"
+#include "telemetry/promql/labels.h"
 #include "telemetry/promql/packs/unpacker.h"
-#include "telemetry/promql/sample_table.h"
 
 namespace dlog::packer {
 namespace {
