@@ -10,24 +10,45 @@ elseif(NOT DLOG_FEATURES STREQUAL none)
     set(DLOG_BUILT_FEATURES ${DLOG_FEATURES})
 endif()
 
-# dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module] [NEEDS feature]): each module defines a function in
-# the namespace dlog::NAME, which its program calls.
+# dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module [PROGRAM]] [NEEDS feature]): each module defines a
+# function in the namespace dlog::NAME, which its program calls.
 #   NODE      server::Feature node_feature(): settings, parts and routes (server/feature.h)
 #   ENGINE    contract::EngineFeature engine_feature(): statements, functions and APIs (contract/engine_feature.h)
 #   COMMANDS  cli::CommandSet commands() (cli/command.h)
+#   PROGRAM   the commands run in the program dlog-NAME (cli/feature_program.h), which ./run must list
 #   NEEDS     another feature, whose requests this one sends
 function(dlog_feature name)
-    cmake_parse_arguments(ARG "" "NODE;ENGINE;COMMANDS;NEEDS" "" ${ARGN})
+    cmake_parse_arguments(ARG "PROGRAM" "NODE;ENGINE;COMMANDS;NEEDS" "" ${ARGN})
     if(ARG_NEEDS AND NOT ARG_NEEDS IN_LIST DLOG_BUILT_FEATURES)
         message(FATAL_ERROR "The feature ${name} needs the feature ${ARG_NEEDS}: add it to DLOG_FEATURES")
     endif()
     foreach(side NODE ENGINE COMMANDS)
         if(ARG_${side})
             string(REPLACE "/" "_" id ${ARG_${side}})
+            if(side STREQUAL "COMMANDS" AND ARG_PROGRAM)
+                dlog_feature_program_(${name} dlog_${id})
+                set(id ${name}_definitions)
+            endif()
             set_property(GLOBAL APPEND PROPERTY DLOG_${side}_NAMES ${name})
             set_property(GLOBAL APPEND PROPERTY DLOG_${side}_LIBRARIES dlog_${id})
         endif()
     endforeach()
+endfunction()
+
+# The program dlog-NAME, from cli/NAME_main.cc and LIBRARY, and the library dlog_NAME_definitions, which has only
+# cli/commands.cc and is all that `dlog` links.
+function(dlog_feature_program_ name library)
+    add_library(dlog_${name}_definitions STATIC cli/commands.cc)
+    target_link_libraries(dlog_${name}_definitions PUBLIC dlog_cli)
+    dlog_compile_as(dlog_${name}_definitions COLD STANDARD)
+
+    dlog_program(dlog-${name} ${name}/cli/${name}_main.cc)
+    dlog_link_hot_first(dlog-${name} ${library})
+    target_link_libraries(dlog-${name} PRIVATE dlog_node_features) # the module cli needs the node's settings
+    set_target_properties(dlog-${name} PROPERTIES
+        BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;${DLOG_OPENSSL_RPATH}")
+    add_dependencies(programs dlog-${name})
+    install(TARGETS dlog-${name} COMPONENT program RUNTIME DESTINATION lib/dlog)
 endfunction()
 
 # Generates the library TARGET, whose function LIST returns the result of each feature's FUNCTION. HEADER declares LIST.

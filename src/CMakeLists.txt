@@ -9,6 +9,8 @@ include(${CMAKE_SOURCE_DIR}/cmake/openssl.cmake)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/src)
 # The programs that the node and the commands start, except the SQL engine.
 add_custom_target(components)
+# All programs of a package, including those that ./run builds at their first use.
+add_custom_target(programs)
 
 add_subdirectory(core)
 add_subdirectory(sql)
@@ -36,5 +38,4 @@ dlog_program(dlog-server cli/server_main.cc)
 dlog_link_hot_first(dlog-server dlog_cli dlog_node_features)
 set_target_properties(dlog dlog-server PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH ${DLOG_OPENSSL_RPATH})
 
-add_custom_target(programs)
 add_dependencies(programs dlog dlog-engine components)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# pending.sh PROGRAM ARGUMENT...: stands in for a program that the first ./run has not built yet. Its path is a link to
-# a call of this script until the linker replaces it. Waits for the build with its progress, or resumes an interrupted
-# one, and then runs the program.
+# pending.sh PROGRAM ARGUMENT...: stands in for a program that ./run has not built yet. Its path is a link to a call of
+# this script until the linker replaces it. Waits for a build in the background, then builds whatever the program still
+# lacks, both with progress, and runs it.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 build=$(dirname "${1:?usage: pending.sh PROGRAM ARGUMENT...}") name=$(basename "$1")
@@ -19,6 +19,9 @@ follow_build() { # prints the output of build_rest.sh until the program exists, 
 }
 
 step "waiting for $name: compiling" follow_build
-is_built || DLOG_QUIET=1 DLOG_BUILD=$(dirname "$build") "$root/tools/build.sh" release "$name" </dev/null
-is_built || { echo "$build/$name was not built: run $root/run" >&2 && exit 1; }
+if ! is_built; then
+    echo "$name is not built yet: compiling it now" >&2
+    DLOG_QUIET=1 DLOG_BUILD=$(dirname "$build") "$root/tools/build.sh" release "$name" </dev/null || true
+fi
+is_built || { echo "$name did not compile: run $root/run, and repeat this command" >&2 && exit 1; }
 exec "$build/$name" "$@"

@@ -52,6 +52,8 @@ struct Command {
     Handler run = nullptr;
     /// Replaces `run` in a command that parses the words after its name itself.
     int (*run_unparsed)(std::span<const std::string>) = nullptr;
+    /// Replaces `run`: the program that runs the command instead of `dlog` (feature_program.h).
+    std::string program = {};
     /// Adds --encryption-key, for a command that opens a data directory or an object store.
     bool takes_encryption_key = false;
     std::string summary;  ///< one line

@@ -16,7 +16,6 @@
 #include <utility>
 
 #include "files/write_all.h"
-#include "server/executable.h"
 
 extern char** environ;
 
@@ -72,7 +71,7 @@ std::expected<void, std::string> create_secret_file(const std::string& path,
     return std::unexpected("cannot write " + path + ": " + std::strerror(reason));
 }
 
-LocalProcesses::LocalProcesses() {
+LocalProcesses::LocalProcesses(std::string program) : program_(std::move(program)) {
     const sigset_t signals = awaited_signals();
     ::sigprocmask(SIG_BLOCK, &signals, nullptr);
 }
@@ -99,8 +98,8 @@ std::expected<void, std::string> LocalProcesses::start(std::string name,
     for (std::string& word : words) arguments.push_back(word.data());
     arguments.push_back(nullptr);
     pid_t pid = -1;
-    const int error = ::posix_spawn(&pid, server::own_program().c_str(), &actions, &attributes,
-                                    arguments.data(), environ);
+    const int error =
+        ::posix_spawn(&pid, program_.c_str(), &actions, &attributes, arguments.data(), environ);
     ::posix_spawn_file_actions_destroy(&actions);
     ::posix_spawnattr_destroy(&attributes);
     if (error != 0) return std::unexpected(name + " cannot be started: " + std::strerror(error));

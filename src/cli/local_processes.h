@@ -1,4 +1,4 @@
-/// Runs instances of this program on one machine, for `cluster local` and `federation local`.
+/// Runs instances of `dlog` on one machine, for `cluster local` and `federation local`.
 #pragma once
 
 #include <sys/types.h>
@@ -24,7 +24,8 @@ namespace dlog::cli {
 /// group, so that Ctrl-C reaches only this process, which then stops the children.
 class LocalProcesses {
   public:
-    LocalProcesses();
+    /// `program` is a path that starts `dlog`.
+    explicit LocalProcesses(std::string program);
 
     /// Runs `dlog WORDS`. Its output goes to `log_file`. Without one, its standard output is
     /// discarded. `name` is for messages.
@@ -42,6 +43,7 @@ class LocalProcesses {
   private:
     void terminate_all();
 
+    std::string program_;
     std::map<pid_t, std::string> names_;
     bool is_stopping_ = false;
 };

@@ -14,7 +14,9 @@ namespace dlog::cli {
 inline void check_definitions(const CommandSet& set, bool is_assembled = false) {
     for (Command command : set.commands) {
         CAPTURE(command.name);
-        CHECK((command.run == nullptr) != (command.run_unparsed == nullptr));
+        const int ways_to_run =
+            (command.run != nullptr) + (command.run_unparsed != nullptr) + !command.program.empty();
+        CHECK(ways_to_run == 1);
         CHECK(!command.summary.empty());
         CHECK(!command.examples.empty());
         if (!is_assembled) add_implied_options(command);

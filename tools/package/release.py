@@ -20,7 +20,8 @@ FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
 OPENSSL = ROOT / ".cache/openssl"
 # The programs that `dlog` starts.
-CHILDREN = ("dlog-dht", "dlog-engine", "dlog-functions", "dlog-objects", "dlog-pkcs11", "dlog-schemas")
+CHILDREN = ("dlog-dht", "dlog-engine", "dlog-federation", "dlog-functions", "dlog-mirror", "dlog-objects",
+            "dlog-pkcs11", "dlog-schemas")
 COMPLETIONS = {
     "bash": "bash-completion/completions/dlog",
     "zsh": "zsh/vendor-completions/_dlog",

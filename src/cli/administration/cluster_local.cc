@@ -13,6 +13,7 @@
 #include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "server/executable.h"
 #include "server/serve.h"
 #include "tls/cluster_secret.h"
 
@@ -125,7 +126,7 @@ int cluster_local(const Invocation& invocation) {
     if (!plan) return tell(kUsage, plan.error());
     if (const std::string fault = fault_of(*plan); !fault.empty()) return tell(kFailed, fault);
     if (const auto made = make_secret(*plan); !made) return tell(kFailed, made.error());
-    LocalProcesses nodes;
+    LocalProcesses nodes(server::own_program());
     std::string bootstrap;
     for (int node = 1; node <= plan->nodes; ++node) {
         const auto started = nodes.start("node " + std::to_string(node), command_of(*plan, node));

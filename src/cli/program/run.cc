@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "cli/exit_code.h"
+#include "cli/feature_program.h"
 #include "cli/help.h"
 #include "cli/parse.h"
 #include "cli/program/command_table.h"
@@ -62,7 +63,9 @@ int run(std::span<const std::string> words, std::vector<CommandSet> features,
         if (extension.applies == nullptr || extension.applies(*invocation))
             return extension.run(*invocation);
     }
-    return invocation->command->run(*invocation);
+    const Command& command = *invocation->command;
+    return command.program.empty() ? command.run(*invocation)
+                                   : exec_program(command.program, words);
 }
 
 }  // namespace dlog::cli

@@ -4,7 +4,7 @@ dlog_compile_separately(federation/bft/machine.cc federation/bft/tally.cc federa
 dlog_module(federation)
 dlog_module(federation/cli COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/libtorrent.cmake)
-dlog_feature(federation COMMANDS federation/cli)
+dlog_feature(federation COMMANDS federation/cli PROGRAM)
 
 dlog_unit_canary(federation lock federation/bft/machine.cc "locked_round_ <= proposal->valid_round" "true")
 dlog_unit_canary(federation restart federation/bft/machine.cc "vote.round == round_) {" "false) {")

@@ -1,2 +1,2 @@
 dlog_module(mirror COLD HOT .)
-dlog_feature(mirror COMMANDS mirror NEEDS proofs)
+dlog_feature(mirror COMMANDS mirror PROGRAM NEEDS proofs)

@@ -71,7 +71,9 @@ def use(dlog: Callable[..., str]) -> None:
 
 
 def use_subprocesses(dlog: Callable[..., str], root: pathlib.Path) -> None:
-    """Needs dlog-schemas, dlog-functions, dlog-tunnel, Wasmtime and tantivy. `root` is the command's root directory."""
+    """Needs the programs beside `dlog`, Wasmtime and tantivy. `root` is the command's root directory."""
+    dlog("topic", "create", "narrow")
+    dlog("topic", "repartition", "narrow", "wide", "--partitions", "2")  # in dlog-mirror
     assert dlog("sql", "--format", "csv", "-c", "SELECT highlight('a b', 'b') AS h") == "h\na <b>b</b>\n"
     assert "WireGuard configuration" in dlog("tunnel", "add", "--help")
     (root / "id.avsc").write_text('"long"')

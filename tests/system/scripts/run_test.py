@@ -1,4 +1,4 @@
-"""What ./run builds and when: a prebuilt program instead of a build, and the SQL engine beside the running node."""
+"""What ./run builds and when: a prebuilt program instead, the SQL engine beside the node, others at first use."""
 
 import fcntl
 import os
@@ -7,7 +7,7 @@ import shutil
 import subprocess
 
 import pytest
-from node import ROOT
+from node import BINARY, ROOT
 from waiting import PATIENCE_S, eventually
 
 ENVIRONMENT = {"PATH": os.environ["PATH"], "DLOG_CHECK_MACHINE": "0"}
@@ -193,7 +193,46 @@ def test_a_command_that_is_not_built_yet_waits_for_the_build_or_resumes_it(clone
 
 
 def test_an_existing_engine_is_updated_before_the_node_starts(clone):
-    script(clone.root / "tools/build.sh", "echo built $2")
+    script(clone.root / "tools/build.sh", "shift; echo built $*")
     (clone.root / "build/release/dlog-engine").touch()
     ran = subprocess.run([clone.root / "run"], env=ENVIRONMENT, capture_output=True, text=True)
-    assert ran.stdout == "set up\nbuilt programs\nthe own program\n"
+    assert ran.stdout == "set up\nbuilt dlog dlog-engine components\nthe own program\n"
+
+
+@pytest.fixture
+def first_use(clone, tmp_path) -> list:
+    """A command line that makes the real `dlog` start the stand-in that ./run has left for dlog-mirror."""
+    subprocess.run([clone.root / "run", "topic", "list"], env=ENVIRONMENT, check=True, capture_output=True)
+    script(tmp_path / "linked", 'echo mirror "$@"')
+    return [shutil.copy(BINARY, clone.root / "build/release/real"), "mirror", "status", "--to", "a b"]
+
+
+def test_a_rarely_used_program_is_built_at_its_first_use_and_updated_from_then_on(clone, first_use):
+    script(clone.root / "tools/build.sh", f"echo \"$*\" >>builds; mv linked '{clone.root}/build/release/'$2")
+    options = {"cwd": clone.folder, "env": ENVIRONMENT, "text": True, "capture_output": True}
+    assert "--from CLUSTER" in subprocess.run([*first_use, "--help"], **options).stdout
+    assert "unknown option" in subprocess.run([*first_use, "--typo"], **options).stderr
+    assert not (clone.folder / "builds").exists()
+    for message in "dlog-mirror is not built yet: compiling it now\n", "":
+        ran = subprocess.run(first_use, **options)
+        assert (ran.stdout, ran.stderr) == ("mirror mirror status --to a b\n", message)
+    assert (clone.folder / "builds").read_text() == "release dlog-mirror\n"
+    script(clone.root / "tools/build.sh", "shift; echo built $*")
+    later = subprocess.run([clone.root / "run", "top"], **options)
+    assert "built dlog dlog-engine components dlog-mirror\n" in later.stdout
+
+
+@pytest.mark.parametrize("ending", ["echo 'error: no space' >&2; exit 1", "kill -TERM 0"])
+def test_a_first_use_whose_build_fails_or_is_interrupted_can_be_repeated(clone, first_use, ending):
+    options = {"cwd": clone.folder, "env": ENVIRONMENT, "text": True, "capture_output": True, "start_new_session": True}
+    script(clone.root / "tools/build.sh", ending)
+    ran = subprocess.run(first_use, **options)
+    assert ran.returncode != 0 and ran.stdout == ""
+    assert "kill" in ending or "error: no space\ndlog-mirror did not compile" in ran.stderr
+    script(clone.root / "tools/build.sh", f"mv linked '{clone.root}/build/release/'$2")
+    assert subprocess.run(first_use, **options).stdout == "mirror mirror status --to a b\n"
+
+
+def test_a_missing_program_of_a_command_is_named(tmp_path):
+    ran = subprocess.run([shutil.copy(BINARY, tmp_path), "federation", "key", "k"], capture_output=True, text=True)
+    assert ran.returncode == 1 and f"needs the program {tmp_path.resolve()}/dlog-federation" in ran.stderr

@@ -15,7 +15,6 @@ namespace dlog::chain {
 
 namespace {
 
-constexpr std::string_view kReceiptFirstLine = "dlog federation receipt 1\n";
 constexpr merkle::Hashing kHashing = merkle::Hashing::kBlake3;
 
 class LeafNodes final : public merkle::NodeSource {
@@ -114,12 +113,9 @@ std::string Receipt::to_text() const {
     return std::string(kReceiptFirstLine) + digest::to_base64(encode(*this).view()) + '\n';
 }
 
-bool Receipt::has_header(std::string_view text) {
-    return text.starts_with(kReceiptFirstLine);
-}
-
 Result<Receipt> Receipt::parse(std::string_view text) {
-    if (!has_header(text)) return unexpected("this is not the receipt of a federated topic");
+    if (!text.starts_with(kReceiptFirstLine))
+        return unexpected("this is not the receipt of a federated topic");
     const auto bytes = digest::from_base64(trim(text.substr(kReceiptFirstLine.size())));
     auto receipt = bytes ? decode<Receipt>(Buffer::copy_of(*bytes)) : std::nullopt;
     if (!receipt) return unexpected("the receipt is malformed");

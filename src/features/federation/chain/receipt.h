@@ -13,6 +13,9 @@
 
 namespace dlog::chain {
 
+/// The start of `Receipt::to_text`.
+inline constexpr std::string_view kReceiptFirstLine = "dlog federation receipt 1\n";
+
 /// Leads from a record to the `app_hash` of its block.
 struct RecordProof {
     Buffer leaf;  ///< The record with its offset (docs/formats/record-leaf.md).
@@ -93,8 +96,6 @@ struct Receipt {
     auto fields(this auto& self) { return std::tie(self.blocks, self.record); }
 
     [[nodiscard]] std::string to_text() const;
-    /// True if `text` starts like the result of `to_text`.
-    [[nodiscard]] static bool has_header(std::string_view text);
     [[nodiscard]] static Result<Receipt> parse(std::string_view text);
 };
 

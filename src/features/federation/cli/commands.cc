@@ -1,15 +1,23 @@
-// Definitions of the `federation` commands.
+// Definitions of the `federation` commands. `federation_main.cc` gives each its handler.
+#include <filesystem>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "cli/command.h"
+#include "cli/exit_code.h"
+#include "cli/feature_program.h"
 #include "cli/options.h"
-#include "federation/cli/handlers.h"
+#include "cli/parse.h"
+#include "cli/read_text.h"
+#include "cli/session.h"
+#include "federation/chain/receipt.h"
 
 namespace dlog::cli {
 
 namespace {
+
+constexpr const char* kFederationProgram = "dlog-federation";
 
 Argument federated_topic_argument() {
     return {.name = "TOPIC", .documentation = "the federated topic"};
@@ -41,7 +49,6 @@ Option signing_keys_option() {
 Command federation_init_command() {
     return {
         .name = "federation init",
-        .run = federation_init,
         .summary = "Write the genesis file of a federated topic",
         .description =
             "A federated topic is shared by organisations that distrust each other. It has the "
@@ -123,7 +130,6 @@ Command federation_run_command() {
          request_timeout});
     return {
         .name = "federation run",
-        .run = federation_run,
         .summary = "Run a member or observer of a federated topic",
         .description =
             "Forwards the records of TOPIC.out to the other members, and appends the agreed "
@@ -140,7 +146,6 @@ Command federation_run_command() {
 Command federation_local_command() {
     return {
         .name = "federation local",
-        .run = federation_local,
         .summary = "Run a test federation on this machine",
         .description =
             "Starts a node and a member for each of the organisations a, b, c and d. A later run "
@@ -168,7 +173,6 @@ Command federation_local_command() {
 Command federation_submit_command() {
     return {
         .name = "federation submit",
-        .run = federation_submit,
         .summary = "Submit a transaction to a federation, and wait for its block",
         .description =
             "The actions of every account:\n"
@@ -210,7 +214,6 @@ Command federation_submit_command() {
 std::vector<Command> federation_commands() {
     return {
         {.name = "federation key",
-         .run = federation_key,
          .summary = "Generate a federation key, and print its public key",
          .arguments = {{.name = "FILE",
                         .documentation = "the private key; an existing one is kept"}},
@@ -219,14 +222,12 @@ std::vector<Command> federation_commands() {
         federation_run_command(),
         federation_local_command(),
         {.name = "federation status",
-         .run = federation_status,
          .summary = "Show a federation's height, members, proposals and evidence",
          .description = "Exits with 1 if the member reports a problem, or has stopped reporting.",
          .arguments = {federated_topic_argument()},
          .options = {json_option(), bootstrap_option(), timeout_option()},
          .examples = {{"dlog federation status trades", "As this cluster's member sees it"}}},
         {.name = "federation prove",
-         .run = federation_prove,
          .summary = "Get a receipt that a federation has agreed on a record",
          .description = "`dlog verify RECEIPT --genesis FILE` checks it offline.",
          .arguments = {{.name = "RECORD", .documentation = "TOPIC@OFFSET"}},
@@ -239,13 +240,34 @@ std::vector<Command> federation_commands() {
          .examples = {{"dlog federation prove trades@7 -o 7.receipt", "Prove the eighth record"}}},
         federation_submit_command(),
         {.name = "federation sign",
-         .run = federation_sign,
          .summary = "Add a signature to a transaction's file, offline",
          .arguments = {{.name = "FILE", .documentation = "from `dlog federation submit --output`"}},
          .options = {signing_keys_option()},
          .examples = {
              {"dlog federation sign payment.json", "Without a key, show what it would sign"},
              {"dlog federation sign payment.json --key carol.key", "Sign it"}}}};
+}
+
+/// True if `dlog verify` was given a genesis file, or the receipt of a federated topic.
+bool is_federated_verification(const Invocation& invocation) {
+    if (invocation.is_given("genesis")) return true;
+    // Only a regular file can be read twice.
+    std::error_code error;
+    const std::string& path = invocation.arguments.front();
+    return std::filesystem::is_regular_file(path, error) &&
+           read_text(path).value_or("").starts_with(chain::kReceiptFirstLine);
+}
+
+int forward_verification(const Invocation& invocation) {
+    if (!invocation.is_given("genesis") || invocation.is_given("key") ||
+        invocation.is_given("keys")) {
+        return tell(
+            kUsage,
+            "the receipt of a federated topic is verified with --genesis FILE, and without keys");
+    }
+    std::vector<std::string> words = {"verify", "--genesis", invocation.option("genesis"), "--"};
+    words.insert(words.end(), invocation.arguments.begin(), invocation.arguments.end());
+    return exec_program(kFederationProgram, words);
 }
 
 }  // namespace
@@ -255,10 +277,10 @@ std::vector<Command> federation_commands() {
 namespace dlog::federation {
 
 cli::CommandSet commands() {
-    return {.commands = cli::federation_commands(),
+    return {.commands = cli::in_program(cli::kFederationProgram, cli::federation_commands()),
             .extensions = {
                 {.command = "verify",
-                 .run = cli::verify_federated,
+                 .run = cli::forward_verification,
                  .applies = cli::is_federated_verification,
                  .options = {{.name = "genesis",
                               .value_name = "FILE",

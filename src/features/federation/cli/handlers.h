@@ -16,8 +16,7 @@ int federation_prove(const Invocation& invocation);
 int federation_submit(const Invocation& invocation);
 int federation_sign(const Invocation& invocation);
 
-/// True if `dlog verify` was given a genesis file, or the receipt of a federated topic.
-[[nodiscard]] bool is_federated_verification(const Invocation& invocation);
+/// `dlog verify RECEIPT [FILE] --genesis FILE`.
 int verify_federated(const Invocation& invocation);
 
 }  // namespace dlog::cli

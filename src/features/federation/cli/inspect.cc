@@ -109,7 +109,7 @@ port::Task<int> write_federated_receipt(Session& session, std::string topic, Off
     if (!receipt) co_return tell(receipt.error());
     std::error_code error;
     if (std::filesystem::exists(path, error) &&
-        !chain::Receipt::has_header(read_text(path).value_or(""))) {
+        !read_text(path).value_or("").starts_with(chain::kReceiptFirstLine)) {
         co_return tell(kFailed, path + " exists, and is not a receipt");
     }
     if (path.empty()) co_return write_out(receipt->to_text()) ? kOk : kFailed;
@@ -158,22 +158,7 @@ int federation_prove(const Invocation& invocation) {
     });
 }
 
-bool is_federated_verification(const Invocation& invocation) {
-    if (invocation.is_given("genesis")) return true;
-    // Only a regular file can be read twice.
-    std::error_code error;
-    const std::string& path = invocation.arguments.front();
-    return std::filesystem::is_regular_file(path, error) &&
-           chain::Receipt::has_header(read_text(path).value_or(""));
-}
-
 int verify_federated(const Invocation& invocation) {
-    if (!invocation.is_given("genesis") || invocation.is_given("key") ||
-        invocation.is_given("keys")) {
-        return tell(
-            kUsage,
-            "the receipt of a federated topic is verified with --genesis FILE, and without keys");
-    }
     const auto genesis = read_genesis(invocation.option("genesis"));
     const auto state = genesis ? chain::genesis_state(*genesis) : unexpected(genesis.error());
     if (!state) return tell(kUsage, state.error());

@@ -13,6 +13,7 @@
 #include "cli/table.h"
 #include "federation/cli/handlers.h"
 #include "federation/cli/identity_files.h"
+#include "server/executable.h"
 
 namespace dlog::cli {
 
@@ -137,12 +138,20 @@ chain::Result<LocalFederation> local_federation(const Invocation& invocation) {
     return plan;
 }
 
+/// `dlog` is next to this program in a build and in the tarball, and otherwise in bin/.
+std::string find_dlog() {
+    const std::string beside = server::program_dir() + "/dlog";
+    std::error_code error;
+    return std::filesystem::exists(beside, error) ? beside
+                                                  : server::program_dir() + "/../../bin/dlog";
+}
+
 }  // namespace
 
 int federation_local(const Invocation& invocation) {
     const auto plan = local_federation(invocation);
     if (!plan) return tell(kUsage, plan.error());
-    LocalProcesses processes;
+    LocalProcesses processes(find_dlog());
     if (const auto started = start_members(*plan, processes); !started) {
         processes.stop();
         return tell(kFailed, started.error());

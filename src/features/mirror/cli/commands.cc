@@ -1,12 +1,11 @@
-// Definitions of the `mirror` commands.
+// Definitions of the `mirror` commands. `mirror_main.cc` gives each its handler.
 #include <initializer_list>
 #include <string>
 #include <utility>
 
 #include "cli/command.h"
+#include "cli/feature_program.h"
 #include "cli/options.h"
-#include "mirror/cli/automatic.h"
-#include "mirror/cli/handlers.h"
 
 namespace dlog::cli {
 
@@ -95,7 +94,6 @@ Options follow_options() {
 Command mirror_command() {
     return {
         .name = "mirror",
-        .run = mirror_follow,
         .summary = "Replicate topics and group offsets to another cluster, preserving offsets",
         .description =
             "The source is DLog or Apache Kafka. Mirror topics are read-only. The process is "
@@ -113,7 +111,6 @@ Command mirror_command() {
 Command mirror_status_command() {
     return {
         .name = "mirror status",
-        .run = mirror_status,
         .summary = "Show the replication lag of mirror topics",
         .description =
             "Queries both clusters and compares the last records of each mirror topic with the "
@@ -138,7 +135,6 @@ Command mirror_failover_command() {
     return {
         .name = "mirror failover",
         .former_name = "mirror takeover",
-        .run = mirror_failover,
         .summary = "Fail over to the target cluster",
         .description =
             "Fences producers on the source, copies the remaining records and offsets, and makes "
@@ -159,7 +155,6 @@ Command mirror_failback_command() {
     return {
         .name = "mirror failback",
         .former_name = "mirror return",
-        .run = mirror_failback,
         .summary = "Mirror back to the former source cluster after a failover",
         .description =
             "--from is the active cluster. The topics on --to become mirror topics and resume from "
@@ -185,7 +180,6 @@ Command mirror_arm_command() {
          .default_value = "30000"}};
     return {
         .name = "mirror arm",
-        .run = mirror_arm,
         .summary = "Enable automatic failover to the target cluster",
         .description =
             "The source then accepts writes only while its site lease is renewed. First start "
@@ -205,7 +199,6 @@ Command mirror_disarm_command() {
                           "both clusters may then accept writes."}};
     return {
         .name = "mirror disarm",
-        .run = mirror_disarm,
         .summary = "Disable automatic failover",
         .description = "The source then accepts writes without a site lease. The mirror continues.",
         .options = without_output(with_cluster_options({own}), false),
@@ -218,7 +211,6 @@ Command mirror_disarm_command() {
 Command mirror_guard_command() {
     return {
         .name = "mirror guard",
-        .run = mirror_guard,
         .summary = "Renew the source's site lease for automatic failover",
         .description =
             "Keeps the source writable while the mirror or its site is down. Run it as a service "
@@ -232,7 +224,6 @@ Command mirror_guard_command() {
 Command topic_repartition_command() {
     return {
         .name = "topic repartition",
-        .run = topic_repartition,
         .summary = "Copy a topic to a new topic with a different partition count",
         .description =
             "Creates NEW with the settings of OLD and copies each committed record to its key's "
@@ -267,10 +258,11 @@ Command topic_repartition_command() {
 namespace dlog::mirror {
 
 cli::CommandSet commands() {
-    return {.commands = {cli::mirror_command(), cli::mirror_status_command(),
-                         cli::mirror_failover_command(), cli::mirror_failback_command(),
-                         cli::mirror_arm_command(), cli::mirror_disarm_command(),
-                         cli::mirror_guard_command(), cli::topic_repartition_command()}};
+    return {.commands = cli::in_program(
+                "dlog-mirror", {cli::mirror_command(), cli::mirror_status_command(),
+                                cli::mirror_failover_command(), cli::mirror_failback_command(),
+                                cli::mirror_arm_command(), cli::mirror_disarm_command(),
+                                cli::mirror_guard_command(), cli::topic_repartition_command()})};
 }
 
 }  // namespace dlog::mirror
