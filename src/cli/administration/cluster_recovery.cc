@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -32,8 +33,6 @@ using protocol::RescuePartitionsRequest;
 using Line = protocol::RescuePartitionsResponse::RescuedPartition;
 using Lines = std::vector<Line>;
 
-constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
-constexpr std::string_view kTransactionsTopic = "__transaction_state";
 /// A controller election that can succeed finishes well within this time.
 constexpr Duration kControllerPatience = seconds(3);
 constexpr Duration kRecoveryRetryInterval = milliseconds(200);
@@ -192,9 +191,9 @@ std::string recovery_warnings(const Lines& lines) {
     bool loses_transactions = false;
     for (const Line& line : lines) {
         if (!is_fine(line) || !line.may_lose) continue;
-        loses_offsets = loses_offsets || line.topic == kOffsetsTopic;
-        loses_transactions = loses_transactions || line.topic == kTransactionsTopic;
-        if (line.topic == "__tiers") {
+        loses_offsets = loses_offsets || line.topic == kOffsetsTopicName;
+        loses_transactions = loses_transactions || line.topic == kTransactionsTopicName;
+        if (line.topic == kTiersTopicName) {
             text += place_of(line) +
                     " lists remote segments: if records are lost, tiered topics may have to be "
                     "restored with `dlog tier recover`.\n";
@@ -297,7 +296,7 @@ Task<int> recover_planned(Session* session, Lines plan, bool is_json) {
     Lines offsets;
     Lines others;
     for (Line& line : plan) {
-        Lines& turn = line.topic == kOffsetsTopic ? offsets : others;
+        Lines& turn = line.topic == kOffsetsTopicName ? offsets : others;
         turn.push_back(std::move(line));
     }
     Lines outcomes;
@@ -360,7 +359,7 @@ Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, R
 }  // namespace
 
 bool CoordinatorRows::take(std::string_view topic) {
-    const bool is_taken = topic == kOffsetsTopic || topic == kTransactionsTopic;
+    const bool is_taken = topic == kOffsetsTopicName || topic == kTransactionsTopicName;
     if (is_taken) ++count_;
     return is_taken;
 }

@@ -9,12 +9,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "cli/administration/replica_check.h"
 #include "cli/session.h"
 #include "cli/text.h"
 #include "client/admin/admin.h"
 #include "client/outcome.h"
-#include "metadata/topic_name.h"
 #include "port/clock.h"
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/describe_quorum.h"
@@ -164,7 +164,7 @@ Task<client::Result<void>> send_reassignments(Session& session,
 Task<client::Result<void>> await_controllers(Session& session, std::size_t factor) {
     const std::size_t wanted = std::min<std::size_t>(factor, 3);
     protocol::DescribeQuorumRequest request;
-    request.topics.emplace_back().topic_name = metadata::kMetadataTopicName;
+    request.topics.emplace_back().topic_name = kMetadataTopicName;
     request.topics.back().partitions.emplace_back().partition_index = 0;
     const Instant deadline = session.deadline();
     do {

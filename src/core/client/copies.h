@@ -21,8 +21,6 @@ namespace dlog::client {
 inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
 /// Starts that setting's value on a federation's topics.
 inline constexpr std::string_view kFederatedSourcePrefix = "federation:";
-/// The names of mirrors' journals start with this.
-inline constexpr std::string_view kJournalPrefix = "__mirror.";
 /// A promotion first appends this suffix to `mirror.source`, which fences any running mirror.
 inline constexpr std::string_view kPromotingEnding = " (being promoted)";
 

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/hybrid_time.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "protocol/record_variant.h"
 #include "record/batch.h"
 #include "record/reader.h"
@@ -36,16 +37,16 @@ bool is_valid(const UserInventory& inventory) {
 }  // namespace
 
 std::string source_cluster_of(std::string_view journal) {
-    journal.remove_prefix(kJournalPrefix.size());
+    journal.remove_prefix(kMirrorJournalPrefix.size());
     return std::string(journal.substr(0, journal.rfind('.')));
 }
 
 bool is_journal_of(std::string_view topic, std::string_view source_cluster) {
-    return topic.starts_with(kJournalPrefix) && source_cluster_of(topic) == source_cluster;
+    return topic.starts_with(kMirrorJournalPrefix) && source_cluster_of(topic) == source_cluster;
 }
 
 std::string served_cuts_topic(std::string_view source_cluster) {
-    return std::string(kJournalPrefix).append("cuts.").append(source_cluster);
+    return std::string(kMirrorJournalPrefix).append("cuts.").append(source_cluster);
 }
 
 Buffer encode_entry(const JournalEntry& entry) {

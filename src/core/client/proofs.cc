@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -15,9 +16,6 @@ namespace dlog::client {
 using protocol::ErrorCode;
 
 namespace {
-
-/// The cluster's metadata log. It is not a topic, but is verified like one.
-constexpr std::string_view kMetadataLog = "__cluster_metadata";
 
 template <class Request>
 using ResponseTo = RawResponse<typename Request::Response>;
@@ -59,7 +57,7 @@ port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request 
                                                       Instant deadline) {
     Backoff backoff(cluster->config(), cluster->random());
     const std::string place = partition_text(request.topic, request.partition);
-    const bool is_topic = request.topic != kMetadataLog;
+    const bool is_topic = request.topic != kMetadataTopicName;
     while (true) {
         TopicInfoPtr info;
         if (is_topic) {

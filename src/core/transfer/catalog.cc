@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/snapshot.h"
 #include "crypto/digest/base64.h"
 #include "metadata/catalog/hidden_names.h"
@@ -173,7 +174,8 @@ Task<Result<Catalog>> read_catalog(client::Cluster& cluster, CatalogQuery query,
     catalog.dropped_ids.insert(all.dropped_ids.begin(), all.dropped_ids.end());
     for (const auto& topic : all.topics) {
         DLOG_CO_TRY_ASSIGN(TopicHistory history, history_of(topic, cluster_id));
-        if (is_copied(history.versions.back().name)) catalog.topics.push_back(std::move(history));
+        if (topic_properties(history.versions.back().name).is_copied)
+            catalog.topics.push_back(std::move(history));
     }
     co_return catalog;
 }

@@ -8,6 +8,7 @@
 #include "base/hash_ranges.h"
 #include "base/rank.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "client/admin/admin.h"
@@ -521,7 +522,7 @@ Task<Result<void>> check_view_owner(client::Cluster& cluster, TopicDefinition de
 Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition definition,
                                       std::string source, Instant deadline, CopyOptions options) {
     DLOG_ASSERT(!source.empty());
-    if (!is_copied(definition.name)) {
+    if (!topic_properties(definition.name).is_copied) {
         co_return refused("topic " + printable(definition.name) +
                           " is internal, and cannot be copied");
     }

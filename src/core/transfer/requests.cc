@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "protocol/messages/describe_schemas.h"
 #include "protocol/messages/metadata.h"

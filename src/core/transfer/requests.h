@@ -41,7 +41,6 @@ template <class Attempt>
 [[nodiscard]] port::Task<Result<std::vector<Offset>>> read_high_watermarks(
     client::Cluster& cluster, std::string topic, std::size_t partition_count, Instant deadline);
 
-using metadata::kSchemasTopicName;
 /// Each is the ending of a subject, "-key" or "-value", and the schema id of one of its versions.
 using SchemaIds = std::set<std::pair<std::string, std::int32_t>>;
 

@@ -8,10 +8,10 @@
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/sql_lexer.h"
+#include "base/system_topics.h"
 #include "client/copies.h"
 #include "metadata/authors.h"
 #include "metadata/copy_origin.h"
-#include "metadata/topic_name.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
@@ -136,19 +136,12 @@ void name_authors(const Settings& wanted, std::vector<client::SettingChange>& ch
         changes.push_back({authors->first, authors->second});
 }
 
-bool is_copied(std::string_view topic) {
-    // Notification topics are not copied: their records are short-lived, and meant only for one
-    // cluster's sessions.
-    return !metadata::is_internal_topic(topic) && !metadata::is_for_super_users(topic) &&
-           topic != "__notifications" && topic != "__remote_log_metadata" &&
-           !topic.starts_with(client::kJournalPrefix);
-}
-
 Task<Result<std::vector<std::string>>> list_topics(client::Cluster& cluster, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const auto topics, co_await cluster.all_topics(deadline));
     std::vector<std::string> names;
     for (const client::TopicInfoPtr& topic : topics) {
-        if (!topic->is_internal && is_copied(topic->name)) names.push_back(topic->name);
+        if (!topic->is_internal && topic_properties(topic->name).is_copied)
+            names.push_back(topic->name);
     }
     std::ranges::sort(names);
     co_return names;

@@ -85,10 +85,7 @@ void name_authors(const Settings& wanted, std::vector<client::SettingChange>& ch
 [[nodiscard]] std::string definition_json(const TopicDefinition& definition);
 [[nodiscard]] Result<TopicDefinition> parse_definition(std::string_view json);
 
-/// Returns false for internal topics, such as `__consumer_offsets`, and for journals.
-[[nodiscard]] bool is_copied(std::string_view topic);
-
-/// Returns the names of all topics for which `is_copied` holds, sorted.
+/// Returns the names of all topics with `SystemTopic::is_copied`, sorted.
 [[nodiscard]] port::Task<Result<std::vector<std::string>>> list_topics(client::Cluster& cluster,
                                                                        Instant deadline);
 

@@ -8,6 +8,7 @@
 #include "backup/history.h"
 #include "backup/source.h"
 #include "base/hybrid_conversions.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "schema/constraints.h"
@@ -64,7 +65,8 @@ std::vector<std::string> unread_topics(const Manifest& manifest,
                                        const stored::Selection& selection) {
     std::vector<std::string> names;
     for (const std::string& name : manifest.incomplete) {
-        if (transfer::is_copied(name) && manifest.find(name) == nullptr) names.push_back(name);
+        if (topic_properties(name).is_copied && manifest.find(name) == nullptr)
+            names.push_back(name);
     }
     return selection.among(std::move(names));
 }
@@ -272,7 +274,7 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
                                     "; restore it from an earlier one with --backup ID");
     }
     if (options->wants_groups && options->new_name.empty() && chosen.manifest.groups.empty() &&
-        chosen.manifest.incomplete.contains(kGroupOffsetsTopic)) {
+        chosen.manifest.incomplete.contains(std::string(kOffsetsTopicName))) {
         chosen.shortfalls.emplace_back("the backup could not read the consumer group offsets");
     }
     if (options->time && *options->time > covered_time(chosen.manifest)) {

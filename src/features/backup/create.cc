@@ -14,6 +14,7 @@
 #include "backup/source.h"
 #include "backup/written_ranges.h"
 #include "base/joined.h"
+#include "base/system_topics.h"
 #include "client/partition_text.h"
 #include "client/snapshot.h"
 #include "port/clock.h"
@@ -235,7 +236,7 @@ Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
         at_.observer.noted(name + " refers to " + needed +
                            ", which is not saved; select it too, or use --dependencies");
     }
-    if (const std::string registry(transfer::kSchemasTopicName); !known.contains(registry)) {
+    if (const std::string registry(kSchemasTopicName); !known.contains(registry)) {
         transfer::MissingSchemas schemas;
         const auto warning = co_await schemas.find(
             cluster_, std::vector(known.begin(), known.end()), cluster_.default_deadline());
@@ -488,7 +489,7 @@ Task<Result<void>> Creator::find_ends() {
     if (groups) {
         manifest_.groups = *std::move(groups);
     } else {
-        manifest_.incomplete.insert(kGroupOffsetsTopic);
+        manifest_.incomplete.emplace(kOffsetsTopicName);
         shortfalls_.push_back("the consumer group offsets are not saved: " + groups.error().text());
     }
     DLOG_CO_TRY(co_await find_ranges());

@@ -27,7 +27,6 @@ inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
 /// Every file in a manifest is under this directory, in the subdirectory of the backup that wrote
 /// it.
 inline constexpr std::string_view kDataDir = "data/";
-inline constexpr char kGroupOffsetsTopic[] = "__consumer_offsets";
 
 /// A file in a backup. It is immutable once it is visible under its name.
 struct File {
@@ -165,7 +164,7 @@ struct Manifest {
     std::set<std::string> unselected = {};
     /// Selected topics that are missing or lack partitions, because they could not be read, or that
     /// lack records, because they were compacted during the backup.
-    /// Contains `kGroupOffsetsTopic` if the group offsets could not be read.
+    /// Contains `kOffsetsTopicName` if the group offsets could not be read.
     std::set<std::string> incomplete = {};
     /// The saved topics that `select_versions` has removed. Not stored.
     std::set<TopicId> invisible_ids = {};

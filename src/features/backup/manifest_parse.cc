@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/format_version.h"
 #include "base/hex.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 
 namespace dlog::backup {
@@ -224,7 +225,7 @@ transfer::TopicHistory Reader::history(const json& topic, const transfer::TopicD
         auto version = transfer::parse_definition(value.dump());
         const bool is_valid = version && version->catalog && version->id == last.id &&
                               version->partition_count == last.partition_count &&
-                              transfer::is_copied(version->name);
+                              topic_properties(version->name).is_copied;
         if (!require(is_valid, "history")) break;
         read.versions.push_back(*std::move(version));
     }
@@ -281,7 +282,7 @@ Manifest Reader::manifest(const json& value) {
         if (!fault_.empty()) break;
         read.topics.push_back(topic(one));
         const std::string& name = read.topics.back().definition.name;
-        require(names.insert(name).second && transfer::is_copied(name), "name");
+        require(names.insert(name).second && topic_properties(name).is_copied, "name");
     }
     for (const json& one : array(value, "groups")) {
         if (fault_.empty()) read.groups.push_back(group(one));

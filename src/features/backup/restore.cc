@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "access/control_topics.h"
 #include "backup/choose_backup.h"
 #include "backup/foreign_keys.h"
 #include "backup/point_in_time.h"
@@ -15,6 +14,7 @@
 #include "backup/verify.h"
 #include "backup/written_ranges.h"
 #include "base/joined.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 #include "client/admin/access.h"
 #include "client/copies.h"
@@ -315,9 +315,8 @@ Plan Restorer::plan_of(const SavedTopic& saved, std::string name) const {
 Result<void> Restorer::plan_topics() {
     DLOG_TRY_ASSIGN(auto wanted, options_.selection.without_excluded(topic_names(manifest_)));
     // WireGuard peers are credentials, so they are restored only with the users, or by name.
-    if (!wants_all_state() &&
-        std::ranges::count(options_.selection.topics, access::kTunnelTopicName) == 0)
-        std::erase(wanted, access::kTunnelTopicName);
+    if (!wants_all_state() && std::ranges::count(options_.selection.topics, kTunnelTopicName) == 0)
+        std::erase(wanted, kTunnelTopicName);
     DLOG_TRY_ASSIGN(const auto names, options_.selection.choose(wanted, "backup " + manifest_.id));
     if (!options_.new_name.empty() && (names.size() != 1 || options_.selection.is_all())) {
         return failed("only a single topic can be restored under a new name", "specify that topic");
@@ -829,7 +828,7 @@ void Restorer::note_record_time() {
 
 /// The original topic may be gone, and with it the only way to look up its subjects.
 void Restorer::note_missing_schemas() {
-    const std::string registry(transfer::kSchemasTopicName);
+    const std::string registry(kSchemasTopicName);
     if (manifest_.find(registry) == nullptr && !manifest_.unselected.contains(registry)) return;
     if (std::ranges::count(restored_.topics, registry, &RestoredTopic::name) > 0) return;
     const std::string name = options_.new_name.empty() ? "TOPIC" : options_.new_name;

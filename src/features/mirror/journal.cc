@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "base/key_partition.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/copies.h"
 #include "client/mirror_origin.h"
 #include "mirror/clusters.h"
@@ -33,7 +34,7 @@ constexpr Duration kJournalSegmentAge = seconds(60);
 }  // namespace
 
 std::string journal_name(std::string_view source_cluster, std::string_view patterns) {
-    return std::string(client::kJournalPrefix).append(source_cluster) + '.' +
+    return std::string(kMirrorJournalPrefix).append(source_cluster) + '.' +
            hex(murmur2(as_bytes(patterns)), 8);
 }
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "access/control_topics.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
 #include "port/clock.h"
@@ -36,14 +36,14 @@ JournalTopic::JournalTopic(Reader& reader, Writer& writer, std::string name,
       place_{.topic = std::move(name), .id = {}} {}
 
 Error JournalTopic::error_of(Error cause) const {
-    const bool is_inventory = name().starts_with(access::kMirrorInventoryPrefix);
+    const bool is_inventory = name().starts_with(kMirrorInventoryPrefix);
     cause.detail += (is_inventory ? " (the inventory " : " (the journal ") + name() + ")";
     const bool is_denied = cause.code == ErrorCode::kTopicAuthorizationFailed;
     if (is_denied && is_inventory) {
         cause.detail += "; --users needs the alter privilege on the cluster";
     } else if (is_denied) {
         cause.detail += "; grant access with `dlog acl add --allow USER --operation all --topic '" +
-                        std::string(client::kJournalPrefix) + "*'`, or use --no-snapshots";
+                        std::string(kMirrorJournalPrefix) + "*'`, or use --no-snapshots";
     } else if (cause.code == ErrorCode::kPolicyViolation) {
         cause.detail += "; if no mirror has created that topic, delete it";
     }

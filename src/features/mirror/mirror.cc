@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "mirror/served_cuts.h"
@@ -467,8 +468,7 @@ port::Task<void> Mirror::check_schemas_at_end(Instant deadline) {
 
 /// A schema is registered before a record can name it, so only a copy that has grown can need one.
 port::Task<std::optional<std::string>> Mirror::check_schemas(Instant deadline) {
-    if (lacks_schemas_ || topics_.contains(std::string(transfer::kSchemasTopicName)))
-        co_return std::nullopt;
+    if (lacks_schemas_ || topics_.contains(std::string(kSchemasTopicName))) co_return std::nullopt;
     std::map<std::string, std::vector<Offset>> ends;
     std::vector<std::string> grown;
     for (const auto& [name, topic] : topics_) {

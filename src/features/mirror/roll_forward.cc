@@ -10,6 +10,7 @@
 #include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 #include "client/admin/admin.h"
 #include "client/admin/transaction_admin.h"
@@ -162,7 +163,7 @@ port::Task<Result<void>> RollForward::check_no_open_transaction(std::string topi
         " has an open transaction, and this user cannot read whether SQL has shown it as "
         "committed\n  run this again as a super user, or after `dlog acl add --allow USER "
         "--operation all --topic '" +
-        std::string(client::kJournalPrefix) + "*'`" +
+        std::string(kMirrorJournalPrefix) + "*'`" +
         (is_table ? "" : "\n  if the mirror ran without --snapshot-topics, add --no-snapshots"));
 }
 

@@ -7,9 +7,9 @@
 #include <set>
 #include <utility>
 
-#include "access/control_topics.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
 #include "protocol/messages/append_copy.h"
@@ -213,7 +213,7 @@ bool Selection::has(std::string_view name) const {
 
 bool Selection::has_topic(std::string_view name) const {
     // Each site has its own WireGuard gateways, which must be able to write their topic.
-    if (!transfer::is_copied(name) || name == access::kTunnelTopicName) return false;
+    if (!topic_properties(name).is_copied || name == kTunnelTopicName) return false;
     if (name.ends_with(schema::kConflictTableEnding)) {
         name.remove_suffix(schema::kConflictTableEnding.size());
     }

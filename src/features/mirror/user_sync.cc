@@ -5,8 +5,8 @@
 #include <variant>
 #include <vector>
 
-#include "access/control_topics.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "mirror/journal_topic.h"
@@ -27,8 +27,7 @@ constexpr Duration kInventorySegmentAge = seconds(3600);
 constexpr Duration kPauseRetryTime = seconds(5);
 
 JournalTopic inventory_topic(Reader& reader, Writer& writer, const std::string& source_cluster) {
-    return {reader, writer, std::string(access::kMirrorInventoryPrefix) + source_cluster,
-            source_cluster};
+    return {reader, writer, std::string(kMirrorInventoryPrefix) + source_cluster, source_cluster};
 }
 
 port::Task<Result<client::UserInventory>> load_inventory(JournalTopic* topic) {

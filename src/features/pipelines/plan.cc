@@ -4,13 +4,12 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
-#include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
 #include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
@@ -40,7 +39,7 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
     if (!own_setting(input, schema::kPipelineSetting).empty())
         return unexpected("the input " + input.topic->name + " stores a function or trigger");
     // A pipeline's own commits append to some of these, so it would feed itself.
-    if (input.is_internal && input.topic->name != metadata::kAuditTopicName)
+    if (input.is_internal && input.topic->name != kAuditTopicName)
         return unexpected("the input " + input.topic->name + " is an internal topic");
     if (!own_setting(input, "view").empty())
         return unexpected("the input " + input.topic->name + " is a view without records");

@@ -4,7 +4,7 @@
 
 #include "access/tenant.h"
 #include "base/result.h"
-#include "metadata/internal_topics.h"
+#include "base/system_topics.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "registry/service.h"
@@ -55,7 +55,7 @@ port::Task<LookupResult<void>> Lookup::catch_up_all_cores() {
     for (node::Core* const core : core_.shared.cores) {
         const bool has_topic = co_await node::on(&core_, core, [](node::Core& there) {
             there.part<Lookup>().changed().notify_all();
-            return there.view->find(metadata::kSchemasTopicName) != nullptr;
+            return there.view->find(kSchemasTopicName) != nullptr;
         });
         if (!has_topic) co_return std::unexpected(LookupError{true, "The topic _schemas is new."});
     }
@@ -88,7 +88,7 @@ port::Task<LookupResult<void>> Lookup::delete_subjects(std::string tenant) {
 }
 
 bool Lookup::is_loaded() const {
-    const node::TopicView* const topic = core_.view->find(metadata::kSchemasTopicName);
+    const node::TopicView* const topic = core_.view->find(kSchemasTopicName);
     return topic != nullptr &&
            service_.log().loaded_version() >= topic->topic->catalog.current.version;
 }

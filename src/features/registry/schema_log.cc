@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
@@ -14,7 +15,6 @@
 #include "control/controller_calls.h"
 #include "coordinators/transaction_calls.h"
 #include "metadata/catalog/hidden_names.h"
-#include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "port/time_slice.h"
@@ -28,7 +28,6 @@ namespace dlog::registry {
 
 using confluent::Code;
 using confluent::fail;
-using metadata::kSchemasTopicName;
 using port::Task;
 
 namespace {

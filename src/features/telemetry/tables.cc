@@ -1,6 +1,7 @@
 #include "telemetry/tables.h"
 
 #include "base/assert.h"
+#include "base/system_topics.h"
 
 namespace dlog::telemetry {
 
@@ -52,7 +53,7 @@ std::string_view topic_of(Table table) {
         case Table::kMetadata:
             return "dlog_metrics_metadata";
         case Table::kPending:
-            return "__pending_spans";
+            return kPendingSpansTopicName;
     }
     DLOG_UNREACHABLE();
 }

@@ -5,6 +5,7 @@
 #include "actors/format.h"
 #include "base/ascii.h"
 #include "base/json_children.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 
 namespace dlog::hosting {
@@ -101,7 +102,7 @@ bool is_topic_name(std::string_view name) {
 
 bool is_type_name(std::string_view name) {
     using namespace actors;
-    return is_word(name, "_.-", 200) && !name.starts_with("__") && !name.starts_with('.') &&
+    return is_word(name, "_.-", 200) && !has_system_prefix(name) && !name.starts_with('.') &&
            !name.contains(".replies.") && !name.ends_with(kStateSuffix) &&
            !name.ends_with(kShardsSuffix) && !name.ends_with(kDeadSuffix) &&
            !name.ends_with(kRepliesSuffix);

@@ -10,11 +10,11 @@
 #include "base/decimal.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 #include "control/cluster_side.h"
 #include "control/controller.h"
 #include "control/internal_topic.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/metric_sums.h"
 #include "port/run_all.h"
@@ -260,11 +260,10 @@ void Autopilot::note(const Decision& decision, Outcome outcome) {
 }
 
 Task<bool> Autopilot::write_records() {
-    metadata::NewTopic topic =
-        control::internal_topic_spec(core_.config, metadata::kAutopilotTopicName,
-                                     {{"retention.ms", "7776000000"},
-                                      {"retention.bytes", "268435456"},
-                                      {"segment.bytes", "16777216"}});
+    metadata::NewTopic topic = control::internal_topic_spec(core_.config, kAutopilotTopicName,
+                                                            {{"retention.ms", "7776000000"},
+                                                             {"retention.bytes", "268435456"},
+                                                             {"segment.bytes", "16777216"}});
     // A Merkle tree would grow for ever.
     std::erase_if(topic.configs,
                   [](const auto& setting) { return setting.first == "verification"; });

@@ -6,8 +6,8 @@
 
 #include "autopilot/autopilot.h"
 #include "base/json.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
-#include "metadata/topic_name.h"
 #include "node/log_replay.h"
 #include "node/singleton_leader.h"
 #include "protocol/types.h"
@@ -62,7 +62,7 @@ Task<Status> describe_at_home(node::Core* home, std::int64_t decision_count) {
         co_return metadata::reject(ErrorCode::kNotController,
                                    "The autopilot runs on the controller, which does not respond.");
     }
-    const node::TopicView* const topic = home->view->find(metadata::kAutopilotTopicName);
+    const node::TopicView* const topic = home->view->find(kAutopilotTopicName);
     if (topic == nullptr || decision_count == 0) co_return entries;
     if (!co_await add_entries(home, node::first_leader(*home, topic->topic->id), decision_count,
                               &entries))
@@ -101,8 +101,7 @@ Task<std::optional<Buffer>> serve_status_call(node::Core& core, Buffer body) {
             if (home.view != nullptr && home.shared.controller->leader() == home.config.node_id)
                 entries = home.part<Autopilot>().status();
         });
-    } else if (const node::TopicView* const topic =
-                   core.view->find(metadata::kAutopilotTopicName)) {
+    } else if (const node::TopicView* const topic = core.view->find(kAutopilotTopicName)) {
         const std::int64_t count = std::min(call->decision_count, planner::kShownDecisionsMax);
         entries = co_await node::on(&core, &core.other(topic->owner(0)),
                                     [id = topic->topic->id, count](node::Core& owner) {

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/catalog_calls.h"
 #include "control/membership.h"
 #include "control/metadata_install.h"
@@ -26,7 +27,6 @@
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/tenants/limits.h"
-#include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "node/log_replay.h"
@@ -207,7 +207,7 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         return std::unexpected("cannot open the metadata log: " +
                                std::string(partition::error_name(error)));
     };
-    partition::PartitionKey key{.topic = std::string(metadata::kMetadataTopicName),
+    partition::PartitionKey key{.topic = std::string(kMetadataTopicName),
                                 .topic_id = replicas::kMetadataGroup.topic,
                                 .partition = PartitionId(0)};
     replicas::Cluster* const cluster = core_.shared.cluster;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "control/messages/node_calls.h"
 #include "control/remote_append.h"
@@ -206,6 +207,7 @@ Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> allocate_here(
 }  // namespace
 
 Task<bool> ensure_topic(node::Core& core, metadata::NewTopic topic) {
+    DLOG_ASSERT(!topic.name.starts_with('_') || is_system_topic(topic.name), topic.name);
     if (core.view->find(topic.name) != nullptr) co_return true;
     const auto reply = co_await make_topics(core, {.topics = {topic}});
     const auto& outcome = reply.at(0).second;

@@ -6,12 +6,12 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "control/unclean_recovery.h"
 #include "metadata/log_replayer.h"
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/data_directory.h"
 #include "partition/hybrid_clock.h"
@@ -126,7 +126,7 @@ Task<RecoveryResult<void>> survey_logs(replicas::ReplicaLogs logs, DirectorySurv
     const std::string unreadable = "This node's copy of the cluster metadata is unusable: ";
     const auto log =
         co_await replicas::open_replica_log(logs,
-                                            {.topic = std::string(metadata::kMetadataTopicName),
+                                            {.topic = std::string(kMetadataTopicName),
                                              .topic_id = replicas::kMetadataGroup.topic,
                                              .partition = PartitionId(0)},
                                             {});

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "consensus/raft/unclean_recovery_rules.h"
 #include "control/controller.h"
 #include "control/replica_survey.h"
@@ -61,7 +62,7 @@ bool allows_unclean_election(const node::TopicView& topic) {
     // Losing a transaction's end record would commit the transaction in only some of its
     // partitions. Losing a list entry would hide records that are only in the object store.
     const bool needs_own_setting =
-        topic.topic->name == "__transaction_state" || topic.topic->name == "__tiers";
+        topic.topic->name == kTransactionsTopicName || topic.topic->name == kTiersTopicName;
     return topic.config.unclean_leader_election &&
            (!needs_own_setting || metadata::sets_unclean_election(topic.topic->configs));
 }

@@ -1,4 +1,5 @@
 // Tests one group coordinator on a partition whose leadership and commits the test controls.
+#include "base/system_topics.h"
 #include "coordinators/groups.h"
 
 #include <doctest/doctest.h>

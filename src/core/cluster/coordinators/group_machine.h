@@ -6,13 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "coordination/group/coordinator.h"
 #include "coordinators/coordinator_shard.h"
 #include "record/reader.h"
 
 namespace dlog::coordinators {
-
-inline constexpr std::string_view kOffsetsTopicName = "__consumer_offsets";
 
 /// Runs the group coordinator with the core's current time, topics and settings.
 class GroupMachine {

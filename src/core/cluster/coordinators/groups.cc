@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/system_topics.h"
 #include "coordinators/group_metrics.h"
 #include "coordinators/join_transaction.h"
 #include "coordinators/partition_of.h"

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/assert.h"
+#include "base/system_topics.h"
 #include "coordinators/partition_of.h"
 #include "coordinators/transaction_calls.h"
 #include "coordinators/transactions.h"

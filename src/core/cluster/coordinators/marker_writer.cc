@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/system_topics.h"
 #include "coordination/transaction/input.h"
 #include "coordinators/groups.h"
 #include "coordinators/transactions.h"

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/system_topics.h"
 #include "coordinators/groups.h"
 #include "coordinators/messages/share_calls.h"
 #include "coordinators/partition_of.h"

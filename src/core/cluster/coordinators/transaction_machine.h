@@ -6,13 +6,12 @@
 #include <string_view>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "coordination/transaction/coordinator.h"
 #include "coordinators/coordinator_shard.h"
 #include "record/reader.h"
 
 namespace dlog::coordinators {
-
-inline constexpr std::string_view kTransactionsTopicName = "__transaction_state";
 
 /// Runs the transaction coordinator with the core's current time and its view of the nodes, and
 /// passes prepared transactions to the MarkerSender.

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "control/producer_ids.h"
 #include "coordinators/batch_times.h"
 #include "coordinators/group_metrics.h"

@@ -11,11 +11,6 @@ inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
 /// A dynamic setting of the whole cluster, which arms automatic site failover.
 inline constexpr std::string_view kSiteLeaseSetting = "mirror.site.lease";
 
-/// A failover relies on every topic with such a name, so only mirrors may create them.
-[[nodiscard]] inline bool is_mirror_journal(std::string_view topic) {
-    return topic.starts_with("__mirror.");
-}
-
 /// Returns an empty string if the topic is not a mirror.
 [[nodiscard]] inline std::string_view mirror_source_of(const ConfigMap& topic) {
     const auto found = topic.find(kMirrorSourceSetting);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/system_topics.h"
 #include "metadata/acls.h"
 #include "metadata/assignment.h"
 #include "metadata/catalog/former_names.h"
@@ -18,7 +19,6 @@
 #include "metadata/nodes.h"
 #include "metadata/scram_users.h"
 #include "metadata/tenants/changes.h"
-#include "metadata/topic_name.h"
 
 namespace dlog::metadata {
 
@@ -197,7 +197,7 @@ struct Growth {
         if (old != settings.end()) bytes -= setting_bytes(old->first, old->second);
     }
     void operator()(const TopicRecord& record) {
-        is_unprivileged |= !is_internal_topic(record.name);
+        is_unprivileged |= !topic_properties(record.name).is_internal;
         bytes += stored_bytes(record);
     }
     void operator()(const PartitionRecord& record) {

@@ -2,12 +2,11 @@
 
 #include <algorithm>
 
-#include "access/control_topics.h"
 #include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/system_topics.h"
 #include "metadata/catalog/hidden_names.h"
-#include "metadata/mirror_source.h"
 
 namespace dlog::metadata {
 
@@ -38,9 +37,7 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
                                " is reserved for the controller.");
     }
     // Such a topic would prevent the brokers from creating the internal one.
-    if (const std::string key = collision_key(name);
-        key != name &&
-        (is_internal_topic(key) || is_for_super_users(key) || key == access::kTunnelTopicName)) {
+    if (const std::string key = collision_key(name); key != name && is_system_topic(key)) {
         return std::unexpected("The name " + std::string(name) + " collides with " + key +
                                ", which is an internal topic.");
     }
@@ -49,7 +46,7 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
 
 std::expected<void, std::string> check_name_for_new_topic(std::string_view name) {
     // Such a topic could prevent a mirror from creating its journal or inventory.
-    if ((!is_mirror_journal(name) && collision_key(name).starts_with("__mirror_")) ||
+    if ((!name.starts_with(kMirrorJournalPrefix) && collision_key(name).starts_with("__mirror_")) ||
         name.starts_with("__mirror.users_")) {
         return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
@@ -68,16 +65,6 @@ std::string collision_key(std::string_view name) {
     std::replace(key.begin() + prefix_size, key.end(), '.', '_');
     DLOG_ASSERT(key.size() == name.size(), key.size());
     return key;
-}
-
-bool is_internal_topic(std::string_view name) {
-    return name == "__consumer_offsets" || name == "__transaction_state" ||
-           name == "__share_group_state" || name == kAuditTopicName || name == kMetadataTopicName ||
-           name == kCheckpointsTopicName || name == "__tiers" || name == kAutopilotTopicName;
-}
-
-bool is_for_super_users(std::string_view name) {
-    return name == kAuditTopicName || name == kPendingSpansTopicName || name == kAutopilotTopicName;
 }
 
 }  // namespace dlog::metadata

@@ -32,9 +32,6 @@ TEST_CASE("names that differ only in dots and underscores have one collision key
 
 TEST_CASE("the controller's own topic cannot be made by a client") {
     CHECK(!check_topic_name("__cluster_metadata").has_value());
-    CHECK(is_internal_topic("__cluster_metadata"));
-    CHECK(is_internal_topic("__consumer_offsets"));
-    CHECK(!is_internal_topic("orders"));
 }
 
 TEST_CASE("no client takes a name that keeps the brokers from making their topics") {
@@ -42,6 +39,9 @@ TEST_CASE("no client takes a name that keeps the brokers from making their topic
     CHECK(!check_topic_name("__consumer.offsets").has_value());
     CHECK(!check_topic_name("..transaction_state").has_value());
     CHECK(check_topic_name("_consumer.offsets").has_value());
+    CHECK(!check_topic_name(".schemas").has_value());
+    CHECK(!check_topic_name("_.notifications").has_value());
+    CHECK(check_topic_name("__mirror.a").has_value());
 }
 
 }  // namespace

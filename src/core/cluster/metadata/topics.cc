@@ -1,5 +1,6 @@
 // Controller decisions that create and delete topics, add partitions and allocate producer ids.
 
+#include "base/system_topics.h"
 #include "metadata/controller.h"
 
 #include <algorithm>
@@ -132,7 +133,8 @@ std::expected<ConfigMap, Rejection> topic_configs(const NewTopic& topic, const C
         }
     }
     // Mirroring and provisioning tools create internal topics like any other topic.
-    if (must_be_compacted(topic.name)) configs.try_emplace("cleanup.policy", "compact");
+    if (topic_properties(topic.name).cleanup != SystemTopic::kAnyPolicy)
+        configs.try_emplace("cleanup.policy", "compact");
     if (auto check = check_topic_configs(configs, broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
-#include "metadata/topic_name.h"
+#include "base/system_topics.h"
 #include "node/core.h"
 #include "storage/segment.h"
 
@@ -61,7 +61,7 @@ bool Reserve::is_for(std::string_view path) const {
     if (!path.starts_with(topics_)) return true;
     const std::string_view topic = path.substr(topics_.size());
     const std::string_view name = path.substr(path.rfind('/') + 1);
-    return topic.substr(0, topic.find('/')) == metadata::kMetadataTopicName ||
+    return topic.substr(0, topic.find('/')) == kMetadataTopicName ||
            name.starts_with(storage::kCheckpointFileName) ||
            name.starts_with(storage::kTieredFileName);
 }

@@ -5,11 +5,11 @@
 
 #include "access/tenant.h"
 #include "base/assert.h"
+#include "base/system_topics.h"
 #include "metadata/config_definition.h"
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
-#include "metadata/topic_name.h"
 #include "serde/cdc/topic_settings.h"
 
 namespace dlog::node {
@@ -67,7 +67,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->rules = metadata::topic_rules_of(topic->configs);
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
-    view->is_internal = metadata::is_internal_topic(topic->name);
+    view->is_internal = topic_properties(topic->name).is_internal;
     view->holds_leases = metadata::is_lease_table(topic->configs);
     view->ranges = metadata::hash_ranges_of(topic->configs);
     view->core_count = viewer.core_count;

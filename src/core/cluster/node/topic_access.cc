@@ -5,13 +5,11 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "access/tenant.h"
+#include "base/system_topics.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
-#include "metadata/internal_topics.h"
 #include "metadata/pipeline_settings.h"
-#include "metadata/topic_name.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
@@ -157,8 +155,9 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
 }
 
 bool is_covered_by_cluster(std::string_view name) {
-    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
-           !access::is_access_control_topic(name);
+    // The controller rejects the metadata log's name itself, with a more precise error.
+    return name == kMetadataTopicName ||
+           (topic_properties(name).access == SystemTopic::kAcls && name != kSchemasTopicName);
 }
 
 std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,

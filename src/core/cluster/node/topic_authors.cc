@@ -6,9 +6,9 @@
 
 #include "access/caller_text.h"
 #include "access/rules.h"
+#include "base/system_topics.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
-#include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
 #include "metadata/settings/external_settings.h"
 #include "node/core.h"
@@ -73,7 +73,7 @@ metadata::Author author_of(const Core& core, const access::Caller& caller) {
 }
 
 bool authorize_settings(const Core& core, const access::Caller& caller, metadata::NewTopic& topic) {
-    if (metadata::is_mirror_journal(topic.name) &&
+    if (topic.name.starts_with(kMirrorJournalPrefix) &&
         !core.view->state().rules().may(core.config.access, caller, access::Operation::kWrite,
                                         access::ResourceType::kTopic, topic.name)) {
         return false;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "coordinators/transaction_calls.h"
 #include "coordinators/transactions.h"
 #include "node/core.h"
@@ -15,7 +16,6 @@
 
 namespace dlog::snapshots {
 
-using coordinators::kTransactionsTopicName;
 using port::Task;
 
 namespace {

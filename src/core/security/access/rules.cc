@@ -8,10 +8,10 @@
 
 #include "access/any_group.h"
 #include "access/condition.h"
-#include "access/control_topics.h"
 #include "access/host.h"
 #include "access/tenant.h"
 #include "base/assert.h"
+#include "base/system_topics.h"
 
 namespace dlog::access {
 
@@ -25,10 +25,6 @@ constexpr std::uint16_t bit(Operation operation) {
 
 static_assert(static_cast<unsigned>(kDescribeTokens) < 16, "Rules::Operations has a bit for each");
 
-/// A mirror's journal has the records of many tables, and the mirror copies its contents to them.
-constexpr std::string_view kMirrorJournalPrefix = "__mirror.";
-constexpr std::string_view kRegistryTopicName = "_schemas";
-
 /// The packed samples of `dlog_metrics` have no ACLs of their own, but those of that topic.
 constexpr std::string_view kMetricsTopicName = "dlog_metrics";
 
@@ -37,7 +33,8 @@ bool is_pack_topic(ResourceType type, std::string_view name) {
 }
 
 bool needs_cluster_alter(ResourceType type, std::string_view name) {
-    return type == ResourceType::kTopic && is_access_control_topic(name);
+    return type == ResourceType::kTopic &&
+           topic_properties(name).access == SystemTopic::kClusterAlter;
 }
 
 /// Whether the ACLs of another resource apply instead of the resource's own.
@@ -402,6 +399,7 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
         // A derived name has the ACLs of the part that is in the tenant's namespace.
         name = {owner.begin(), name.end()};
     }
+    // A mirror's journal has the records of many tables, to which the mirror copies them.
     // An ACL allows access to a journal only if it names journals, or if it is for all topics and
     // the caller may read and write without an exception. A condition on the name may be one.
     const bool is_journal = type == ResourceType::kTopic && name.starts_with(kMirrorJournalPrefix);
@@ -419,7 +417,7 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
         return !has_exception;
     };
     // The registry's topic has the schemas of all topics, so `*` covers it on the same terms.
-    const bool is_registry = type == ResourceType::kTopic && name == kRegistryTopicName;
+    const bool is_registry = type == ResourceType::kTopic && name == kSchemasTopicName;
     if (is_journal || is_registry) {
         visit_principals(caller, type,
                          [&](auto, const ByName& names, bool) { names.visit_all(find_exception); });
@@ -431,7 +429,7 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
     const auto visit_pattern = [&](std::string_view principal, PatternType pattern_type,
                                    std::string_view pattern, const Grants& grants) {
         if (is_journal ? pattern.starts_with(kMirrorJournalPrefix)
-                       : !is_registry || pattern == kRegistryTopicName)
+                       : !is_registry || pattern == kSchemasTopicName)
             return visit(principal, pattern_type, pattern, grants);
         Grants rest = grants.without_allows(pattern_type != PatternType::kLiteral || has_exception);
         if (is_read_only) {
@@ -469,13 +467,11 @@ namespace {
 /// resources.
 std::optional<bool> may_use_reserved(Reason reason, Operation operation, ResourceType type,
                                      std::string_view name) {
-    if (type != ResourceType::kTopic || !name.starts_with("__")) return std::nullopt;
+    if (type != ResourceType::kTopic || !is_for_super_users(name)) return std::nullopt;
     const bool is_super = is_super_user(reason);
-    if (name == "__audit" || name == "__cluster_metadata" || name == "__autopilot")
-        return is_super && operation != Operation::kWrite && operation != Operation::kDelete;
-    if (name == "__pending_spans")
+    if (topic_properties(name).access == SystemTopic::kNodesWrite)
         return operation == Operation::kWrite ? reason == Reason::kOwner : is_super;
-    return std::nullopt;
+    return is_super && operation != Operation::kWrite && operation != Operation::kDelete;
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // Tests that clients cannot change internal topics by accident, and that a corrupt record there
 // affects no other record.
 #include "kafka/internal_topics.h"
+#include "base/system_topics.h"
 
 #include <doctest/doctest.h>
 
@@ -30,7 +31,7 @@ using testing::create_topic;
 using testing::Wire;
 
 constexpr std::int32_t kInternalPartitions = 4;
-const std::string kOffsets(coordinators::kOffsetsTopicName);
+const std::string kOffsets(kOffsetsTopicName);
 
 node::NodeConfig few_partitions() {
     node::NodeConfig config;

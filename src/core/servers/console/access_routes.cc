@@ -16,13 +16,13 @@
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "console/access_history.h"
 #include "console/assessment/findings.h"
 #include "console/record_search.h"
 #include "guard/tenants/report.h"
 #include "kafka/authorization.h"
 #include "metadata/compliance/controls.h"
-#include "metadata/topic_name.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -35,7 +35,7 @@ using port::Task;
 
 namespace {
 
-constexpr std::string_view kAudit = metadata::kAuditTopicName;
+constexpr std::string_view kAudit = kAuditTopicName;
 
 bool reads_audit(const Request& request) {
     return web::may(request.core(), request.caller, Operation::kRead, ResourceType::kTopic, kAudit);
@@ -241,8 +241,7 @@ Task<Response> test_access(const Request* request) {
     const access::Verdict verdict =
         access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
     // ACLs do not apply to these internal topics.
-    const bool is_reserved = !verdict.is_allowed && (metadata::is_for_super_users(*topic) ||
-                                                     *topic == metadata::kMetadataTopicName);
+    const bool is_reserved = !verdict.is_allowed && is_for_super_users(*topic);
     co_return web::json_response(json_object(
         {{"is_allowed", json_bool(verdict.is_allowed)},
          {"reason", json_string(is_reserved ? "own topic" : reason_name(verdict.reason))},

@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/admin/descriptions.h"
 #include "client/admin/dropped_topics.h"
@@ -23,7 +24,6 @@
 #include "console/live_route.h"
 #include "console/produce_route.h"
 #include "kafka/internal_topics.h"
-#include "metadata/topic_name.h"
 #include "sasl/json.h"
 #include "schema/pipeline.h"
 #include "web/json_response.h"
@@ -261,7 +261,7 @@ Task<RouteResult<Response>> remove_topic(const Request* request) {
     DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*request, "id"));
     client::Cluster& cluster = request->cluster;
     const std::string& name = request->rest;
-    if (metadata::is_internal_topic(name))
+    if (topic_properties(name).is_internal)
         co_return web::json_rejection(400, kafka::kInternalTopicText);
     if (!request->core().config.delete_topic_enable)
         co_return web::json_rejection(

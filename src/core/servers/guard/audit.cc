@@ -6,12 +6,12 @@
 
 #include "access/tenant.h"
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "control/internal_topic.h"
 #include "guard/core_guard.h"
 #include "metadata/tenants/settings.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -182,7 +182,7 @@ Task<bool> Audit::write_some(std::size_t count) {
         events.append(entries_[i].time, std::nullopt, as_bytes(entries_[i].text));
     }
     metadata::NewTopic topic = control::internal_topic_spec(
-        core_.config, metadata::kAuditTopicName, {{"retention.ms", std::string(kRetentionMs)}});
+        core_.config, kAuditTopicName, {{"retention.ms", std::string(kRetentionMs)}});
     const auto written = co_await control::append_internal_topic(
         &core_, std::move(topic), std::move(events), core_.ports.clock.now() + kPatience);
     if (!written) {

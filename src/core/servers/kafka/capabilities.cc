@@ -2,10 +2,9 @@
 
 #include <algorithm>
 
-#include "access/control_topics.h"
+#include "base/system_topics.h"
 #include "kafka/api_table.h"
 #include "kafka/gateway.h"
-#include "metadata/internal_topics.h"
 #include "node/core.h"
 #include "protocol/messages/api_table.h"
 #include "record/batch.h"
@@ -68,7 +67,7 @@ bool is_within_capability(const Member* member, access::Operation operation,
     if (member == nullptr || member->session.capability == nullptr) return true;
     // A write to these topics administers the schema registry, access control or a pipeline.
     if (operation == access::Operation::kWrite &&
-        (name == metadata::kSchemasTopicName || access::is_access_control_topic(name) ||
+        (name == kSchemasTopicName || topic_properties(name).access == SystemTopic::kClusterAlter ||
          schema::is_pipeline_name(name)))
         return false;
     return member->session.capability->permits(operation, type, name);

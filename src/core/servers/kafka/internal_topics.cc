@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/system_topics.h"
 #include "coordination/group/decoded_record.h"
 #include "coordination/transaction/records.h"
 #include "coordinators/groups.h"
@@ -46,13 +47,13 @@ std::expected<void, std::string> check_record(const node::TopicView& topic, std:
     // existed.
     if (!record.value) return {};
     const ByteView key = record.key.value_or(ByteView{});
-    if (topic.topic->name == coordinators::kTransactionsTopicName) {
+    if (topic.topic->name == kTransactionsTopicName) {
         const auto decoded = coordination::transaction::decode_record(key, record.value);
         if (!decoded) return std::unexpected(decoded.error());
         return check_place("transactional id", decoded->transactional_id, partition,
                            topic.partition_count());
     }
-    if (topic.topic->name != coordinators::kOffsetsTopicName) {
+    if (topic.topic->name != kOffsetsTopicName) {
         return std::unexpected("this node does not use the internal topic " + topic.topic->name);
     }
     const auto decoded = coordination::decode_record(key, record.value);
@@ -67,7 +68,7 @@ bool may_change_internal_topics(const Request& request) {
 }
 
 bool is_protected(const node::TopicView& topic, bool may_change_internal) {
-    return topic.is_internal && (!may_change_internal || topic.topic->name == "__tiers");
+    return topic.is_internal && (!may_change_internal || topic.topic->name == kTiersTopicName);
 }
 
 std::optional<std::string> check_internal_record(const node::TopicView& topic,

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "base/system_topics.h"
 #include "metadata/config_definition.h"
-#include "metadata/internal_topics.h"
 #include "record/expectation.h"
 #include "schema/live.h"
 
@@ -14,7 +14,7 @@ bool is_live(const node::TopicView& topic) {
 }
 
 bool checks_end_offset(const node::TopicView& topic) {
-    return is_live(topic) || topic.topic->name == metadata::kSchemasTopicName ||
+    return is_live(topic) || topic.topic->name == kSchemasTopicName ||
            (topic.config.cleanup_compact && topic.topic->name.ends_with(schema::kStateEnding));
 }
 

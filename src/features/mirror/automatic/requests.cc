@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/copies.h"
 #include "client/outcome.h"
@@ -70,7 +71,7 @@ port::Task<Result<void>> try_record_update(
 }  // namespace
 
 std::string RecordPlace::topic() const {
-    return std::string(client::kJournalPrefix) + "failover." + target_id;
+    return std::string(kMirrorJournalPrefix) + "failover." + target_id;
 }
 
 port::Task<Result<void>> create_record_topic(RecordPlace place) {

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/key_partition.h"
+#include "base/system_topics.h"
 #include "metadata/copy_origin.h"
 #include "metadata/settings/lease_table.h"
 #include "schema/columns.h"
@@ -61,7 +62,7 @@ transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
 
 std::string source_problem(const transfer::TopicDefinition& source) {
     const transfer::Settings& settings = source.settings;
-    if (!transfer::is_copied(source.name)) return "it is an internal topic";
+    if (!topic_properties(source.name).is_copied) return "it is an internal topic";
     if (source.is_live() || !value_in(settings, "view").empty()) return "it is a view";
     if (settings.contains("sql.object")) return "it is a SQL object without records";
     if (settings.contains("external.definition")) return "it is an external table or location";

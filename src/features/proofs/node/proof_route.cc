@@ -1,4 +1,5 @@
 #include "proofs/node/proof_route.h"
+#include "base/system_topics.h"
 #include "snapshots/read_quorum.h"
 
 #include <algorithm>
@@ -16,7 +17,6 @@
 #include "merkle/consistency_proof.h"
 #include "merkle/lines.h"
 #include "merkle/tiles.h"
-#include "metadata/topic_name.h"
 #include "node/cross_core.h"
 #include "node/log_start.h"
 #include "node/metadata_snapshot.h"
@@ -209,7 +209,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
 }
 
 bool may_read(const node::Core& core, const access::Caller& caller, std::string_view topic) {
-    if (topic == metadata::kMetadataTopicName) {
+    if (topic == kMetadataTopicName) {
         // Proofs of the metadata log reveal only hashes and signatures, so Describe on the cluster
         // is enough.
         return web::may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
@@ -254,7 +254,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     const std::string_view name = take_part(path);
     const auto partition = merkle::number_in(take_part(path));
     const node::TopicView* const topic = home->view->find(name);
-    const bool is_metadata = name == metadata::kMetadataTopicName;
+    const bool is_metadata = name == kMetadataTopicName;
     const std::int32_t count = is_metadata ? 1 : topic != nullptr ? topic->partition_count() : 0;
     const bool is_there = may_read(*home, caller, name) && partition &&
                           *partition < static_cast<std::uint64_t>(count);

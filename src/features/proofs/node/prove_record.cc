@@ -6,13 +6,13 @@
 #include <string>
 #include <utility>
 
+#include "base/system_topics.h"
 #include "kafka/authorization.h"
 #include "kafka/compute_pool.h"
 #include "kafka/forwarding.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "merkle/hashing.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
@@ -161,7 +161,7 @@ port::Task<Response> handle_prove_record(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<ProveRecordRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    if (body->topic == metadata::kMetadataTopicName) {
+    if (body->topic == kMetadataTopicName) {
         co_return co_await prove_metadata(std::move(request), *body);
     }
     ProveRecordResponse response;

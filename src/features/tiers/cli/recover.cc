@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/split.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/administration/stores/destination.h"
@@ -115,7 +115,7 @@ std::string_view tree_obstacle_of(const TierPlan& plan, bool is_read_only) {
 
 std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
     const TopicDefinition& topic = plan.definition;
-    if (!metadata::check_topic_name(topic.name) || !transfer::is_copied(topic.name) ||
+    if (!metadata::check_topic_name(topic.name) || !topic_properties(topic.name).is_copied ||
         !metadata::check_topic_name(topic.catalog->first_name)) {
         return "its manifest has an invalid or internal name";
     }
@@ -128,7 +128,7 @@ std::string obstacle_of(const TierPlan& plan, const Invocation& invocation) {
                "; restore it from a backup, or recover it without proofs with "
                "-c verification=false";
     }
-    if (topic.name == access::kTunnelTopicName) {
+    if (topic.name == kTunnelTopicName) {
         return "its records are credentials, and those in the tier may have been revoked; add the "
                "peers again";
     }

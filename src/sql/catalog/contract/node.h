@@ -137,9 +137,7 @@ struct LeaseCall {
     std::int32_t ttl_ms = 0;
 };
 
-/// Notifications are the records of this topic: the key is the channel, the value is the payload.
-inline constexpr std::string_view kNotificationsTopic = "__notifications";
-/// The record header that holds the sender's process ID in decimal.
+/// The header of a notification's record that holds the sender's process ID in decimal.
 inline constexpr std::string_view kSenderHeader = "pid";
 /// In a created database, a zero byte and the database's name follow the channel in the key.
 inline std::string channel_key(const std::string& channel, std::string_view database) {
@@ -175,8 +173,8 @@ class Node {
     /// Cancels a session's statement or terminates the session. Returns false if it does not exist.
     [[nodiscard]] virtual Result<bool> signal(std::int32_t process, bool is_termination) = 0;
 
-    /// Returns the session's `kNotificationsTopic`, of which each tenant has its own, and creates
-    /// it if it is missing. Fails if the user may not write to it.
+    /// Returns the session's `kNotificationsTopicName`, of which each tenant has its own, and
+    /// creates it if it is missing. Fails if the user may not write to it.
     [[nodiscard]] virtual Result<std::string> prepare_to_notify() = 0;
     /// Starts or stops delivery of the channel's notifications to the client.
     [[nodiscard]] virtual Result<void> set_listening(const std::string& channel, bool is_on) = 0;

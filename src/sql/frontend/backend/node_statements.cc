@@ -13,6 +13,7 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "base/utf8.h"
 #include "statements/grants/statement.h"
 #include "statements/names/names.h"
@@ -112,7 +113,7 @@ Done resolve_targets(contract::Session& session, const grants::Privileges& privi
                      contract::AccessChange& change) {
     const auto literal = [](std::string_view text) { return in_quotes(text, '\''); };
     for (const grants::Names& parts : privileges.names) {
-        if (parts.back() == contract::kNotificationsTopic) {
+        if (parts.back() == kNotificationsTopicName) {
             change.topics.push_back(parts.back());
             continue;
         }

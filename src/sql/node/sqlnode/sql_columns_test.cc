@@ -6,10 +6,10 @@
 #include <variant>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "client/ranges.h"
 #include "iceberg/columnar/copy_request.h"
 #include "iceberg/columnar/file_name.h"
-#include "metadata/topic_name.h"
 #include "node/engine_directories.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/create_acls.h"
@@ -238,7 +238,7 @@ TEST_CASE("an engine for column files reads before any session, but not the audi
     CHECK(is<ipc::Batches>(node.ask_log(read_of("t", id, 1))));
     // The first ACL creates the audit topic.
     node.let_ann_read();
-    const std::string audit(metadata::kAuditTopicName);
+    const std::string audit(kAuditTopicName);
     for (const std::string& name : Names{audit, "t"}) {
         const FromNode told = node.ask_log(read_of(name, node.id_of(audit), 2));
         CHECK(std::get<ipc::Failed>(told.message).sqlstate == "42501");

@@ -10,6 +10,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "base/utf8.h"
 #include "client/admin/admin.h"
 #include "contract/node.h"
@@ -86,7 +87,7 @@ Notifications::Notifications(node::Core& core, const InternalAccess& access,
                              std::string_view tenant)
     : core_(core),
       access_(access),
-      topic_name_(access::in_tenant(tenant, contract::kNotificationsTopic)),
+      topic_name_(access::in_tenant(tenant, kNotificationsTopicName)),
       waiting_bytes_max_(tenant.empty() ? kCoreBytesMax : kListenerBytesMax) {}
 
 std::string Notifications::topic_id() const {

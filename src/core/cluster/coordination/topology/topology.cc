@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/system_topics.h"
 
 namespace dlog::topology {
 
@@ -282,7 +283,7 @@ std::expected<void, std::string> check_topology(const Topology& topology) {
         }
     }
     for (const std::string_view name : topics_of(topology)) {
-        if (name.empty() || name.size() > kNameBytesMax || name.starts_with("__")) {
+        if (name.empty() || name.size() > kNameBytesMax || has_system_prefix(name)) {
             return std::unexpected("A topic name is empty, too long or reserved: " +
                                    std::string(name.substr(0, kNameBytesMax)));
         }

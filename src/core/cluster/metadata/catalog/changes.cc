@@ -8,9 +8,9 @@
 #include <set>
 #include <utility>
 
-#include "access/control_topics.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "metadata/catalog/access_changes.h"
 #include "metadata/catalog/domain_copies.h"
 #include "metadata/catalog/stored_form.h"
@@ -95,8 +95,8 @@ bool truncates(const TopicState& topic, const Definition& next) {
 std::expected<void, Rejection> check_renaming(const TopicState& topic, const TopicVersion& next,
                                               const ConfigMap& broker) {
     for (const std::string& name : {topic.name, next.definition.name}) {
-        if (!is_internal_topic(name) && !is_for_super_users(name) && !is_mirror_journal(name) &&
-            name != access::kTunnelTopicName)
+        if (!is_written_by_nodes(name) && !name.starts_with(kMirrorJournalPrefix) &&
+            name != kTunnelTopicName)
             continue;
         return reject(ErrorCode::kInvalidTopicException,
                       "SQL cannot create, rename or drop the internal topic " + name + ".");

@@ -4,12 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "access/control_topics.h"
 #include "base/joined.h"
-#include "metadata/internal_topics.h"
+#include "base/system_topics.h"
 #include "metadata/settings/retention_lock.h"
 #include "metadata/topic_config.h"
-#include "metadata/topic_name.h"
 
 namespace dlog::compliance {
 
@@ -28,10 +26,9 @@ bool has_user_records(const metadata::TopicState& topic) {
         const auto found = topic.configs.find(name);
         return found != topic.configs.end() && !found->second.empty();
     };
-    return !topic.catalog.is_hidden() && !metadata::is_internal_topic(topic.name) &&
-           !metadata::is_for_super_users(topic.name) &&
-           !topic.name.starts_with(access::kMirrorInventoryPrefix) && !has("view") &&
-           !has("sql.object") && !has("external.definition");
+    return !topic.catalog.is_hidden() && !is_written_by_nodes(topic.name) &&
+           !topic.name.starts_with(kMirrorInventoryPrefix) && !has("view") && !has("sql.object") &&
+           !has("external.definition");
 }
 
 std::string find_topics(const std::vector<Topic>& topics, const char* lack, auto is_compliant) {
@@ -72,7 +69,7 @@ std::string check_acls(const access::Rules& rules) {
 }
 
 std::string check_audit_log(const metadata::State& state, const metadata::ConfigMap& broker) {
-    const metadata::TopicPtr audit = state.topic("__audit");
+    const metadata::TopicPtr audit = state.topic(kAuditTopicName);
     if (audit == nullptr || (state.rules().size() == 0 && state.scram_users().is_empty()))
         return "the audit log is off until a user or an ACL exists";
     const auto config = metadata::effective_topic_config(audit->configs, broker);
@@ -98,7 +95,7 @@ metadata::ConfigMap check_cluster(const metadata::State& state, const metadata::
     };
     const auto is_locked = [&](const Topic& topic) { return has_lock(topic.state->configs); };
     const auto is_verified = [](const Topic& topic) { return topic.config.verification; };
-    const metadata::TopicPtr audit = state.topic("__audit");
+    const metadata::TopicPtr audit = state.topic(kAuditTopicName);
     const bool is_audit_locked = audit != nullptr && has_lock(audit->configs);
     return {
         {"access-control", check_acls(state.rules())},

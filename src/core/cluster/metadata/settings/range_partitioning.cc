@@ -2,12 +2,11 @@
 
 #include <string_view>
 
-#include "access/control_topics.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/trim.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/mirror_source.h"
-#include "metadata/topic_name.h"
 
 namespace dlog::metadata {
 
@@ -73,7 +72,7 @@ std::expected<void, std::string> begin_hash_ranges(const std::string& name,
                                                    std::int32_t partition_count,
                                                    ConfigMap& configs) {
     if (!is_range_partitioned(configs)) return {};
-    if (name.starts_with("__") || is_internal_topic(name) || name == access::kTunnelTopicName)
+    if (has_system_prefix(name) || name == kTunnelTopicName)
         return std::unexpected("The internal topic " + name + " cannot have partitioning=range.");
     DLOG_TRY_ASSIGN(const HashRanges even, HashRanges::even(partition_count));
     if (layout_text_of(configs).empty()) {

@@ -6,6 +6,7 @@
 #include "access/caller_text.h"
 #include "access/tenant.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "metadata/acls.h"
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/stored_form.h"
@@ -142,8 +143,8 @@ void add_initial_privileges(const std::string& tenant, std::vector<Record>& reco
                                          .operation = operation}));
     };
     allow_all_users(access::Operation::kRead, "");
-    allow_all_users(access::Operation::kRead, "__notifications");
-    allow_all_users(access::Operation::kWrite, "__notifications");
+    allow_all_users(access::Operation::kRead, kNotificationsTopicName);
+    allow_all_users(access::Operation::kWrite, kNotificationsTopicName);
 }
 
 /// Without a quota, one producer could saturate the disks.

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "metadata/internal_topics.h"
+#include "base/system_topics.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -46,7 +46,7 @@ std::string_view subject_stem(const node::TopicView& topic) {
         return found != settings.end() && !found->second.empty();
     };
     const auto model = metadata::model_of(settings);
-    if (topic.is_internal || topic.topic->name == metadata::kSchemasTopicName || model == "facts" ||
+    if (topic.is_internal || topic.topic->name == kSchemasTopicName || model == "facts" ||
         model == "graph" || is_set("view") || is_set(schema::kLiveQuerySetting) ||
         is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting) ||
         is_set("external.definition") || is_set("sql.object"))
@@ -55,7 +55,7 @@ std::string_view subject_stem(const node::TopicView& topic) {
 }
 
 bool TopicSubjects::has_registry() const {
-    return core_.view != nullptr && core_.view->find(metadata::kSchemasTopicName) != nullptr;
+    return core_.view != nullptr && core_.view->find(kSchemasTopicName) != nullptr;
 }
 
 std::uint64_t TopicSubjects::generation() const {

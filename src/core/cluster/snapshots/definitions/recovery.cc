@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "control/catalog_calls.h"
 #include "control/controller.h"
 #include "coordinators/partition_of.h"
@@ -52,7 +53,7 @@ Task<std::optional<Buffer>> serve_resolve_call(node::Core& core, Buffer request)
 
 std::optional<coordinators::LogPlace> coordinator_of(const node::Core& core,
                                                      const metadata::Committer& committer) {
-    const node::TopicView* const topic = core.view->find(coordinators::kTransactionsTopicName);
+    const node::TopicView* const topic = core.view->find(kTransactionsTopicName);
     if (topic == nullptr || committer.transactional_id.empty()) return std::nullopt;
     return coordinators::LogPlace{
         topic->topic->id, PartitionId(coordinators::partition_of(committer.transactional_id,

@@ -9,6 +9,7 @@
 #include "base/reserved_name.h"
 #include "base/result.h"
 #include "base/split.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "base/time_text.h"
 
@@ -177,7 +178,7 @@ bool Capability::permits(Operation operation, ResourceType type, std::string_vie
         return !limits_records() && std::ranges::all_of(resources_, has_group);
     }
     // The metadata log holds the secret from which all root keys derive.
-    if (type != ResourceType::kTopic || name.starts_with("__") ||
+    if (type != ResourceType::kTopic || has_system_prefix(name) ||
         name.starts_with(kReservedNamePrefix))
         return false;
     const auto has_topic = [&](const Resources& one) { return matches(one.topics, name); };

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/system_topics.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "replicas/cluster.h"
@@ -117,7 +117,7 @@ port::Task<Response> handle_describe_quorum(Request request) {
         topic.topic_name = asked.topic_name;
         for (const auto& partition : asked.partitions) {
             const bool is_metadata =
-                asked.topic_name == metadata::kMetadataTopicName && partition.partition_index == 0;
+                asked.topic_name == kMetadataTopicName && partition.partition_index == 0;
             Quorum& answer = topic.partitions.emplace_back(is_metadata ? *quorum : Quorum());
             answer.partition_index = partition.partition_index;
             if (!is_metadata) answer.error_code = ErrorCode::kUnknownTopicOrPartition;

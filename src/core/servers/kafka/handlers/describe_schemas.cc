@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/system_topics.h"
 #include "kafka/authorization.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "metadata/internal_topics.h"
 #include "node/core.h"
 #include "node/subjects/topic_subjects.h"
 #include "protocol/messages/describe_schemas.h"
@@ -29,7 +29,7 @@ port::Task<Response> handle_describe_schemas(Request request) {
     response.error_code = named.error;
     if (named.topic == nullptr) co_return respond(request, response);
     subjects::LookupResult<decoding::TopicSchemasPtr> found;
-    if (body->topic != metadata::kSchemasTopicName) {
+    if (body->topic != kSchemasTopicName) {
         found = co_await core.part<subjects::TopicSubjects>().find(
             std::string(subjects::subject_stem(*named.topic)), subjects::Freshness::kCurrent);
     } else if (auto done = co_await core.part<subjects::SchemaSource>().catch_up_all_cores();

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -83,7 +84,7 @@ port::Task<Response> handle_describe_topic_partitions(Request request) {
             continue;
         }
         answer.topic_id = topic->topic->id;
-        answer.is_internal = metadata::is_internal_topic(name);
+        answer.is_internal = topic_properties(name).is_internal;
         answer.topic_authorized_operations =
             allowed_operations(request, access::ResourceType::kTopic, name);
         const bool is_continued = body->cursor && body->cursor->topic_name == name;

@@ -1,5 +1,6 @@
 /// FindCoordinator: returns the leader of the partition that stores a group or a transactional id.
 #include "protocol/messages/find_coordinator.h"
+#include "base/system_topics.h"
 #include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
 #include "coordinators/transactions.h"
@@ -96,8 +97,7 @@ port::Task<Response> handle_find_coordinator(Request request) {
     if (!is_batch) body->coordinator_keys.push_back(std::move(body->key));
     const node::MetadataPtr view = core.view;
     const node::TopicView* const topic =
-        view->find(body->key_type == kGroupKey ? coordinators::kOffsetsTopicName
-                                               : coordinators::kTransactionsTopicName);
+        view->find(body->key_type == kGroupKey ? kOffsetsTopicName : kTransactionsTopicName);
     std::vector<const node::TopicView*> topics;
     if (topic != nullptr) topics.push_back(topic);
     const PartitionLeaders leaders = co_await get_leaders(core, view, std::move(topics));

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "control/controller_calls.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/duplicates.h"
@@ -31,7 +32,7 @@ MetadataResponse::MetadataResponseTopic topic_metadata(const Request& request,
     MetadataResponse::MetadataResponseTopic answer;
     answer.name = state.name;
     answer.topic_id = state.id;
-    answer.is_internal = metadata::is_internal_topic(state.name);
+    answer.is_internal = topic_properties(state.name).is_internal;
     if (topic.ranges != nullptr)
         answer.hash_ranges = state.configs.find(kHashRangesSetting)->second;
     answer.topic_authorized_operations =
@@ -146,9 +147,7 @@ std::vector<std::string> missing_names(const Request& request, const MetadataReq
         const bool is_missing = asked.topic_id.is_zero() && asked.name &&
                                 is_topic_listed(request, *asked.name) &&
                                 core.view->find(*asked.name) == nullptr;
-        if (!is_missing || metadata::is_internal_topic(*asked.name) ||
-            metadata::is_for_super_users(*asked.name))
-            continue;
+        if (!is_missing || is_written_by_nodes(*asked.name)) continue;
         if (may_create(request, *asked.name)) {
             names.insert(*asked.name);
         } else {

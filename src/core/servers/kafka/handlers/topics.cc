@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "access/tenant.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -14,7 +15,6 @@
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
 #include "metadata/topic_config.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
@@ -197,7 +197,7 @@ port::Task<Response> handle_create_topics(Request request) {
             !node::authorize_settings(core, *request.caller, topic)) {
             refused.emplace_back(topic.name,
                                  std::unexpected(creation_denied(*request.caller, topic.name)));
-        } else if (topic.name == "__tiers" && !is_from_node) {
+        } else if (topic.name == kTiersTopicName && !is_from_node) {
             // Its creator would choose the durability of all remote segment lists, for good.
             refused.emplace_back(std::move(topic.name), std::unexpected(internal_topic()));
         } else if (body->validate_only || admit(request, topic)) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "base/system_topics.h"
 #include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
 #include "kafka/authorization.h"
@@ -221,12 +222,12 @@ port::Task<Response> handle_add_offsets_to_txn(Request request) {
     }
     node::Core& core = *request.core;
     const ErrorCode served = co_await coordinators::ensure_offsets_topic(core);
-    const node::TopicView* const topic = core.view->find(coordinators::kOffsetsTopicName);
+    const node::TopicView* const topic = core.view->find(kOffsetsTopicName);
     if (served != ErrorCode::kNone || topic == nullptr) {
         co_return reject_all<ResponseType>(request, ErrorCode::kCoordinatorNotAvailable);
     }
     const transaction::Partitions partitions{
-        {{std::string(coordinators::kOffsetsTopicName), topic->topic->id},
+        {{std::string(kOffsetsTopicName), topic->topic->id},
          {coordinators::partition_of(body->group_id, topic->partition_count())}}};
     const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         &core, body->transactional_id,

@@ -6,10 +6,10 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/internal_topic.h"
 #include "integrity/leaves/batch_leaves.h"
 #include "merkle/tiles.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -102,9 +102,8 @@ Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
         checkpoints.append(core_.shard.wall_now(), std::nullopt, as_bytes(head->checkpoint));
     }
     if (checkpoints.record_count() == 0) co_return true;
-    metadata::NewTopic topic =
-        control::internal_topic_spec(core_.config, metadata::kCheckpointsTopicName,
-                                     {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
+    metadata::NewTopic topic = control::internal_topic_spec(
+        core_.config, kCheckpointsTopicName, {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
     const auto written = co_await control::append_internal_topic(
         &core_, std::move(topic), std::move(checkpoints), core_.ports.clock.now() + kWriteTimeout);
     if (!written) {

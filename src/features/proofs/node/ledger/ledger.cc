@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "metadata/topic_name.h"
+#include "base/system_topics.h"
 #include "node/core.h"
 #include "partition/decode_offload.h"
 #include "partition/shard.h"
@@ -82,8 +82,8 @@ LedgerResources::LedgerResources(const port::Ports& ports)
 Ledger::Ledger(node::Core& core, partition::PartitionPtr log, LedgerResources& resources)
     : core_(core),
       log_(std::move(log)),
-      hashing_(log_->key().topic == metadata::kCheckpointsTopicName ? merkle::Hashing::kSha256
-                                                                    : merkle::Hashing::kBlake3),
+      hashing_(log_->key().topic == kCheckpointsTopicName ? merkle::Hashing::kSha256
+                                                          : merkle::Hashing::kBlake3),
       resources_(resources),
       files_(core.ports.disk, core.shard.flusher(), resources.files,
              partition::partition_dir(core.config.data_dir, log_->key()), hashing_) {}

@@ -7,9 +7,9 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
-#include "metadata/topic_name.h"
 #include "node/singleton_leader.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -22,7 +22,7 @@ namespace dlog::otlp {
 
 namespace {
 
-constexpr std::string_view kTopic = metadata::kPendingSpansTopicName;
+constexpr std::string_view kTopic = kPendingSpansTopicName;
 constexpr Duration kLookInterval = milliseconds(500);
 /// The maximum number of spans copied between two deletions.
 constexpr std::int64_t kPieceSpansMax = 1 << 14;

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/system_topics.h"
 #include "coordinators/core_shards.h"
 #include "port/stop_signal.h"
 #include "record/reader.h"
@@ -42,7 +43,7 @@ class ListCoordinator {
         std::optional<Timestamp> next_collection;
         bool is_deleted = false;  ///< Also set for an unreadable list, which is never collected.
     };
-    static constexpr std::string_view kTopicName = "__tiers";
+    static constexpr std::string_view kTopicName = kTiersTopicName;
     /// Without one of its records, a list could lack entries whose objects would then be deleted.
     static constexpr bool kSkipsUnreadable = false;
 

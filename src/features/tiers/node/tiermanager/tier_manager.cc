@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
 #include "partition/tiered_log.h"
@@ -24,7 +25,7 @@ constexpr std::int64_t kLeftoverSearchIntervals = 32;
 constexpr Duration kSweepPauseMax = seconds(3600);
 
 bool has_lists(const node::Core& core) {
-    return core.view->find(std::string_view("__tiers")) != nullptr;
+    return core.view->find(kTiersTopicName) != nullptr;
 }
 
 /// Adds the topics that still have a list although their settings no longer show that they were

@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "schema/constraints.h"
 #include "statements/names/databases.h"
@@ -316,7 +317,7 @@ class Planner {
 
     /// Returns an empty name for a table that exists only in the transaction.
     [[nodiscard]] Result<std::string> table_named(const std::string& name) const {
-        if (name == contract::kNotificationsTopic)
+        if (name == kNotificationsTopicName)
             return access::in_tenant(access::tenant_of(access_.caller), name);
         if (scope_.tables.contains(name)) return name;
         const auto is_alike = [&](const auto& table) {
@@ -385,7 +386,7 @@ class Planner {
             target != Target::kAllFunctions)
             return found;
         for (const auto& [name, table] : scope_.tables) {
-            if (name.starts_with("__") || name.ends_with(schema::kConflictTableEnding)) continue;
+            if (has_system_prefix(name) || name.ends_with(schema::kConflictTableEnding)) continue;
             if (table.is_sequence != (target == Target::kAllSequences)) continue;
             if (table.object != (target == Target::kAllFunctions ? "function" : "")) continue;
             const names::Name parts =
@@ -417,7 +418,7 @@ class Planner {
     [[nodiscard]] std::vector<std::string> helpers_of(const std::string& table) const {
         const auto found = scope_.tables.find(table);
         if (found == scope_.tables.end() || found->second.is_sequence ||
-            !found->second.object.empty() || table.starts_with("__"))
+            !found->second.object.empty() || has_system_prefix(table))
             return {};
         std::vector<std::string> helpers = {table + std::string(schema::kConflictTableEnding)};
         if (const auto owned = sequences_.find(table); owned != sequences_.end()) {

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "client/admin/transaction_admin.h"
 #include "client/coordinator.h"
 #include "control/controller_calls.h"
@@ -195,8 +196,7 @@ port::Task<CoordinatorReply> LastingProducer::call(CommitContext* context, Input
     for (Duration backoff;;) {
         CoordinatorResult result = transaction::Outcome{ErrorCode::kCoordinatorNotAvailable};
         std::optional<NodeId> leader;
-        if (const node::TopicView* const topic =
-                core.view->find(coordinators::kTransactionsTopicName)) {
+        if (const node::TopicView* const topic = core.view->find(kTransactionsTopicName)) {
             const Destination partition{
                 topic->topic->id, coordinators::partition_of(name_, topic->partition_count())};
             leader = (co_await context->leader_of(partition)).node;
@@ -325,7 +325,7 @@ port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool
     }
     DLOG_CO_TRY(co_await await_coordinators(context, give_up));
     const node::MetadataPtr view = core.view;
-    const node::TopicView* const topic = view->find(coordinators::kTransactionsTopicName);
+    const node::TopicView* const topic = view->find(kTransactionsTopicName);
     std::vector<int> ratings;
     for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
         const lockmanager::Leader leader = co_await context->leader_of({topic->topic->id, i});
@@ -348,7 +348,7 @@ port::Task<CommitAttempt> ProducerPool::await_coordinators(CommitContext* contex
                                      [context] { return context->is_interrupted(); }))
                 .value_or(ErrorCode::kCoordinatorNotAvailable);
         if (code == ErrorCode::kNone) {
-            const bool is_known = core.view->find(coordinators::kTransactionsTopicName) != nullptr;
+            const bool is_known = core.view->find(kTransactionsTopicName) != nullptr;
             if (is_known && resets_.held() < kProducerResetsMax) co_return {};
             code = ErrorCode::kCoordinatorNotAvailable;
         }

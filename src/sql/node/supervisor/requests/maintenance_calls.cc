@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "base/sqlstate.h"
-#include "metadata/topic_name.h"
+#include "base/system_topics.h"
 #include "supervisor/engine_lane.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
@@ -71,7 +71,7 @@ std::optional<contract::Error> MaintenanceCalls::rejection_of(const ipc::ToNode&
     // log. A read goes by id, whatever name the engine has sent.
     const std::string topic =
         present_name(lane_.core(), read->topic, read->topic_id).value_or(read->topic);
-    if (metadata::is_for_super_users(topic)) return not_allowed("read", topic);
+    if (is_for_super_users(topic)) return not_allowed("read", topic);
     last_cursor_ = std::max(last_cursor_, read->cursor);
     if (read->cursor > last_lost_cursor_) return std::nullopt;
     // Reject the read, because reopening a cursor of the previous user would restart it and return

@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "access/rules.h"
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
@@ -31,7 +31,6 @@
 #include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
-#include "metadata/topic_name.h"
 #include "node/health.h"
 #include "node/topic_access.h"
 #include "node/value_keys.h"
@@ -238,10 +237,9 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.partition_count = view.partition_count();
     describe_sql_settings(view, topic);
     // A continuous query from an untrusted backup must not be able to add a WireGuard peer.
-    topic.is_internal =
-        view.is_internal ||
-        topic.name == access::in_tenant(view.tenant, contract::kNotificationsTopic) ||
-        topic.name == access::kTunnelTopicName;
+    topic.is_internal = view.is_internal ||
+                        topic.name == access::in_tenant(view.tenant, kNotificationsTopicName) ||
+                        topic.name == kTunnelTopicName;
     topic.is_readable = true;
     topic.model = metadata::model_of(view.topic->configs);
     topic.history_ms = view.config.min_compaction_lag_ms;

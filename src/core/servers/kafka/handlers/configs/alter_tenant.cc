@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "access/tenant.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
-#include "metadata/internal_topics.h"
 #include "metadata/tenants/changes.h"
 #include "node/core.h"
 #include "node/subjects/schema_source.h"
@@ -34,7 +34,7 @@ void note_tenant_access(const Request& request, const std::string& tenant) {
 }
 
 port::Task<metadata::Rejection> delete_tenant_subjects(node::Core* core, std::string tenant) {
-    if (core->view->find(metadata::kSchemasTopicName) == nullptr) co_return {};
+    if (core->view->find(kSchemasTopicName) == nullptr) co_return {};
     const auto deleted =
         co_await core->part<subjects::SchemaSource>().delete_subjects(std::move(tenant));
     if (deleted) co_return {};
