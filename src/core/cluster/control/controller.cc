@@ -31,6 +31,7 @@
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "node/node_config.h"
+#include "node/value_keys.h"
 #include "partition/hybrid_clock.h"
 #include "port/entropy.h"
 #include "record/builder.h"
@@ -535,6 +536,7 @@ metadata::Defaults Controller::defaults() const {
         .scatter_width = static_cast<std::size_t>(
             node::integer_setting(settings, node::kScatterWidthSetting).value_or(0)),
         .is_clustered = core_.shared.cluster != nullptr,
+        .has_proofs = core_.part<node::ValueKeys>().is_available(),
         .broker = settings,
         .down = std::move(down)};
 }

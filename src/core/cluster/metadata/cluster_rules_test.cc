@@ -113,6 +113,19 @@ TEST_CASE("a topic's replication mode is chosen when it is made, and needs a clu
     CHECK(alter("u", "partition") == ErrorCode::kNone);
 }
 
+TEST_CASE("a build without proofs creates no verified or encrypted topic for a user") {
+    TestCluster cluster;
+    cluster.add_nodes(1, 1);
+    cluster.defaults.has_proofs = false;
+    const auto create = [&](const char* name, const char* setting, const char* value) {
+        return cluster.create({.name = name, .configs = {{setting, value}}}).code;
+    };
+    CHECK(create("t", "verification", "true") == ErrorCode::kInvalidConfig);
+    CHECK(create("t", "encryption", "per-key") == ErrorCode::kInvalidConfig);
+    CHECK(create("t", "verification", "false") == ErrorCode::kNone);
+    CHECK(create("__audit", "verification", "true") == ErrorCode::kNone);
+}
+
 TEST_CASE("whether a topic's values are encrypted is chosen when it is made") {
     TestCluster cluster;
     cluster.add_nodes(1, 3);

@@ -38,6 +38,7 @@ struct Defaults {
     std::size_t scatter_width = 0;
     /// True if partitions are replicated. If false, requests that need replication are rejected.
     bool is_clustered = false;
+    bool has_proofs = true;  ///< False in a build that cannot verify or encrypt topics.
     /// The broker settings, from which topics inherit defaults.
     const ConfigMap& broker;
     /// The nodes that the controller cannot reach.

@@ -124,8 +124,12 @@ struct TopicConfig {
     CompactionStrategy compaction_strategy = {};
     std::int64_t protected_age_ms = 0;  ///< See settings/retention_lock.h.
 
+    [[nodiscard]] bool needs_proofs() const { return verification || encrypts_values; }
     bool operator==(const TopicConfig&) const = default;
 };
+
+inline constexpr const char* kLacksProofs =
+    "verification and encryption need the feature proofs, which this build lacks.";
 
 /// Returns the effective settings, given the topic's own settings and the broker's. Both must have
 /// been validated.

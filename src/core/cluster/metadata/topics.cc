@@ -234,6 +234,11 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (!layout) return std::unexpected(std::move(layout.error()));
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
+    // The audit log and its like are always verified, and nodes write them in every build.
+    if (!defaults.has_proofs && !topic_properties(topic.name).is_internal &&
+        effective_topic_config(*configs, defaults.broker).needs_proofs()) {
+        return reject(ErrorCode::kInvalidConfig, kLacksProofs);
+    }
     const auto partition_count = static_cast<std::int32_t>(layout->count);
     if (auto check = begin_hash_ranges(topic.name, partition_count, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));

@@ -116,8 +116,7 @@ Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* own
 }  // namespace
 
 bool lacks_proofs(const node::Core& owner, const metadata::TopicConfig& config) {
-    return (config.verification || config.encrypts_values) &&
-           !owner.part<node::ValueKeys>().is_available();
+    return config.needs_proofs() && !owner.part<node::ValueKeys>().is_available();
 }
 
 bool knows_value_keys(const node::Core& owner, const partition::Partition& partition) {

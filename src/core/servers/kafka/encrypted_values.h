@@ -29,10 +29,9 @@ namespace dlog::kafka {
 
 // Call all functions here on the partition's core.
 
-/// True if the topic is verified or encrypted, which this build cannot do.
+/// True if the topic is verified or encrypted, which this build cannot do. It cannot create such a
+/// topic, but another build may have, and a write would then be stored without protection.
 [[nodiscard]] bool lacks_proofs(const node::Core& owner, const metadata::TopicConfig& config);
-inline constexpr const char* kLacksProofs =
-    "The topic needs the feature proofs, which this build lacks.";
 
 /// False until this node's encryption keys are known to match those on the other nodes; see
 /// `learn_value_keys`.

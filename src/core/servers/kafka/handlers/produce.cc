@@ -471,7 +471,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
                               "The partition has lost records, and waits for the controller.");
     }
     if (lacks_proofs(owner, part.topic->config))
-        return reject_produce(answer, ErrorCode::kPolicyViolation, kLacksProofs);
+        return reject_produce(answer, ErrorCode::kPolicyViolation, metadata::kLacksProofs);
     if (owner.part<node::Tiering>().awaits_list(*partition)) {
         return reject_produce(answer, ErrorCode::kNotEnoughReplicas,
                               "The partition has lost records, and waits for tiered storage.");

@@ -219,7 +219,7 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
         co_return;
     }
     if (lacks_proofs(*owner, topic->config))
-        co_return reject_copy(*part, ErrorCode::kPolicyViolation, kLacksProofs);
+        co_return reject_copy(*part, ErrorCode::kPolicyViolation, metadata::kLacksProofs);
     if (topic->config.encrypts_values && plaintext.is_found) {
         co_return reject_copy(*part, ErrorCode::kInvalidRecord,
                               "The topic has encryption=per-key, but a copied value is not "
