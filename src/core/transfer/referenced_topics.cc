@@ -30,12 +30,6 @@ std::string peek_relation(SqlLexer lexer) {
 
 }  // namespace
 
-std::string take_relation(SqlLexer& lexer) {
-    std::string name = lexer.next().value();
-    while (lexer.next().is_sign('.')) name = lexer.next().value();
-    return name;
-}
-
 std::string target_of(const TopicDefinition& definition) {
     return schema::live_target_of(value_in(definition.settings, schema::kLiveQuerySetting));
 }

@@ -5,14 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/sql_lexer.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
-
-/// Reads a name and the token after it. Returns the name's last part: `public.orders` is the topic
-/// orders.
-[[nodiscard]] std::string take_relation(SqlLexer& lexer);
 
 /// Returns the topic that a continuous query appends to, or an empty string for any other topic.
 [[nodiscard]] std::string target_of(const TopicDefinition& definition);

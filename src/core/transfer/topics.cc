@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/sql_lexer.h"
+#include "base/sql_reader.h"
 #include "base/system_topics.h"
 #include "client/copies.h"
 #include "metadata/authors.h"
@@ -19,6 +20,7 @@
 #include "schema/metric_packs.h"
 #include "schema/pipeline.h"
 #include "schema/sequence.h"
+#include "schema/sql_parts.h"
 #include "transfer/catalog.h"
 #include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
@@ -66,8 +68,8 @@ void add_sequences(std::string_view columns, std::vector<std::string>& topics) {
     for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
         if (!token.is("nextval") || !lexer.next().is_sign('(')) continue;
         const std::string text = lexer.next().value();
-        SqlLexer name(text);
-        topics.push_back(take_relation(name));
+        SqlReader name(text);
+        if (auto sequence = schema::take_relation(name)) topics.push_back(*std::move(sequence));
     }
 }
 

@@ -5,14 +5,15 @@
 #include <string_view>
 #include <vector>
 
-#include "base/sql_lexer.h"
+#include "base/sql_reader.h"
 #include "schema/constraints.h"
 #include "schema/live.h"
+#include "schema/sql_parts.h"
 
 namespace dlog::schema {
 
-/// Returns the topics that are named after `topic` and belong to it: its conflict table and its
-/// late-record topic. They need not exist.
+/// Returns the topics that are named after `topic` and belong to it: its conflict table, and the
+/// topics for its late records, errors and state. They need not exist.
 [[nodiscard]] inline std::vector<std::string> attached_topics(const std::string& topic) {
     return {topic + std::string(kConflictTableEnding), late_topic_of(topic), errors_topic_of(topic),
             state_topic_of(topic)};
@@ -22,11 +23,8 @@ namespace dlog::schema {
 /// `setting` is the value of `kLiveQuerySetting`.
 [[nodiscard]] inline std::string live_target_of(std::string_view setting) {
     const auto parts = split_live_query(setting);
-    SqlLexer lexer(parts.query);
-    if (!lexer.next().is("into")) return {};
-    std::string name = lexer.next().value();
-    while (lexer.next().is_sign('.')) name = lexer.next().value();
-    return name;
+    SqlReader reader(parts.query);
+    return reader.take({"into"}) ? take_relation(reader).value_or("") : "";
 }
 
 }  // namespace dlog::schema
