@@ -40,7 +40,8 @@ function(dlog_feature_list_ target side header type list function)
         string(APPEND text "namespace dlog::${name} { ${type} ${function}(); }\n")
         string(APPEND calls "dlog::${name}::${function}(), ")
     endforeach()
-    string(APPEND text "\nstd::vector<dlog::${type}> dlog::${list}() { return {${calls}}; }\n")
+    string(APPEND text "\nconst std::vector<dlog::${type}>& dlog::${list}() {\n"
+        "    static const std::vector<dlog::${type}> all{${calls}};\n    return all;\n}\n")
     file(CONFIGURE OUTPUT ${DLOG_GENERATED}/${target}.cc CONTENT "${text}" @ONLY)
     dlog_locate(${header} id file)
     add_library(${target} STATIC ${DLOG_GENERATED}/${target}.cc)
@@ -48,8 +49,22 @@ function(dlog_feature_list_ target side header type list function)
     dlog_compile_as(${target} COLD STANDARD)
 endfunction()
 
+# Generates server/built_features.h, with which a test of the core skips a case: doctest::skip(!server::built::proofs).
+function(dlog_built_features_)
+    set(text "#pragma once\n\n")
+    foreach(name IN LISTS DLOG_ALL_FEATURES)
+        set(is_built false)
+        if(name IN_LIST DLOG_BUILT_FEATURES)
+            set(is_built true)
+        endif()
+        string(APPEND text "namespace dlog::server::built { inline constexpr bool ${name} = ${is_built}; }\n")
+    endforeach()
+    file(CONFIGURE OUTPUT ${DLOG_GENERATED}/server/built_features.h CONTENT "${text}" @ONLY)
+endfunction()
+
 # Call it after the last dlog_feature.
 function(dlog_feature_lists)
+    dlog_built_features_()
     dlog_feature_list_(dlog_node_features NODE server/feature.h server::Feature server::features node_feature)
     dlog_feature_list_(dlog_engine_features ENGINE runner/features.h contract::EngineFeature runner::engine_features
         engine_feature)

@@ -7,6 +7,6 @@
 
 namespace dlog::cli {
 
-[[nodiscard]] std::vector<CommandSet> feature_commands();
+[[nodiscard]] const std::vector<CommandSet>& feature_commands();
 
 }  // namespace dlog::cli

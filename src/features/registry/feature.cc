@@ -27,7 +27,7 @@ void add_parts(node::Core& core) {
         KafkaAccess{.make_net = make_net, .address = kafka::inner_address(core.config.node_id)});
 }
 
-std::vector<web::Route> attach(const server::Host& host) {
+std::vector<web::Route> make_routes(const server::Host& host) {
     host.home.part<Lookup>().service().compiler().set_launcher(
         server::subprocess_launcher(host.process.reactor));
     return registry_routes(host.home);
@@ -36,7 +36,7 @@ std::vector<web::Route> attach(const server::Host& host) {
 }  // namespace
 
 server::Feature node_feature() {
-    return {.add_parts = add_parts, .attach = attach};
+    return {.add_parts = add_parts, .make_routes = make_routes};
 }
 
 }  // namespace dlog::registry

@@ -15,7 +15,7 @@
 #include "protocol/messages/prove_record.h"
 #include "protocol/messages/rescue_partitions.h"
 #include "protocol/messages/unregister_broker.h"
-#include "server/testing_features.h"
+#include "server/built_features.h"
 #include "sim/run_task.h"
 
 namespace dlog::broker::testing {
@@ -284,7 +284,8 @@ TEST_CASE("a replica that cannot be read is replaced after a rescue, and keeps i
     CHECK(drill.has_path(drill.others[0], "data/lost"));
 }
 
-TEST_CASE("only a person gives up the records of a verified topic" * server::needs_features()) {
+TEST_CASE("only a person gives up the records of a verified topic" *
+          doctest::skip(!server::built::proofs)) {
     Drill drill(5, 2, {{"verification", "true"}});
     drill.lose_quorum(2);
     CHECK(drill.elect_unclean() == ErrorCode::kPolicyViolation);
@@ -297,7 +298,7 @@ TEST_CASE("only a person gives up the records of a verified topic" * server::nee
 }
 
 TEST_CASE("replicas come back after a rescue although the log has lost its start meanwhile" *
-          server::needs_features()) {
+          doctest::skip(!server::built::proofs)) {
     Drill drill(5, 6, {{"verification", "true"}});
     drill.lose_quorum(2);
     CHECK(drill.rescue(false).value().error_code == ErrorCode::kNone);
@@ -454,7 +455,7 @@ void lose_and_rescue_partition(std::uint64_t seed) {
 }
 
 TEST_CASE("a partition is rescued under faults, and all its replicas end with the same log" *
-          server::needs_features()) {
+          doctest::skip(!server::built::proofs)) {
     with_seeds(lose_and_rescue_partition);
 }
 
@@ -463,7 +464,7 @@ TEST_CASE("a node that has just started sends no client to a leader that has mis
 }
 
 TEST_CASE("a replica that has missed a rescue is not taken for one that somebody has changed" *
-          server::needs_features()) {
+          doctest::skip(!server::built::proofs)) {
     lose_and_rescue_partition(2010);
 }
 
@@ -501,7 +502,7 @@ TEST_CASE("a partition that is rescued again and again ends with one log") {
 }
 
 TEST_CASE("a cluster is rescued under faults, and its old nodes join it again" *
-          server::needs_features()) {
+          doctest::skip(!server::built::proofs)) {
     with_seeds([](std::uint64_t seed) {
         const auto way = static_cast<Way>(seed % 3);
         const Configs configs = configs_of(way, seed);

@@ -65,8 +65,11 @@ class Gateway final : public node::Part {
         const auto found = feature_handlers_.find(key);
         return found == feature_handlers_.end() ? nullptr : found->second;
     }
-    /// Adds the counts of SQL's column files to a ListRanges response. Null on a node without SQL.
-    port::Task<void> (*count_column_files)(node::Core*, protocol::ListRangesResponse*) = nullptr;
+    /// Adds the counts of SQL's column files to a ListRanges response.
+    using ColumnFileCounter = port::Task<void> (*)(node::Core*, protocol::ListRangesResponse*);
+    void set_column_file_counter(ColumnFileCounter counter) { column_file_counter_ = counter; }
+    /// Null on a node without SQL.
+    [[nodiscard]] ColumnFileCounter column_file_counter() const { return column_file_counter_; }
     /// Call before the first connection. `tracer` belongs to this core and must outlive all
     /// connections.
     void trace_by(Tracer& tracer) { tracer_ = &tracer; }
@@ -92,6 +95,7 @@ class Gateway final : public node::Part {
     guard::OpenConnections<ClientConnection> connections_;
     std::function<void(guard::AcceptedClient)> sql_acceptor_;
     std::map<std::int16_t, Handler> feature_handlers_;
+    ColumnFileCounter column_file_counter_ = nullptr;
     Tracer* tracer_ = nullptr;
 };
 

@@ -1,4 +1,5 @@
 #include "server/config.h"
+#include "server/built_features.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -8,7 +9,6 @@
 
 #include "server/config_keys.h"
 #include "server/node_config.h"
-#include "server/testing_features.h"
 
 namespace dlog::server {
 
@@ -198,7 +198,7 @@ TEST_CASE("a list grows by each flag of its name, and may be one in the file") {
 }
 
 TEST_CASE("a list of node ids gives each node its own loopback ports, unless they are set" *
-          needs_features()) {
+          doctest::skip(!built::telemetry)) {
     const NamedValue flags[] = {
         {"node-id", "2"}, {"cluster-nodes", "1,2,3"}, {"postgres", "127.0.0.1:5432"}};
     const Config config = load_config(flags, {}).value();

@@ -34,7 +34,7 @@ namespace dlog::server {
 class DirectoryEncryption;
 class Service;
 
-/// What a feature's settings may change before the node opens anything.
+/// The configuration that a feature's settings may change before the node opens anything.
 struct Setup {
     const Config& config;
     node::NodeConfig& node;
@@ -72,9 +72,9 @@ struct Host {
     }
 };
 
-/// What a feature runs once per node. It belongs to core 0, which calls these methods in this
-/// order, each on all services before the next. The errors are messages for the operator, and end
-/// the node.
+/// A feature's state and tasks, of which a node has one instance. It belongs to core 0, which calls
+/// these methods in this order, each on all services before the next. The errors are messages for
+/// the operator, and end the node.
 class Service {
   public:
     using Outcome = port::Task<std::expected<void, std::string>>;
@@ -120,12 +120,12 @@ struct Feature {
     void (*add_parts)(node::Core& core) = nullptr;
     /// Checks the feature's settings. The result is null if they leave it nothing to do.
     ServiceResult (*configure)(Setup& setup) = nullptr;
-    /// Replaces `Service::attach` in a feature that has no service.
-    std::vector<web::Route> (*attach)(const Host& host) = nullptr;
+    /// Returns the HTTP routes of a feature that has no service. All services have attached.
+    std::vector<web::Route> (*make_routes)(const Host& host) = nullptr;
 };
 
 /// The features of this build, after SQL. CMake generates the definition.
-[[nodiscard]] std::vector<Feature> features();
+[[nodiscard]] const std::vector<Feature>& features();
 
 /// The `broker::AddParts` of all `features`.
 inline void add_feature_parts(node::Core& core) {

@@ -214,8 +214,8 @@ class Server {
         for (const auto& service : services_)
             std::ranges::move(service->attach(host), std::back_inserter(all));
         for (const Feature& feature : features()) {
-            if (feature.attach != nullptr)
-                std::ranges::move(feature.attach(host), std::back_inserter(all));
+            if (feature.make_routes != nullptr)
+                std::ranges::move(feature.make_routes(host), std::back_inserter(all));
         }
         std::ranges::move(console_.routes(), std::back_inserter(all));
         return all;
@@ -403,7 +403,7 @@ port::Task<void> stop_on_core(Running* running) {
     running->server.reset();
 }
 
-/// What the settings have decided. Nothing is open yet.
+/// The configuration and services that result from the settings. Nothing is open yet.
 struct Prepared {
     node::NodeConfig node;
     Security security = {};

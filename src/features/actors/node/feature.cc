@@ -9,14 +9,14 @@ namespace dlog::actors {
 
 namespace {
 
-std::vector<web::Route> attach(const server::Host& host) {
+std::vector<web::Route> make_routes(const server::Host& host) {
     return console_routes(host.console);
 }
 
 }  // namespace
 
 server::Feature node_feature() {
-    return {.attach = attach};
+    return {.make_routes = make_routes};
 }
 
 }  // namespace dlog::actors

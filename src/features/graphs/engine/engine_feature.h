@@ -1,4 +1,4 @@
-/// What the graphs feature adds to the engine: Cypher and SPARQL.
+/// Registers Cypher and SPARQL with the engine.
 #pragma once
 
 #include "contract/engine_feature.h"

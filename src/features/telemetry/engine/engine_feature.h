@@ -1,5 +1,4 @@
-/// What the telemetry feature adds to the engine: packed samples, and the Prometheus, Jaeger and
-/// Loki APIs.
+/// Registers packed samples and the Prometheus, Jaeger and Loki APIs with the engine.
 #pragma once
 
 #include "contract/engine_feature.h"

@@ -7,6 +7,6 @@
 
 namespace dlog::runner {
 
-[[nodiscard]] std::vector<contract::EngineFeature> engine_features();
+[[nodiscard]] const std::vector<contract::EngineFeature>& engine_features();
 
 }  // namespace dlog::runner

@@ -25,7 +25,7 @@ namespace {
 
 void add_parts(node::Core& core) {
     core.parts.add<lockmanager::LockManager>(core);
-    core.part<kafka::Gateway>().count_column_files = count_column_files;
+    core.part<kafka::Gateway>().set_column_file_counter(count_column_files);
 }
 
 /// Resolves symbolic links, as far as the path exists. The result ends with a slash.

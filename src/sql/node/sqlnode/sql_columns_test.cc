@@ -18,6 +18,7 @@
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "record/builder.h"
+#include "server/built_features.h"
 #include "sqlnode/postgres/server.h"
 #include "sqlnode/testing_engine.h"
 #include "wire/ipc/messages/copies.h"
@@ -245,7 +246,8 @@ TEST_CASE("an engine for column files reads before any session, but not the audi
     }
 }
 
-TEST_CASE("forget ends an engine that has read the encrypted topic under another name") {
+TEST_CASE("forget ends an engine that has read the encrypted topic under another name" *
+          doctest::skip(!server::built::proofs)) {
     ColumnNode node;
     node.create("t", {{"columns", "always"}});
     node.cluster.run([](Wire& wire) {

@@ -172,8 +172,9 @@ port::Task<Response> handle_list_ranges(Request request) {
         body->wants_tier && !may(request, access::Operation::kDescribe,
                                  access::ResourceType::kCluster, access::kClusterName);
     if (hides_errors) redact_tier_errors(parts);
-    if (body->wants_columns && request.gateway->count_column_files != nullptr)
-        co_await request.gateway->count_column_files(&core, &response);
+    const auto count_column_files = request.gateway->column_file_counter();
+    if (body->wants_columns && count_column_files != nullptr)
+        co_await count_column_files(&core, &response);
     co_return respond(request, response);
 }
 
