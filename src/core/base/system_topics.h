@@ -54,6 +54,7 @@ inline constexpr SystemTopic kSystemTopics[] = {
     {.name = kCheckpointsTopicName, .is_internal = true},
     {.name = kTiersTopicName, .is_internal = true, .cleanup = SystemTopic::kCompactWithoutDelete},
     {.name = kPendingSpansTopicName, .access = SystemTopic::kNodesWrite},
+    // Notifications are short-lived, and meant only for one cluster's sessions.
     {.name = kNotificationsTopicName},
     {.name = kSchemasTopicName, .cleanup = SystemTopic::kCompactWithoutDelete, .is_copied = true},
     {.name = kTunnelTopicName, .access = SystemTopic::kClusterAlter, .is_copied = true},

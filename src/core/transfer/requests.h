@@ -14,7 +14,6 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "metadata/internal_topics.h"
 #include "port/task.h"
 #include "transfer/results.h"
 
@@ -44,12 +43,12 @@ template <class Attempt>
 /// Each is the ending of a subject, "-key" or "-value", and the schema id of one of its versions.
 using SchemaIds = std::set<std::pair<std::string, std::int32_t>>;
 
-/// Returns the versions of the topic's subjects. Unlike a read of `kSchemasTopicName`, it needs
+/// Returns the versions of the topic's subjects. Unlike a read of `_schemas`, it needs
 /// only the privilege to describe the topic. It returns none for a broker without a registry.
 [[nodiscard]] port::Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster,
                                                             std::string topic, Instant deadline);
 
-/// Finds topics that need the schema registry, for a copy that lacks `kSchemasTopicName`. That
+/// Finds topics that need the schema registry, for a copy that lacks `_schemas`. That
 /// topic may be unselected, or not even be listed for this user.
 class MissingSchemas {
   public:

@@ -17,7 +17,6 @@
 #include "metadata/controller.h"
 #include "metadata/copy_origin.h"
 #include "metadata/group_config.h"
-#include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"

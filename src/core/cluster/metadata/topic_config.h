@@ -54,6 +54,12 @@ struct TopicConfigDefinition {
 [[nodiscard]] std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                                                    const ConfigMap& broker);
 
+/// Returns an error message if the settings are invalid for an internal topic. For example, without
+/// compaction, retention would delete committed group offsets.
+[[nodiscard]] std::expected<void, std::string> check_internal_topic(std::string_view name,
+                                                                    const ConfigMap& topic,
+                                                                    const ConfigMap& broker);
+
 /// Returns the data model in which SQL reads the topic: the `model` setting, or the one implied by
 /// its schema.
 [[nodiscard]] std::string_view model_of(const ConfigMap& topic);

@@ -18,7 +18,6 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/copy_origin.h"
-#include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
 #include "metadata/placement.h"
@@ -135,12 +134,9 @@ std::expected<ConfigMap, Rejection> topic_configs(const NewTopic& topic, const C
     // Mirroring and provisioning tools create internal topics like any other topic.
     if (topic_properties(topic.name).cleanup != SystemTopic::kAnyPolicy)
         configs.try_emplace("cleanup.policy", "compact");
-    if (auto check = check_topic_configs(configs, broker); !check) {
-        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-    }
-    if (auto check = check_internal_topic(topic.name, configs, broker); !check) {
-        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-    }
+    auto valid = check_topic_configs(configs, broker);
+    if (valid) valid = check_internal_topic(topic.name, configs, broker);
+    if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
     return configs;
 }
 

@@ -9,9 +9,7 @@
 #include "base/system_topics.h"
 #include "coordination/group/decoded_record.h"
 #include "coordination/transaction/records.h"
-#include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
-#include "coordinators/transaction_machine.h"
 #include "kafka/request.h"
 
 namespace dlog::kafka {
