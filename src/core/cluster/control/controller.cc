@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/catalog_calls.h"
 #include "control/membership.h"
 #include "control/metadata_install.h"
@@ -26,11 +27,11 @@
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/tenants/limits.h"
-#include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "node/node_config.h"
+#include "node/value_keys.h"
 #include "partition/hybrid_clock.h"
 #include "port/entropy.h"
 #include "record/builder.h"
@@ -205,7 +206,7 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         return std::unexpected("cannot open the metadata log: " +
                                std::string(partition::error_name(error)));
     };
-    partition::PartitionKey key{.topic = std::string(metadata::kMetadataTopicName),
+    partition::PartitionKey key{.topic = std::string(kMetadataTopicName),
                                 .topic_id = replicas::kMetadataGroup.topic,
                                 .partition = PartitionId(0)};
     replicas::Cluster* const cluster = core_.shared.cluster;
@@ -533,6 +534,7 @@ metadata::Defaults Controller::defaults() const {
         .scatter_width = static_cast<std::size_t>(
             node::integer_setting(settings, node::kScatterWidthSetting).value_or(0)),
         .is_clustered = core_.shared.cluster != nullptr,
+        .has_proofs = core_.part<node::ValueKeys>().is_available(),
         .broker = settings,
         .down = std::move(down)};
 }

@@ -54,6 +54,12 @@ struct TopicConfigDefinition {
 [[nodiscard]] std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                                                    const ConfigMap& broker);
 
+/// Returns an error message if the settings are invalid for an internal topic. For example, without
+/// compaction, retention would delete committed group offsets.
+[[nodiscard]] std::expected<void, std::string> check_internal_topic(std::string_view name,
+                                                                    const ConfigMap& topic,
+                                                                    const ConfigMap& broker);
+
 /// Returns the data model in which SQL reads the topic: the `model` setting, or the one implied by
 /// its schema.
 [[nodiscard]] std::string_view model_of(const ConfigMap& topic);
@@ -124,8 +130,12 @@ struct TopicConfig {
     CompactionStrategy compaction_strategy = {};
     std::int64_t protected_age_ms = 0;  ///< See settings/retention_lock.h.
 
+    [[nodiscard]] bool needs_proofs() const { return verification || encrypts_values; }
     bool operator==(const TopicConfig&) const = default;
 };
+
+inline constexpr const char* kLacksProofs =
+    "verification and encryption need the feature proofs, which this build lacks.";
 
 /// Returns the effective settings, given the topic's own settings and the broker's. Both must have
 /// been validated.

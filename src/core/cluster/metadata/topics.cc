@@ -1,5 +1,6 @@
 // Controller decisions that create and delete topics, add partitions and allocate producer ids.
 
+#include "base/system_topics.h"
 #include "metadata/controller.h"
 
 #include <algorithm>
@@ -17,7 +18,6 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/stored_form.h"
 #include "metadata/copy_origin.h"
-#include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
 #include "metadata/mirror_source.h"
 #include "metadata/placement.h"
@@ -132,13 +132,11 @@ std::expected<ConfigMap, Rejection> topic_configs(const NewTopic& topic, const C
         }
     }
     // Mirroring and provisioning tools create internal topics like any other topic.
-    if (must_be_compacted(topic.name)) configs.try_emplace("cleanup.policy", "compact");
-    if (auto check = check_topic_configs(configs, broker); !check) {
-        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-    }
-    if (auto check = check_internal_topic(topic.name, configs, broker); !check) {
-        return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-    }
+    if (topic_properties(topic.name).cleanup != SystemTopic::kAnyPolicy)
+        configs.try_emplace("cleanup.policy", "compact");
+    auto valid = check_topic_configs(configs, broker);
+    if (valid) valid = check_internal_topic(topic.name, configs, broker);
+    if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
     return configs;
 }
 
@@ -232,6 +230,11 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
     if (!layout) return std::unexpected(std::move(layout.error()));
     auto configs = topic_configs(topic, defaults.broker);
     if (!configs) return std::unexpected(std::move(configs.error()));
+    // The audit log and its like are always verified, and nodes write them in every build.
+    if (!defaults.has_proofs && !topic_properties(topic.name).is_internal &&
+        effective_topic_config(*configs, defaults.broker).needs_proofs()) {
+        return reject(ErrorCode::kInvalidConfig, kLacksProofs);
+    }
     const auto partition_count = static_cast<std::int32_t>(layout->count);
     if (auto check = begin_hash_ranges(topic.name, partition_count, *configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
