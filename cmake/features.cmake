@@ -12,7 +12,7 @@ endif()
 
 # dlog_feature(NAME [NODE module] [ENGINE module] [COMMANDS module [PROGRAM]] [NEEDS feature]): each module defines a
 # function in the namespace dlog::NAME, which its program calls.
-#   NODE      server::Feature node_feature(): settings, parts and routes (server/feature.h)
+#   NODE      daemon::Feature node_feature(): settings, parts and routes (daemon/feature.h)
 #   ENGINE    contract::EngineFeature engine_feature(): statements, functions and APIs (contract/engine_feature.h)
 #   COMMANDS  cli::CommandSet commands() (cli/command.h)
 #   PROGRAM   the commands run in the program dlog-NAME (cli/feature_program.h), which ./run must list
@@ -70,7 +70,7 @@ function(dlog_feature_list_ target side header type list function)
     dlog_compile_as(${target} COLD STANDARD)
 endfunction()
 
-# Generates server/built_features.h, with which a test of the core skips a case: doctest::skip(!server::built::proofs).
+# Generates daemon/built_features.h, with which a test of the core skips a case: doctest::skip(!daemon::built::proofs).
 function(dlog_built_features_)
     set(text "#pragma once\n\n")
     foreach(name IN LISTS DLOG_ALL_FEATURES)
@@ -78,15 +78,15 @@ function(dlog_built_features_)
         if(name IN_LIST DLOG_BUILT_FEATURES)
             set(is_built true)
         endif()
-        string(APPEND text "namespace dlog::server::built { inline constexpr bool ${name} = ${is_built}; }\n")
+        string(APPEND text "namespace dlog::daemon::built { inline constexpr bool ${name} = ${is_built}; }\n")
     endforeach()
-    file(CONFIGURE OUTPUT ${DLOG_GENERATED}/server/built_features.h CONTENT "${text}" @ONLY)
+    file(CONFIGURE OUTPUT ${DLOG_GENERATED}/daemon/built_features.h CONTENT "${text}" @ONLY)
 endfunction()
 
 # Call it after the last dlog_feature.
 function(dlog_feature_lists)
     dlog_built_features_()
-    dlog_feature_list_(dlog_node_features NODE server/feature.h server::Feature server::features node_feature)
+    dlog_feature_list_(dlog_node_features NODE daemon/feature.h daemon::Feature daemon::features node_feature)
     dlog_feature_list_(dlog_engine_features ENGINE runner/features.h contract::EngineFeature runner::engine_features
         engine_feature)
     dlog_feature_list_(dlog_feature_commands COMMANDS cli/program/features.h cli::CommandSet cli::feature_commands

@@ -19,8 +19,8 @@
 #include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "client/producer/producer.h"
+#include "daemon/feature.h"
 #include "port/spawn.h"
-#include "server/feature.h"
 #include "sim/world.h"
 
 namespace {
@@ -47,7 +47,7 @@ std::string host_name(std::int32_t node) {
 class Member final : public sim::Program {
   public:
     Member(sim::Host& host, node::NodeConfig config)
-        : node_(std::span(&host.ports(), 1), std::move(config), server::add_feature_parts) {
+        : node_(std::span(&host.ports(), 1), std::move(config), daemon::add_feature_parts) {
         host.ports().spawn.spawn(start(*this));
     }
     [[nodiscard]] bool is_ready() const { return node_.is_ready(); }

@@ -10,11 +10,11 @@
 #include "atrest/encrypted_disk.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "daemon/encryption.h"
 #include "files/datafile/file.h"
 #include "node/data_directory.h"
 #include "port/stored_twice.h"
 #include "reactor/reactor.h"
-#include "server/encryption.h"
 
 namespace dlog::cli {
 
@@ -22,7 +22,7 @@ namespace {
 
 port::Task<void> load_directory_keys(port::Ports ports, std::string dir, std::string masters,
                                      atrest::KeyStore::Keys* keys) {
-    const auto store = server::open_directory_keys(ports, std::move(dir), masters);
+    const auto store = daemon::open_directory_keys(ports, std::move(dir), masters);
     if (store) *keys = co_await (*store)->load(atrest::KeyStore::Mode::kRead);
     if (!store) *keys = unexpected(store.error());
 }

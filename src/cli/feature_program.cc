@@ -11,7 +11,7 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "server/executable.h"
+#include "daemon/executable.h"
 
 namespace dlog::cli {
 
@@ -21,7 +21,7 @@ std::vector<Command> in_program(std::string_view program, std::vector<Command> c
 }
 
 int exec_program(std::string_view program, std::span<const std::string> words) {
-    std::string path = server::find_program(program);
+    std::string path = daemon::find_program(program);
     std::vector<std::string> copies(words.begin(), words.end());
     std::vector<char*> arguments = {path.data()};
     for (std::string& word : copies) arguments.push_back(word.data());
@@ -36,7 +36,7 @@ int feature_main(int argc, char** argv, std::vector<Command> commands,
                  std::initializer_list<std::pair<std::string_view, Handler>> handlers) {
     // A closed pipe or socket must fail the write, not kill the process.
     std::signal(SIGPIPE, SIG_IGN);
-    server::prepare_bundled_libraries();
+    daemon::prepare_bundled_libraries();
     for (Command& command : commands) {
         const auto* const handler = std::ranges::find_if(
             handlers, [&](const auto& entry) { return entry.first == command.name; });

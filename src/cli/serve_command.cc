@@ -9,9 +9,9 @@
 #include "cli/help.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "server/config.h"
-#include "server/config_keys.h"
-#include "server/serve.h"
+#include "daemon/config.h"
+#include "daemon/config_keys.h"
+#include "daemon/serve.h"
 
 extern char** environ;
 
@@ -19,8 +19,8 @@ namespace dlog::cli {
 
 namespace {
 
-std::vector<server::NamedValue> environment() {
-    std::vector<server::NamedValue> variables;
+std::vector<daemon::NamedValue> environment() {
+    std::vector<daemon::NamedValue> variables;
     for (char** variable = environ; variable != nullptr && *variable != nullptr; ++variable) {
         const std::string_view text = *variable;
         const std::size_t equals = text.find('=');
@@ -33,22 +33,22 @@ std::vector<server::NamedValue> environment() {
 int serve(const Invocation& invocation) {
     if (invocation.is_on("help-all"))
         return write_out(command_help(*invocation.command, true)) ? kOk : kFailed;
-    std::vector<server::NamedValue> flags;
+    std::vector<daemon::NamedValue> flags;
     for (const auto& [name, value] : invocation.options) {
         if (name != "print-config") flags.emplace_back(name, value);
     }
-    const auto config = server::load_config(flags, environment());
+    const auto config = daemon::load_config(flags, environment());
     if (!config) return tell(kUsage, config.error().message);
     if (invocation.is_on("print-config")) {
         for (const std::string& warning : config->warnings) static_cast<void>(tell(kOk, warning));
         return write_out(config->as_toml()) ? kOk : kFailed;
     }
-    switch (server::serve(*config)) {
-        case server::ServeOutcome::kStopped:
+    switch (daemon::serve(*config)) {
+        case daemon::ServeOutcome::kStopped:
             return kOk;
-        case server::ServeOutcome::kBadConfig:
+        case daemon::ServeOutcome::kBadConfig:
             return kUsage;
-        case server::ServeOutcome::kFailed:
+        case daemon::ServeOutcome::kFailed:
             return kFailed;
     }
     return kFailed;
@@ -65,8 +65,8 @@ constexpr std::string_view kMainSettings =
 std::vector<Option> config_options() {
     const std::vector<std::string_view> shown = split_at(kMainSettings, ' ');
     std::vector<Option> options;
-    for (const server::ConfigKey& key : server::config_keys()) {
-        options.push_back({.name = server::flag_name(key.name),
+    for (const daemon::ConfigKey& key : daemon::config_keys()) {
+        options.push_back({.name = daemon::flag_name(key.name),
                            .value_name = std::string(key.value_name),
                            .documentation = std::string(key.documentation),
                            .default_value = std::string(key.default_value),

@@ -4,8 +4,8 @@
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/session.h"
+#include "daemon/config.h"
 #include "protocol/error_code.h"
-#include "server/config.h"
 
 namespace dlog::cli {
 
@@ -14,7 +14,7 @@ namespace {
 /// Converts a size such as "64MiB" to a byte count. Other values pass through for the broker to
 /// validate.
 std::string plain_bytes(const std::string& text) {
-    const auto bytes = server::parse_bytes(text);
+    const auto bytes = daemon::parse_bytes(text);
     return bytes ? std::to_string(*bytes) : text;
 }
 

@@ -1,7 +1,7 @@
 # The canaries link a mutant in place of each of these files, except the last, which has its own compiler option.
 dlog_compile_separately(consensus/quorum/quorums.cc consensus/raft/group_follower.cc consensus/raft/group_leader.cc
-    control/metadata_leases.cc coordination/transaction/producers.cc coordinators/batch_times.cc
-    coordinators/marker_sender.cc metadata/catalog/changes.cc metadata/catalog/sweep.cc node/health.cc
+    control/metadata_leases.cc coordination/transaction/producers.cc coordination/runtime/batch_times.cc
+    coordination/runtime/marker_sender.cc metadata/catalog/changes.cc metadata/catalog/sweep.cc node/health.cc
     partition/hybrid_clock.cc partition/tiered_log.cc replicas/group_journal_open.cc replicas/replica.cc
     replicas/replica_bounds.cc replicas/replica_log.cc snapshots/clock_poll.cc snapshots/push.cc storage/batches.cc
     storage/latest_records.cc storage/log.cc storage/producers.cc storage/recovery.cc reactor/net_test.cc)
@@ -61,7 +61,7 @@ dlog_module(primitives)
 dlog_module(replicas)
 dlog_module(node)
 dlog_module(control COLD)
-dlog_module(coordinators)
+dlog_module(coordination/runtime)
 dlog_module(snapshots)
 dlog_module(autopilot COLD HOT planner)
 
@@ -82,7 +82,7 @@ dlog_module(console COLD)
 include(${CMAKE_SOURCE_DIR}/cmake/console.cmake)
 dlog_embed_console()
 dlog_module(broker TEST_LIBRARIES crypto)
-dlog_module(server COLD)
+dlog_module(daemon COLD)
 
 # Planted bugs that the unit tests and the simulator's checkers must detect.
 dlog_mutant(terms consensus/raft/group_leader.cc "reached.term != ballot_.term || " "")
@@ -93,11 +93,11 @@ dlog_mutant(undo storage/log.cc "producers_.apply(mark.undo)" "")
 dlog_mutant(stable storage/log.cc "stable = std::min(stable, *open)" "(void)open")
 dlog_mutant(aborted storage/log.cc "transactions_.add(*ended, producers_.first_open())" "(void)ended")
 dlog_mutant(zombie storage/producers.cc "header.producer_epoch < state.epoch" "false")
-dlog_mutant(marker coordinators/marker_sender.cc "if (is_written(errors[i]))" "if (is_written(errors[i]) || true)")
+dlog_mutant(marker coordination/runtime/marker_sender.cc "if (is_written(errors[i]))" "if (is_written(errors[i]) || true)")
 dlog_mutant(bump coordination/transaction/producers.cc ".epoch = now.epoch + 1}"
     ".epoch = is_new ? ProducerEpoch(0) : now.epoch}")
 dlog_mutant(unmet storage/latest_records.cc "if (is_met) continue;" "if (is_met || true) continue;")
-dlog_mutant(early coordinators/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
+dlog_mutant(early coordination/runtime/batch_times.cc "std::max(latest, log->commit_times().index().latest())" "HybridTime{}")
 dlog_mutant(poll snapshots/clock_poll.cc "HybridTime(reply->time))"
     "HybridTime(node == home->config.node_id ? reply->time : 0))")
 dlog_mutant(hasty snapshots/push.cc "return Fate::kCommitted" "return Fate::kSettled")

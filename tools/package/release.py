@@ -120,7 +120,7 @@ class Release:
         return gzipped(archive, 1 if self.is_fast else 6)
 
     def add_programs(self, files: Files) -> None:
-        """In the places where a node looks for its programs (server/executable.cc)."""
+        """In the places where a node looks for its programs (daemon/executable.cc)."""
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)

@@ -3,7 +3,7 @@
     bin/dlog                          a link to the launcher
     lib/dlog/dlog, dlog-*             launchers (launcher.c)
     lib/dlog/dlog-tunnel              a static program, which needs no launcher
-    lib/dlog/dlog-loader              glibc's loader; server/executable.cc knows this name
+    lib/dlog/dlog-loader              glibc's loader; daemon/executable.cc knows this name
     lib/dlog/names/dlog, dlog-*       links to the loader, which give the processes their names
     lib/dlog/bundled/                 the programs and their libraries
     lib/dlog/libwasmtime-*.so         opened beside the loader (wasm/library.cc)

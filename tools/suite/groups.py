@@ -182,7 +182,7 @@ CLIENTS = ("tests/core/kafka", "tests/core/cluster", "tests/core/security", "tes
 COPIES = ("tests/features/backup", "tests/features/mirror", "tests/features/tablefiles")
 CPP_CLIENT = "cpp_client_test or typed_query_test"
 LOADS = "keyed_loads_test or memory_limit_test"
-PROGRAM = ("server", "sqlnode", "cli_program")
+PROGRAM = ("daemon", "sqlnode", "cli_program")
 
 GROUPS = {
     "checks": Group("checks of the source, and the tests of the tools", 1, checks, Tier.DEFAULT, build=()),

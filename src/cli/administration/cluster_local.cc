@@ -13,8 +13,8 @@
 #include "cli/local_processes.h"
 #include "cli/parse.h"
 #include "cli/session.h"
-#include "server/executable.h"
-#include "server/serve.h"
+#include "daemon/executable.h"
+#include "daemon/serve.h"
 #include "tls/cluster_secret.h"
 
 namespace dlog::cli {
@@ -97,7 +97,7 @@ std::vector<int> ports_of(const LocalClusterPlan& plan) {
 std::string fault_of(const LocalClusterPlan& plan) {
     for (int node = 1; node <= plan.nodes; ++node) {
         const std::string dir = plan.dir + "/" + std::to_string(node);
-        const std::string owner = server::pid_of_running_node(dir);
+        const std::string owner = daemon::pid_of_running_node(dir);
         if (owner.empty()) continue;
         return "a node (process " + owner + ") is using " + dir +
                " already\n  stop it first, or choose another directory with --data-dir";
@@ -126,7 +126,7 @@ int cluster_local(const Invocation& invocation) {
     if (!plan) return tell(kUsage, plan.error());
     if (const std::string fault = fault_of(*plan); !fault.empty()) return tell(kFailed, fault);
     if (const auto made = make_secret(*plan); !made) return tell(kFailed, made.error());
-    LocalProcesses nodes(server::own_program());
+    LocalProcesses nodes(daemon::own_program());
     std::string bootstrap;
     for (int node = 1; node <= plan->nodes; ++node) {
         const auto started = nodes.start("node " + std::to_string(node), command_of(*plan, node));

@@ -16,7 +16,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "client/admin/quotas.h"
-#include "server/config.h"
+#include "daemon/config.h"
 
 namespace dlog::cli {
 
@@ -82,7 +82,7 @@ std::expected<std::pair<std::string, double>, std::string> parse_value(const std
     const std::string key = text.substr(0, equals);
     const std::string value = text.substr(equals + 1);
     if (key.ends_with("_byte_rate")) {
-        const auto bytes = server::parse_bytes(value);
+        const auto bytes = daemon::parse_bytes(value);
         if (!bytes) return std::unexpected(key + ": \"" + value + "\" " + bytes.error());
         return std::pair(key, static_cast<double>(*bytes));
     }

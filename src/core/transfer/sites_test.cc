@@ -15,6 +15,7 @@
 #include "client/admin/transaction_admin.h"
 #include "client/copies.h"
 #include "client/proofs.h"
+#include "daemon/built_features.h"
 #include "merkle/consistency_proof.h"
 #include "merkle/key_chain.h"
 #include "merkle/receipt.h"
@@ -22,7 +23,6 @@
 #include "protocol/messages/export_secrets.h"
 #include "protocol/messages/import_secrets.h"
 #include "protocol/messages/rotate_log_key.h"
-#include "server/built_features.h"
 #include "sim/run_task.h"
 #include "transfer/cluster_state.h"
 #include "transfer/describe_configs.h"
@@ -358,7 +358,7 @@ void fill_state(Sites& sites) {
 }
 
 TEST_CASE("a state arrives whole, changes nothing the second time, and its removals follow" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     fill_state(sites);
     const std::string text =
@@ -395,7 +395,7 @@ TEST_CASE("a state arrives whole, changes nothing the second time, and its remov
 }
 
 TEST_CASE("a key that is not its chain's, and a credential that cannot be, are refused" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     ClusterState state = sites.must(read_cluster_state(sites.source, sites.soon()));
     const auto own = sites.must(read_cluster_state(sites.target, sites.soon())).signing_keys;
@@ -408,7 +408,7 @@ TEST_CASE("a key that is not its chain's, and a credential that cannot be, are r
 }
 
 TEST_CASE("only super users get secrets, or have a topic signed under another's name" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites(false);
     sites.create({{"encryption", "per-key"}, {"verification", "true"}});
     ClusterState state = sites.must(read_cluster_state(sites.source, sites.soon()));
@@ -461,7 +461,7 @@ std::vector<ErrorCode> ask_for_secrets(Sites& sites) {
 }
 
 TEST_CASE("no rule gives secrets, and the reader of a topic gains nothing by the APIs of copies" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     using access::Operation;
     using access::ResourceType;
     Sites sites(false);
@@ -503,7 +503,7 @@ void forget(Sites& sites, Cluster& cluster, const std::string& key) {
 }
 
 TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key back" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     sites.create({{"encryption", "per-key"}});
     sites.put(sites.source, {{"ann", "in Rome"}, {"bob", "in Oslo"}});
@@ -548,7 +548,7 @@ TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key
 }
 
 TEST_CASE("an old backup is not restored while the nodes that are up have lost an erasure" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     sites.create({{"encryption", "per-key"}});
     sites.put(sites.source, {{"ann", "in Rome"}});
@@ -612,7 +612,7 @@ merkle::Result<merkle::SignedCheckpoint> follow(Sites& sites, const merkle::Rece
 }
 
 TEST_CASE("records and saved leaves come to the root that the source has signed" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     fill_with_gaps(sites);
     const Offset end(120);
@@ -643,7 +643,7 @@ TEST_CASE("records and saved leaves come to the root that the source has signed"
 }
 
 TEST_CASE("the copy of a verified topic goes on as the same log, also with another key" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     const merkle::Receipt receipt = fill_with_gaps(sites);
     sites.must(create_copy(sites.target, sites.definition(), kSource, sites.soon()));
@@ -686,7 +686,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
                    "rotated both here and at its source"));
 }
 
-TEST_CASE("a promotion says so if a tree lacks leaves" * doctest::skip(!server::built::proofs)) {
+TEST_CASE("a promotion says so if a tree lacks leaves" * doctest::skip(!daemon::built::proofs)) {
     Sites sites;
     fill_with_gaps(sites);
     sites.must(create_copy(sites.target, sites.definition(), kSource, sites.soon()));

@@ -1,25 +1,25 @@
 /// Registers functions and triggers with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <vector>
 
+#include "daemon/lists.h"
+#include "daemon/subprocess_launcher.h"
 #include "node/core.h"
 #include "pipelines/console/routes.h"
 #include "pipelines/service.h"
 #include "reactor/reactor.h"
-#include "server/lists.h"
-#include "server/subprocess_launcher.h"
 #include "wasm/transform/transformer.h"
 
 namespace dlog::pipelines {
 
 namespace {
 
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "functions.slots",
          .type = KeyType::kInteger,
@@ -45,21 +45,21 @@ std::vector<server::ConfigKey> feature_settings() {
     };
 }
 
-Settings pipeline_settings(const server::Config& config, const port::Ports& home,
+Settings pipeline_settings(const daemon::Config& config, const port::Ports& home,
                            const subprocess::Launcher& launcher) {
-    return {.allowed_hosts = server::parts_of(config.text("webhooks.allowed.hosts")),
+    return {.allowed_hosts = daemon::parts_of(config.text("webhooks.allowed.hosts")),
             .per_user_max = static_cast<std::size_t>(config.integer("pipelines.per.user.max")),
             .function_slots = static_cast<std::size_t>(config.integer("functions.slots")),
             .make_transformer = std::bind_front(transform::make_transformer, home, home, launcher)};
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
-    std::vector<web::Route> attach(const server::Host& host) override {
+    std::vector<web::Route> attach(const daemon::Host& host) override {
         reactor::Reactor& reactor = host.process.reactor;
         pipelines_ =
             &add_service(host.home, pipeline_settings(host.process.config, reactor.ports(CoreId{0}),
-                                                      server::subprocess_launcher(reactor)));
+                                                      daemon::subprocess_launcher(reactor)));
         return console_routes(host.console);
     }
     Outcome serve() override {
@@ -71,13 +71,13 @@ class NodeService final : public server::Service {
     pipelines::Service* pipelines_ = nullptr;
 };
 
-server::ServiceResult configure(server::Setup& /*setup*/) {
+daemon::ServiceResult configure(daemon::Setup& /*setup*/) {
     return std::make_unique<NodeService>();
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .configure = configure};
 }
 

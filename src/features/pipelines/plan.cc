@@ -137,7 +137,8 @@ void Planner::add_view_edges(const node::TopicView& view) {
 std::expected<const node::TopicView*, std::string> Planner::find(const access::Caller& user,
                                                                  Operation operation,
                                                                  const std::string& name) const {
-    if (operation == Operation::kWrite && access::is_access_control_topic(name))
+    if (operation == Operation::kWrite &&
+        topic_properties(name).access == SystemTopic::kClusterAlter)
         return unexpected("a function or trigger cannot write to " + name);
     if (metadata::is_hidden_name(name) ||
         !node::may_use_topic(view_.state(), policy_, user, operation, name)) {

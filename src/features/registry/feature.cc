@@ -1,9 +1,10 @@
 /// Registers the schema registry with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <memory>
 #include <vector>
 
+#include "daemon/subprocess_launcher.h"
 #include "kafka/gateway.h"
 #include "kafka/internal_net.h"
 #include "node/core.h"
@@ -11,7 +12,6 @@
 #include "registry/registry_route.h"
 #include "registry/schema_log.h"
 #include "registry/service.h"
-#include "server/subprocess_launcher.h"
 
 namespace dlog::registry {
 
@@ -27,15 +27,15 @@ void add_parts(node::Core& core) {
         KafkaAccess{.make_net = make_net, .address = kafka::inner_address(core.config.node_id)});
 }
 
-std::vector<web::Route> make_routes(const server::Host& host) {
+std::vector<web::Route> make_routes(const daemon::Host& host) {
     host.home.part<Lookup>().service().compiler().set_launcher(
-        server::subprocess_launcher(host.process.reactor));
+        daemon::subprocess_launcher(host.process.reactor));
     return registry_routes(host.home);
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.add_parts = add_parts, .make_routes = make_routes};
 }
 

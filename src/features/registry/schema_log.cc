@@ -13,7 +13,7 @@
 #include "client/consumer/record_cursor.h"
 #include "control/catalog_calls.h"
 #include "control/controller_calls.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"

@@ -1,5 +1,5 @@
 /// Registers the WireGuard gateway with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <arpa/inet.h>
 #include <array>
@@ -11,19 +11,19 @@
 #include <vector>
 
 #include "base/result.h"
+#include "daemon/config_keys.h"
+#include "daemon/executable.h"
 #include "node/hosts.h"
 #include "reactor/loop.h"
 #include "reactor/process.h"
-#include "server/config_keys.h"
-#include "server/executable.h"
 #include "tunnel/service.h"
 
 namespace dlog::tunnel {
 
 namespace {
 
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "wireguard",
          .type = KeyType::kEndpoint,
@@ -79,7 +79,7 @@ std::vector<server::ConfigKey> feature_settings() {
     };
 }
 
-server::ConfigResult<std::string> gateway_address(const server::Config& config) {
+daemon::ConfigResult<std::string> gateway_address(const daemon::Config& config) {
     std::string address = config.text("wireguard.address");
     if (address.empty()) address = "10.77.0." + std::to_string(config.integer("node.id"));
     std::array<std::uint8_t, 4> octets{};
@@ -87,12 +87,12 @@ server::ConfigResult<std::string> gateway_address(const server::Config& config) 
                           octets[0] != 0 && octets[0] != 127 && octets[0] < 224 && octets[2] == 0 &&
                           octets[3] != 0 && octets[3] != 255;
     if (is_valid) return address;
-    return unexpected(server::ConfigError{
+    return unexpected(daemon::ConfigError{
         "the gateway cannot have the address " + address +
         ": set wireguard.address to one from A.B.0.1 to A.B.0.254, such as 10.77.0.1"});
 }
 
-std::vector<std::string> gateway_arguments(const server::Config& config, const Settings& settings) {
+std::vector<std::string> gateway_arguments(const daemon::Config& config, const Settings& settings) {
     const auto number = [&](std::string_view key) { return std::to_string(config.integer(key)); };
     std::vector<std::string> arguments = {
         "serve",
@@ -111,27 +111,27 @@ std::vector<std::string> gateway_arguments(const server::Config& config, const S
     return arguments;
 }
 
-server::ConfigResult<std::optional<Settings>> make_wireguard_settings(
-    const server::Config& config) {
+daemon::ConfigResult<std::optional<Settings>> make_wireguard_settings(
+    const daemon::Config& config) {
     if (!config.is_set("wireguard")) {
         const std::string key = config.first_changed("wireguard.");
         if (key.empty()) return std::nullopt;
-        return unexpected(server::ConfigError{
+        return unexpected(daemon::ConfigError{
             key + " is set, but the node has no gateway: add --wireguard HOST:PORT"});
     }
     port::Endpoint endpoint;
     if (!port::parse_endpoint(config.text("wireguard"), endpoint) || endpoint.port == 0 ||
         node::is_wildcard_address(endpoint.host)) {
         return unexpected(
-            server::ConfigError{"wireguard is " + config.text("wireguard") +
+            daemon::ConfigError{"wireguard is " + config.text("wireguard") +
                                 ": specify the host and UDP port at which peers reach this "
                                 "node, such as a.example.org:51820"});
     }
     Settings settings{.has_postgres = config.text("postgres") != "off",
                       .has_http = config.text("http") != "off"};
     DLOG_TRY_ASSIGN(settings.address, gateway_address(config));
-    auto program = server::find_tunnel_program();
-    if (!program) return unexpected(server::ConfigError{std::move(program).error()});
+    auto program = daemon::find_tunnel_program();
+    if (!program) return unexpected(daemon::ConfigError{std::move(program).error()});
     const reactor::Command command{.program = *std::move(program),
                                    .arguments = gateway_arguments(config, settings),
                                    .stream_count = 1};
@@ -141,11 +141,11 @@ server::ConfigResult<std::optional<Settings>> make_wireguard_settings(
     return settings;
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
     explicit NodeService(Settings settings) : settings_(std::move(settings)) {}
 
-    std::vector<web::Route> attach(const server::Host& host) override {
+    std::vector<web::Route> attach(const daemon::Host& host) override {
         home_ = &host.home;
         return {};
     }
@@ -168,7 +168,7 @@ class NodeService final : public server::Service {
     std::optional<tunnel::Service> gateway_;
 };
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY_ASSIGN(auto settings, make_wireguard_settings(setup.config));
     if (!settings) return nullptr;
     return std::make_unique<NodeService>(*std::move(settings));
@@ -176,7 +176,7 @@ server::ServiceResult configure(server::Setup& setup) {
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .configure = configure};
 }
 

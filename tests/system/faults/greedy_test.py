@@ -17,7 +17,7 @@ from sql_clients import connect
 from waiting import PATIENCE_S, eventually
 
 MEMORY_MIB = 256
-# One process of the engine may write to so much memory, with its stacks: see `server/engine_command`.
+# One process of the engine may write to so much memory, with its stacks: see `sqlnode/engine_command.cc`.
 PROCESS_MIB = 2 * MEMORY_MIB + 512
 
 

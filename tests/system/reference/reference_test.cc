@@ -12,12 +12,12 @@
 #include "cli/testing_commands.h"
 #include "console/topic_metrics.h"
 #include "control/cluster_metrics.h"
+#include "daemon/config_keys.h"
+#include "daemon/process_metrics.h"
 #include "metadata/backupplan/plan.h"
 #include "node/tier_settings.h"
 #include "objects/directory.h"
 #include "pipelines/service.h"
-#include "server/config_keys.h"
-#include "server/process_metrics.h"
 #include "supervisor/engine_service.h"
 #include "telemetry/node/otlp/counts.h"
 #include "tiers/node/publisher/publisher.h"
@@ -76,7 +76,7 @@ std::string metrics_table(const std::string& text) {
 }  // namespace
 
 TEST_CASE("docs/reference/settings.md has the table of all configuration keys as they are") {
-    check_part("docs/reference/settings.md", "config", dlog::server::config_table_markdown());
+    check_part("docs/reference/settings.md", "config", dlog::daemon::config_table_markdown());
 }
 
 TEST_CASE("docs/guides/cluster/operations.md has the table of all metrics as they are") {
@@ -99,7 +99,7 @@ TEST_CASE("docs/guides/cluster/operations.md has the table of all metrics as the
             node.metrics() + sql.text() +
             dlog::backuprunner::metrics_text(*node.program().node->cores().front()) +
             gateway.metrics_text() + dlog::otlp::Counts().text() +
-            dlog::control::render_cluster_metrics({}) + dlog::server::process_metrics_text() +
+            dlog::control::render_cluster_metrics({}) + dlog::daemon::process_metrics_text() +
             dlog::console::render_disk_metrics({}) + dlog::console::render_topic_metrics({}, {})));
 }
 

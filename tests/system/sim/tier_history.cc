@@ -8,7 +8,7 @@
 #include "partition/commit_times.h"
 #include "port/entropy.h"
 #include "tiers/manifest.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 namespace dlog::simtest {
 

@@ -6,6 +6,7 @@
 #include "bare_node.h"
 #include "batches.h"
 #include "control/cluster_side.h"
+#include "daemon/feature.h"
 #include "encrypted_hosts.h"
 #include "group_clients.h"
 #include "node/core.h"
@@ -14,7 +15,6 @@
 #include "port/spawn.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "server/feature.h"
 
 namespace dlog::simtest {
 
@@ -48,7 +48,7 @@ BrokerProgram::BrokerProgram(sim::Host& host, node::NodeConfig config, Canary ca
 
 Task<void> BrokerProgram::start() {
     while (!is_stopping_) {
-        node_ = std::make_unique<broker::Broker>(ports_, config_, server::add_feature_parts);
+        node_ = std::make_unique<broker::Broker>(ports_, config_, daemon::add_feature_parts);
         const auto started = co_await node_->start();
         if (started) {
             for (const CoreWatcher& watcher : watchers_) {

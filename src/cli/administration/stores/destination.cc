@@ -14,13 +14,13 @@
 #include "cli/exit_code.h"
 #include "cli/progress.h"
 #include "cli/session.h"
+#include "daemon/cloud_launcher.h"
+#include "daemon/encryption.h"
 #include "objects/location.h"
 #include "objects/open.h"
 #include "port/clock.h"
 #include "protocol/copy_client.h"
 #include "reactor/reactor.h"
-#include "server/cloud_launcher.h"
-#include "server/encryption.h"
 
 namespace dlog::cli {
 
@@ -114,8 +114,8 @@ port::Task<objects::Result<objects::StorePtr>> open_destination(port::Ports port
     DLOG_CO_TRY_ASSIGN(const std::shared_ptr<objects::Store> store,
                        co_await objects::open_store(ports, std::move(url),
                                                     objects::process_environment(), options));
-    DLOG_CO_TRY_ASSIGN(const auto keys, server::open_key_store(ports, store, master_keys));
-    co_return server::with_encryption(ports, store, keys);
+    DLOG_CO_TRY_ASSIGN(const auto keys, daemon::open_key_store(ports, store, master_keys));
+    co_return daemon::with_encryption(ports, store, keys);
 }
 
 std::expected<void, std::string> check_no_links(const Invocation& invocation) {
@@ -135,7 +135,7 @@ std::expected<void, std::string> check_no_links(const Invocation& invocation) {
 
 port::Task<int> run_on_destination(const port::Ports* ports, const Invocation* invocation,
                                    StoreBody body) {
-    objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
+    objects::CloudProcess clouds(*ports, daemon::cloud_launcher(*ports));
     const auto store = co_await open_destination(*ports, invocation->arguments.front(),
                                                  master_keys_of(*invocation), {.clouds = &clouds});
     if (!store) co_return tell_error(store.error());

@@ -12,11 +12,11 @@
 #include "cli/exit_code.h"
 #include "cli/options.h"
 #include "cli/table.h"
+#include "daemon/cloud_launcher.h"
+#include "daemon/encryption.h"
 #include "objects/location.h"
 #include "objects/open.h"
 #include "reactor/reactor.h"
-#include "server/cloud_launcher.h"
-#include "server/encryption.h"
 
 namespace dlog::cli {
 
@@ -41,7 +41,7 @@ port::Task<KeysResult> load_or_rotate(port::Ports ports, const Invocation* invoc
         co_await objects::open_store(ports, invocation->arguments.front(),
                                      objects::process_environment(), {.clouds = clouds}));
     DLOG_CO_TRY_ASSIGN(const auto keys,
-                       server::open_key_store(ports, std::move(store), master_keys_of(*invocation),
+                       daemon::open_key_store(ports, std::move(store), master_keys_of(*invocation),
                                               std::string(atrest::kKeysPrefix)));
     if (is_rotation(*invocation)) co_return co_await keys->rotate();
     co_return co_await keys->load(atrest::KeyStore::Mode::kRead);
@@ -49,7 +49,7 @@ port::Task<KeysResult> load_or_rotate(port::Ports ports, const Invocation* invoc
 
 port::Task<void> run_on_keys(port::Ports ports, const Invocation* invocation, RotationCheck check,
                              KeysResult* keys) {
-    objects::CloudProcess clouds(ports, server::cloud_launcher(ports));
+    objects::CloudProcess clouds(ports, daemon::cloud_launcher(ports));
     *keys = co_await load_or_rotate(ports, invocation, check, &clouds);
     co_await clouds.stop();
 }

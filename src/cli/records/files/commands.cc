@@ -8,7 +8,7 @@
 #include "cli/records/files/log_check.h"
 #include "cli/records/files/log_dump.h"
 #include "cli/session.h"
-#include "server/serve.h"
+#include "daemon/serve.h"
 
 namespace dlog::cli {
 
@@ -85,7 +85,7 @@ Command log_check_command() {
 
 int check_data_directory(const Invocation& invocation, std::span<const KnownFile> files) {
     const std::string& dir = invocation.arguments.front();
-    const std::string owner = server::pid_of_running_node(dir);
+    const std::string owner = daemon::pid_of_running_node(dir);
     if (!owner.empty()) {
         return tell(kFailed, "a node (process " + owner + ") is using " + dir +
                                  ": stop it before checking its files");

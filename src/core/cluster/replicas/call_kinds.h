@@ -25,11 +25,11 @@ enum CallKind : std::uint16_t {
     kLeaseCall = 111,     ///< control/metadata_leases
     kReplayCall = 112,    ///< control/metadata_leases
     kDiskFullCall = 113,  ///< control/catalog_sweeper
-    // Handled by coordinators/transaction_calls.
+    // Handled by coordination/runtime/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
-    kBatchTimesCall = 203,     ///< coordinators/batch_times
-    kShareProgressCall = 330,  ///< coordinators/share_progress_calls
+    kBatchTimesCall = 203,     ///< coordination/runtime/batch_times
+    kShareProgressCall = 330,  ///< coordination/runtime/share_progress_calls
     // Handled by snapshots/snapshots.
     kClockCall = 210,
     kCutsCall = 211,

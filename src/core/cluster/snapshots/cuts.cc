@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "node/expected_definition.h"
 #include "partition/hybrid_clock.h"

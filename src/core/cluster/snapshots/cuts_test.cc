@@ -10,7 +10,7 @@
 
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
-#include "coordinators/marker_writer.h"
+#include "coordination/runtime/marker_writer.h"
 #include "node/core.h"
 #include "partition/hybrid_clock.h"
 #include "protocol/messages/list_ranges.h"

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/system_topics.h"
-#include "coordinators/transaction_calls.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transaction_calls.h"
+#include "coordination/runtime/transactions.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"

@@ -8,13 +8,13 @@
 
 #include "base/random.h"
 #include "broker/testing_node.h"
+#include "daemon/built_features.h"
 #include "kafka/loop_budget.h"
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/prove_record.h"
 #include "protocol/messages/renew_delegation_token.h"
 #include "record/expectation.h"
-#include "server/built_features.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -205,7 +205,7 @@ TEST_CASE("anonymous clients on different hosts have a compute slot each") {
 }
 
 TEST_CASE("only large batches are encrypted and decrypted in the compute pool" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     SlowPool().run([](Wire& wire) -> Task<void> {
         JobCounter jobs{wire.ports.clock};
         for (const int count : {10, 5'000}) {
@@ -224,7 +224,7 @@ TEST_CASE("only large batches are encrypted and decrypted in the compute pool" *
 }
 
 TEST_CASE("a batch is encrypted again if its key is forgotten while it is in the compute pool" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     SlowPool cluster;
     cluster.world.options().core.offload = {seconds(30), seconds(30)};
     cluster.run([](Wire& wire) -> Task<void> {
@@ -286,7 +286,7 @@ Task<std::int64_t> count_serial_jobs(Wire& wire, std::int16_t version, Request r
 }
 
 TEST_CASE("searches and receipts take their user's compute slot, and ledgers share one" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     SlowPool().run([](Wire& wire) -> Task<void> {
         co_await create_topic(wire, "proven", 3, {{"verification", "true"}});
         const Buffer batch = SlowPool::records(20'000);

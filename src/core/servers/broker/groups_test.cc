@@ -1,5 +1,5 @@
 // Tests consumer groups on a complete node: coordinator routing and durability.
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 
 #include <doctest/doctest.h>
 

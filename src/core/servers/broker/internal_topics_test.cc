@@ -11,8 +11,8 @@
 
 #include "broker/testing_node.h"
 #include "coordination/group/records.h"
-#include "coordinators/groups.h"
-#include "coordinators/partition_of.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/partition_of.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/testing_node.h"
+#include "daemon/built_features.h"
 #include "kafka/api_table.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
@@ -76,7 +77,6 @@
 #include "protocol/messages/update_features.h"
 #include "protocol/messages/update_lease.h"
 #include "protocol/messages/write_txn_markers.h"
-#include "server/built_features.h"
 
 namespace dlog::broker {
 namespace {
@@ -593,7 +593,7 @@ Task<void> expect(Wire* wire, const Case* one, ErrorCode code) {
 }
 
 TEST_CASE("without a rule every API refuses a client, in the words of what it lacks" *
-          doctest::skip(!server::built::proofs || !server::built::registry)) {
+          doctest::skip(!daemon::built::proofs || !daemon::built::registry)) {
     Cluster cluster = node_with(false, false);
     for (const Case& one : kCases) {
         CAPTURE(one.api);
@@ -603,7 +603,7 @@ TEST_CASE("without a rule every API refuses a client, in the words of what it la
 }
 
 TEST_CASE("no API refuses anything to a super user, or to anybody while there are no rules" *
-          doctest::skip(!server::built::proofs || !server::built::registry)) {
+          doctest::skip(!daemon::built::proofs || !daemon::built::registry)) {
     for (const bool is_open : {true, false}) {
         CAPTURE(is_open);
         Cluster cluster = node_with(is_open, !is_open);

@@ -8,7 +8,8 @@
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
 #include "control/catalog_calls.h"
-#include "coordinators/group_topics.h"
+#include "coordination/runtime/group_topics.h"
+#include "daemon/built_features.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
 #include "node/core.h"
@@ -28,7 +29,6 @@
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
 #include "protocol/messages/prove_record.h"
-#include "server/built_features.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -266,7 +266,7 @@ void allow_only(Cluster& cluster, std::vector<std::pair<std::string, access::Ope
 }
 
 TEST_CASE("forget reaches a topic that was renamed and dropped, which keeps its other keys" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Cluster cluster;
     const TopicId id = fill_encrypted(cluster, "t");
     run_ddl(cluster.world, cluster.host, {{.id = id, .name = "old"}});
@@ -282,7 +282,7 @@ TEST_CASE("forget reaches a topic that was renamed and dropped, which keeps its 
 }
 
 TEST_CASE("forget reports a dropped topic that is not encrypted, or belongs to another user" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     for (const bool is_foreign : {false, true}) {
         Cluster cluster;
         const TopicId id =
@@ -398,7 +398,7 @@ TEST_CASE("a partition limits its open transactions, from copies and from produc
     cluster.run(open_one_more);
 }
 
-TEST_CASE("a truncated record has no receipt" * doctest::skip(!server::built::proofs)) {
+TEST_CASE("a truncated record has no receipt" * doctest::skip(!daemon::built::proofs)) {
     Cluster cluster;
     cluster.run([](Wire& wire) { return create_topic(wire, "t", 1, {{"verification", "true"}}); });
     cluster.run([](Wire& wire) { return append_values(wire, "t", {"1", "2"}); });

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "daemon/feature.h"
 #include "protocol/frame.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/fetch.h"
@@ -19,7 +20,6 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "record/reader.h"
-#include "server/feature.h"
 #include "sim/world.h"
 
 namespace dlog::broker::testing {
@@ -42,7 +42,7 @@ struct NodeProgram final : sim::Program {
             wants_restart = true;
             node->cancel_start();
         };
-        node = std::make_unique<Broker>(cores, std::move(config), server::add_feature_parts);
+        node = std::make_unique<Broker>(cores, std::move(config), daemon::add_feature_parts);
         host.ports().spawn.spawn(start(*this));
     }
 

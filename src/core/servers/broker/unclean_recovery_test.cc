@@ -7,6 +7,7 @@
 #include "base/testing_environment.h"
 #include "broker/testing_disaster.h"
 #include "control/controller_recovery.h"
+#include "daemon/built_features.h"
 #include "merkle/receipt.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/describe_quorum.h"
@@ -15,7 +16,6 @@
 #include "protocol/messages/prove_record.h"
 #include "protocol/messages/rescue_partitions.h"
 #include "protocol/messages/unregister_broker.h"
-#include "server/built_features.h"
 #include "sim/run_task.h"
 
 namespace dlog::broker::testing {
@@ -285,7 +285,7 @@ TEST_CASE("a replica that cannot be read is replaced after a rescue, and keeps i
 }
 
 TEST_CASE("only a person gives up the records of a verified topic" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Drill drill(5, 2, {{"verification", "true"}});
     drill.lose_quorum(2);
     CHECK(drill.elect_unclean() == ErrorCode::kPolicyViolation);
@@ -298,7 +298,7 @@ TEST_CASE("only a person gives up the records of a verified topic" *
 }
 
 TEST_CASE("replicas come back after a rescue although the log has lost its start meanwhile" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     Drill drill(5, 6, {{"verification", "true"}});
     drill.lose_quorum(2);
     CHECK(drill.rescue(false).value().error_code == ErrorCode::kNone);
@@ -455,7 +455,7 @@ void lose_and_rescue_partition(std::uint64_t seed) {
 }
 
 TEST_CASE("a partition is rescued under faults, and all its replicas end with the same log" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     with_seeds(lose_and_rescue_partition);
 }
 
@@ -464,7 +464,7 @@ TEST_CASE("a node that has just started sends no client to a leader that has mis
 }
 
 TEST_CASE("a replica that has missed a rescue is not taken for one that somebody has changed" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     lose_and_rescue_partition(2010);
 }
 
@@ -502,7 +502,7 @@ TEST_CASE("a partition that is rescued again and again ends with one log") {
 }
 
 TEST_CASE("a cluster is rescued under faults, and its old nodes join it again" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     with_seeds([](std::uint64_t seed) {
         const auto way = static_cast<Way>(seed % 3);
         const Configs configs = configs_of(way, seed);

@@ -3,7 +3,7 @@
 #include <map>
 #include <optional>
 
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/api_table.h"
 #include "node/cross_core.h"
 #include "node/log_start.h"

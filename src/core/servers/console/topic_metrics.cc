@@ -6,7 +6,7 @@
 
 #include "base/text.h"
 #include "console/viewers.h"
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/cross_core.h"

@@ -1,4 +1,4 @@
-#include "server/authentication.h"
+#include "daemon/authentication.h"
 
 #include <algorithm>
 #include <string>
@@ -7,12 +7,12 @@
 #include "base/joined.h"
 #include "base/result.h"
 #include "client/security.h"
+#include "daemon/ldap_settings.h"
+#include "daemon/lists.h"
 #include "node/token_issuers.h"
-#include "server/ldap_settings.h"
-#include "server/lists.h"
 #include "web/oidc/provider.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 ConfigResult<AuthSetup> make_auth_setup(const Config& config) {
     AuthSetup setup;
@@ -79,4 +79,4 @@ ConfigResult<web::SsoSettings> make_sso_settings(const Config& config) {
     return settings;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,12 +1,12 @@
 /// Builds the client authentication settings from the configuration.
 #pragma once
 
+#include "daemon/config.h"
+#include "daemon/jwks.h"
 #include "node/auth_config.h"
-#include "server/config.h"
-#include "server/jwks.h"
 #include "web/single_sign_on.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 struct AuthSetup {
     node::AuthConfig config;
@@ -19,4 +19,4 @@ struct AuthSetup {
 
 [[nodiscard]] ConfigResult<web::SsoSettings> make_sso_settings(const Config& config);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,14 +1,14 @@
-#include "server/authentication.h"
+#include "daemon/authentication.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
+#include "daemon/config.h"
 #include "node/token_issuers.h"
-#include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 ConfigResult<AuthSetup> setup_of(const std::vector<NamedValue>& flags) {
@@ -50,4 +50,4 @@ TEST_CASE("a mechanism that cannot work is refused by name") {
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,12 +1,12 @@
-#include "server/cloud_launcher.h"
+#include "daemon/cloud_launcher.h"
 
 #include "base/assert.h"
+#include "daemon/executable.h"
 #include "port/spawn.h"
 #include "reactor/loop.h"
 #include "reactor/process.h"
-#include "server/executable.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 objects::CloudProcess::Launcher cloud_launcher(const port::Ports& ports) {
     DLOG_ASSERT(ports.spawn.core() == CoreId(0));
@@ -21,4 +21,4 @@ objects::CloudProcess::Launcher cloud_launcher(const port::Ports& ports) {
     };
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

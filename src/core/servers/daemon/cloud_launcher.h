@@ -4,7 +4,7 @@
 #include "objects/cloud_process.h"
 #include "port/ports.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// `ports` are those of a reactor's core 0. Usage:
 ///   objects::CloudProcess clouds(ports, cloud_launcher(ports));
@@ -13,4 +13,4 @@ namespace dlog::server {
 ///   co_await clouds.stop();
 [[nodiscard]] objects::CloudProcess::Launcher cloud_launcher(const port::Ports& ports);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

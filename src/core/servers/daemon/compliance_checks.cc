@@ -1,13 +1,13 @@
-#include "server/compliance_checks.h"
+#include "daemon/compliance_checks.h"
 
 #include <algorithm>
 #include <span>
 #include <string>
 
+#include "daemon/lists.h"
 #include "node/hosts.h"
-#include "server/lists.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -68,4 +68,4 @@ metadata::ConfigMap check_node_compliance(const Config& config,
     };
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -3,12 +3,12 @@
 
 #include <vector>
 
+#include "daemon/config.h"
+#include "daemon/peer_security.h"
 #include "metadata/config_definition.h"
 #include "node/listener.h"
-#include "server/config.h"
-#include "server/peer_security.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Returns the finding of each control, which is empty if the control is met. The first
 /// `kafka_count` listeners are those of Kafka's protocol.
@@ -16,4 +16,4 @@ namespace dlog::server {
     const Config& config, const std::vector<node::Listener>& listeners, std::size_t kafka_count,
     const PeerSecurity& peers);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

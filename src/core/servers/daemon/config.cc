@@ -1,4 +1,4 @@
-#include "server/config.h"
+#include "daemon/config.h"
 
 #include <algorithm>
 #include <charconv>
@@ -11,12 +11,12 @@
 #include "base/result.h"
 #include "base/split.h"
 #include "base/trim.h"
+#include "daemon/config_keys.h"
+#include "daemon/feature.h"
+#include "daemon/listeners.h"
 #include "port/net.h"
-#include "server/config_keys.h"
-#include "server/feature.h"
-#include "server/listeners.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -422,4 +422,4 @@ ConfigResult<Config> load_config(std::span<const NamedValue> flags,
     return config;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

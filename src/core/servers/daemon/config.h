@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// A user-facing message that explains why a configuration is invalid.
 struct ConfigError {
@@ -81,4 +81,4 @@ ConfigResult<void> apply_toml(Config& config, std::string_view text, std::string
 /// and a bare number.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_bytes(std::string_view text);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

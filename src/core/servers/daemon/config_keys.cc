@@ -1,15 +1,15 @@
-#include "server/config_keys.h"
+#include "daemon/config_keys.h"
 
 #include <algorithm>
 #include <iterator>
 #include <vector>
 
 #include "base/ascii.h"
+#include "daemon/feature.h"
+#include "daemon/security_keys.h"
 #include "node/broker_config.h"
-#include "server/feature.h"
-#include "server/security_keys.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -379,4 +379,4 @@ std::string config_table_markdown() {
     return out;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

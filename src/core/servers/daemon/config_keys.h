@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 enum class KeyType : std::uint8_t {
     kText,
@@ -55,4 +55,4 @@ struct ConfigKey {
 /// Generates the configuration table of docs/reference/settings.md.
 [[nodiscard]] std::string config_table_markdown();
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

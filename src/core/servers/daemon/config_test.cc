@@ -1,5 +1,5 @@
-#include "server/config.h"
-#include "server/built_features.h"
+#include "daemon/config.h"
+#include "daemon/built_features.h"
 
 #include <doctest/doctest.h>
 #include <unistd.h>
@@ -7,10 +7,10 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "server/config_keys.h"
-#include "server/node_config.h"
+#include "daemon/config_keys.h"
+#include "daemon/node_config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -214,4 +214,4 @@ TEST_CASE("a list of node ids gives each node its own loopback ports, unless the
     }
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -5,14 +5,14 @@
 
 #include "base/nearest.h"
 #include "base/result.h"
-#include "server/config.h"
-#include "server/config_keys.h"
+#include "daemon/config.h"
+#include "daemon/config_keys.h"
 
 #define TOML_EXCEPTIONS 0
 #define TOML_ENABLE_FORMATTERS 0
 #include <toml++/toml.h>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -104,4 +104,4 @@ ConfigResult<void> apply_toml(Config& config, std::string_view text, std::string
     return reader.read(parsed.table(), "");
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

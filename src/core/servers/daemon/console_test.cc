@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "broker/testing_nodes.h"
-#include "server/feature.h"
+#include "daemon/feature.h"
 #include "sim/run_task.h"
 #include "web/gateway.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 using broker::testing::host_name;
@@ -31,7 +31,7 @@ std::vector<port::Ports> ports_of(sim::Host& host) {
 /// A node with an HTTP listener that allows anonymous clients.
 struct NodeWithConsole final : sim::Program {
     NodeWithConsole(sim::Host& host, node::NodeConfig config)
-        : broker(ports_of(host), std::move(config), server::add_feature_parts),
+        : broker(ports_of(host), std::move(config), daemon::add_feature_parts),
           console(*broker.cores()[0], [] { return Duration(); }),
           gateway(*broker.cores()[0], console.routes(), [this] { return is_serving; }) {
         host.ports().spawn.spawn(start());
@@ -189,4 +189,4 @@ TEST_CASE("console: a node stops at any moment of its streams, also while it wai
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/encryption.h"
+#include "daemon/encryption.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -9,12 +9,12 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "daemon/executable.h"
+#include "daemon/lists.h"
 #include "objects/directory.h"
 #include "port/spawn.h"
-#include "server/executable.h"
-#include "server/lists.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -155,4 +155,4 @@ std::string DirectoryEncryption::metrics_text() const {
                  has_failed_);
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

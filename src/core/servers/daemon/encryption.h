@@ -9,11 +9,11 @@
 
 #include "atrest/encrypted_disk.h"
 #include "atrest/key_store.h"
+#include "daemon/config.h"
 #include "objects/store.h"
 #include "port/stop_signal.h"
-#include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Returns `encryption.key`, or nothing if `encryption.exclude` has "tier", "backup" or "iceberg".
 [[nodiscard]] std::string master_keys_for(const Config& config, std::string_view use);
@@ -61,4 +61,4 @@ class DirectoryEncryption {
     port::Gate work_;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

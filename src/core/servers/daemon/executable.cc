@@ -1,4 +1,4 @@
-#include "server/executable.h"
+#include "daemon/executable.h"
 
 #include <fcntl.h>
 #include <nss.h>
@@ -9,7 +9,7 @@
 #include <memory>
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -100,4 +100,4 @@ void prepare_bundled_libraries() {
     load_bundled_locale();
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

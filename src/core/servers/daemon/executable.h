@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Returns the directory of the running executable, with symbolic links resolved. Empty if unknown.
 [[nodiscard]] std::string program_dir();
@@ -31,4 +31,4 @@ namespace dlog::server {
 /// incompatible. Does nothing outside the tarball. Call it before any thread starts.
 void prepare_bundled_libraries();
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -12,11 +12,11 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "broker/broker.h"
+#include "daemon/config.h"
+#include "daemon/config_keys.h"
+#include "daemon/start_summary.h"
 #include "node/node_config.h"
 #include "port/task.h"
-#include "server/config.h"
-#include "server/config_keys.h"
-#include "server/start_summary.h"
 #include "web/route.h"
 
 namespace dlog::console {
@@ -29,7 +29,7 @@ namespace dlog::web {
 class Gateway;
 }
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 class DirectoryEncryption;
 class Service;
@@ -134,4 +134,4 @@ inline void add_feature_parts(node::Core& core) {
     }
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

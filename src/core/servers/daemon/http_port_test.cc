@@ -13,7 +13,7 @@
 #include "sim/run_task.h"
 #include "web/gateway.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 using broker::testing::Cluster;
@@ -179,4 +179,4 @@ TEST_CASE("HTTP: a path that is not there, and a method that it does not have") 
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/jwks.h"
+#include "daemon/jwks.h"
 
 #include <cstdio>
 #include <cstring>
@@ -14,7 +14,7 @@
 #include "port/spawn.h"
 #include "sasl/json.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -100,4 +100,4 @@ port::Task<void> refresh_token_keys(port::Gate::Hold /*hold*/, const port::Ports
     }
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

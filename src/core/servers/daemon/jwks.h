@@ -10,7 +10,7 @@
 #include "port/sync.h"
 #include "port/task.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// The source of the keys. If `url` is empty, it is found from `issuer` through OpenID Connect
 /// Discovery.
@@ -26,4 +26,4 @@ struct KeyPlace {
                                                   std::shared_ptr<node::TokenIssuers> trust,
                                                   KeyPlace place);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/ldap_directory.h"
+#include "daemon/ldap_directory.h"
 
 #include <expected>
 #include <optional>
@@ -8,15 +8,15 @@
 #include "base/log.h"
 #include "base/result.h"
 #include "crypto/digest/hash.h"
+#include "daemon/ldap/ber.h"
+#include "daemon/ldap/message.h"
 #include "port/clock.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
 #include "port/sync.h"
-#include "server/ldap/ber.h"
-#include "server/ldap/message.h"
 #include "tls/secure_net.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -232,4 +232,4 @@ void LdapDirectory::end_query() {
     --questions_;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

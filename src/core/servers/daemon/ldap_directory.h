@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "base/time.h"
+#include "daemon/ldap/exchange.h"
 #include "node/user_directory.h"
 #include "port/net.h"
-#include "server/ldap/exchange.h"
 #include "tls/credentials.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 struct LdapConfig {
     enum class Encryption : std::uint8_t { kNone, kFromStart, kStartTls };
@@ -59,4 +59,4 @@ class LdapDirectory final : public node::UserDirectory {
     std::size_t questions_ = 0;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/ldap_settings.h"
+#include "daemon/ldap_settings.h"
 
 #include <algorithm>
 #include <string>
@@ -7,12 +7,12 @@
 
 #include "base/result.h"
 #include "client/security.h"
+#include "daemon/ldap_directory.h"
 #include "node/hosts.h"
-#include "server/ldap_directory.h"
 #include "tls/client_identity.h"
 #include "tls/cluster_secret.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -110,4 +110,4 @@ ConfigResult<std::shared_ptr<node::UserDirectory>> make_directory(const Config& 
     return std::make_shared<LdapDirectory>(std::move(ldap), tls::make_cluster_secret());
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -3,13 +3,13 @@
 
 #include <memory>
 
+#include "daemon/config.h"
 #include "node/user_directory.h"
-#include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Returns null if `ldap.url` is not set.
 [[nodiscard]] ConfigResult<std::shared_ptr<node::UserDirectory>> make_directory(
     const Config& config);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

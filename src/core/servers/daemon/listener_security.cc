@@ -1,4 +1,4 @@
-#include "server/listener_security.h"
+#include "daemon/listener_security.h"
 
 #include <limits.h>
 #include <unistd.h>
@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "daemon/listeners.h"
+#include "daemon/lists.h"
 #include "node/hosts.h"
-#include "server/listeners.h"
-#include "server/lists.h"
 #include "web/origin_policy.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -127,4 +127,4 @@ ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
                                 .site = web::Site(std::move(names), std::move(origins))};
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

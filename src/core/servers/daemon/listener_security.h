@@ -6,12 +6,12 @@
 #include <span>
 #include <string_view>
 
+#include "daemon/config.h"
 #include "node/listener.h"
-#include "server/config.h"
 #include "tls/credentials.h"
 #include "web/gateway.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 [[nodiscard]] tls::Profile tls_profile(const Config& config);
 
@@ -38,4 +38,4 @@ namespace dlog::server {
 [[nodiscard]] ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
     const Config& config, std::span<const node::Listener> listeners, std::string_view key = "http");
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/listeners.h"
+#include "daemon/listeners.h"
 
 #include <algorithm>
 #include <map>
@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/result.h"
+#include "daemon/listener_security.h"
+#include "daemon/lists.h"
 #include "node/hosts.h"
-#include "server/listener_security.h"
-#include "server/lists.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -242,4 +242,4 @@ ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     return listener;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/config.h"
 #include "node/listener.h"
-#include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Parses an address with an optional scheme: tcp, tls, sasl or sasl+tls. The returned listener has
 /// the scheme's protocol and no name.
@@ -28,4 +28,4 @@ namespace dlog::server {
 [[nodiscard]] ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const Config& config, const std::vector<node::Listener>& listeners);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,10 +1,10 @@
-#include "server/listeners.h"
+#include "daemon/listeners.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 /// "NAME PROTOCOL listen advertised" for each listener, or the error.
@@ -55,4 +55,4 @@ TEST_CASE("listeners that are none are refused by what was written") {
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

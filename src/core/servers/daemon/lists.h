@@ -8,7 +8,7 @@
 #include "base/split.h"
 #include "base/trim.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Splits `text` at commas, trims whitespace and drops empty items.
 [[nodiscard]] inline std::vector<std::string> parts_of(std::string_view text) {
@@ -19,4 +19,4 @@ namespace dlog::server {
     return parts;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

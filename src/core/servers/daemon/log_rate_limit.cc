@@ -1,8 +1,8 @@
-#include "server/log_rate_limit.h"
+#include "daemon/log_rate_limit.h"
 
 #include <algorithm>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 bool RepeatedLines::admit(Instant now, LogLevel level, std::string_view message) {
     auto span = spans_.find(message);
@@ -33,4 +33,4 @@ Instant RepeatedLines::next_end() const {
     return next;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

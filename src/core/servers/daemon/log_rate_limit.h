@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/time.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Lines are grouped by message only, because one fault that hits a thousand clients produces a
 /// thousand different sets of fields. Not thread-safe.
@@ -48,4 +48,4 @@ class RepeatedLines {
     std::map<std::string, Span, std::less<>> spans_;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/log_sink.h"
+#include "daemon/log_sink.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -14,11 +14,11 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "daemon/log_rate_limit.h"
 #include "files/write_all.h"
 #include "reactor/clock.h"
-#include "server/log_rate_limit.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -198,4 +198,4 @@ void FileLogSink::write(LogLevel level, std::string_view message,
     shared_->filled.notify_one();
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

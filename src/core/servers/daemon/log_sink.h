@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 enum class LogFormat : std::uint8_t { kText, kJson };
 
@@ -46,4 +46,4 @@ class FileLogSink final : public LogSink {
     std::shared_ptr<Shared> shared_;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/log_sink.h"
+#include "daemon/log_sink.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>
@@ -7,11 +7,11 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/log_rate_limit.h"
+#include "daemon/log_rate_limit.h"
 
 #include "base/testing_deadline.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -136,4 +136,4 @@ TEST_CASE("a reader that does not read costs lines, not the writer's time") {
     CHECK(text.find("the last") != std::string::npos);
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

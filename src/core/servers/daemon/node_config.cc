@@ -1,4 +1,4 @@
-#include "server/node_config.h"
+#include "daemon/node_config.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -9,13 +9,13 @@
 #include "base/assert.h"
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "daemon/config_keys.h"
+#include "daemon/listener_security.h"
+#include "daemon/listeners.h"
 #include "node/broker_config.h"
 #include "node/hosts.h"
-#include "server/config_keys.h"
-#include "server/listener_security.h"
-#include "server/listeners.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -150,4 +150,4 @@ bool fit_into_descriptors(node::NodeConfig& node, std::uint64_t descriptors,
     return true;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

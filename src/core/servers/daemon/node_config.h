@@ -1,10 +1,10 @@
 /// Converts the configuration to the broker's NodeConfig.
 #pragma once
 
+#include "daemon/config.h"
 #include "node/node_config.h"
-#include "server/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// The error names the invalid key, or the two keys that conflict.
 [[nodiscard]] ConfigResult<node::NodeConfig> make_node_config(const Config& config);
@@ -15,4 +15,4 @@ namespace dlog::server {
 bool fit_into_descriptors(node::NodeConfig& node, std::uint64_t descriptors,
                           std::uint32_t core_count);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

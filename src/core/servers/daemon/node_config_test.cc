@@ -1,14 +1,14 @@
-#include "server/node_config.h"
+#include "daemon/node_config.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "server/listener_security.h"
-#include "server/listeners.h"
+#include "daemon/listener_security.h"
+#include "daemon/listeners.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 std::string node_config_error(std::vector<NamedValue> flags) {
@@ -127,4 +127,4 @@ TEST_CASE("the owner of the data folder has a listener of their own") {
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

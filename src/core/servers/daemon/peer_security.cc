@@ -1,4 +1,4 @@
-#include "server/peer_security.h"
+#include "daemon/peer_security.h"
 
 #include <algorithm>
 #include <string>
@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "base/result.h"
+#include "daemon/listener_security.h"
 #include "node/hosts.h"
 #include "port/net.h"
-#include "server/listener_security.h"
 #include "tls/cluster_secret.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -93,4 +93,4 @@ ConfigResult<PeerSecurity> make_peer_security(const Config& config) {
     return security;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

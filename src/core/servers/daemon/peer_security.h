@@ -1,10 +1,10 @@
 /// Authentication and encryption of connections between cluster nodes.
 #pragma once
 
-#include "server/config.h"
+#include "daemon/config.h"
 #include "tls/credentials.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 struct PeerSecurity {
     /// Null if inter-node connections are plaintext.
@@ -17,4 +17,4 @@ struct PeerSecurity {
 /// anyone on the network join the cluster.
 [[nodiscard]] ConfigResult<PeerSecurity> make_peer_security(const Config& config);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

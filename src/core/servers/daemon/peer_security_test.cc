@@ -1,13 +1,13 @@
-#include "server/peer_security.h"
+#include "daemon/peer_security.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <vector>
 
-#include "server/config.h"
+#include "daemon/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 std::string peer_security_error(std::vector<NamedValue> flags) {
@@ -38,4 +38,4 @@ TEST_CASE("what is missing for the security of a cluster is named") {
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

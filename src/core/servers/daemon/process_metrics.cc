@@ -1,4 +1,4 @@
-#include "server/process_metrics.h"
+#include "daemon/process_metrics.h"
 
 #include <dirent.h>
 #include <sys/resource.h>
@@ -9,7 +9,7 @@
 #include <cstdio>
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -75,4 +75,4 @@ std::string process_metrics_text() {
     return out;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -5,7 +5,7 @@
 
 #include "base/time.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Resident memory, CPU seconds and open files, in Prometheus' text format.
 [[nodiscard]] std::string process_metrics_text();
@@ -13,4 +13,4 @@ namespace dlog::server {
 /// Returns the sum of user and system CPU time.
 [[nodiscard]] Duration process_cpu_time();
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,6 +1,6 @@
-#include "server/security_keys.h"
+#include "daemon/security_keys.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Client authentication settings, for listeners that require it.
 // NOLINTNEXTLINE(readability-function-size): a table without logic.
@@ -226,4 +226,4 @@ std::vector<ConfigKey> sso_keys() {
     };
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -3,13 +3,13 @@
 
 #include <vector>
 
-#include "server/config_keys.h"
+#include "daemon/config_keys.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 [[nodiscard]] std::vector<ConfigKey> authentication_keys();
 [[nodiscard]] std::vector<ConfigKey> ldap_keys();
 [[nodiscard]] std::vector<ConfigKey> key_management_keys();
 [[nodiscard]] std::vector<ConfigKey> sso_keys();
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/serve.h"
+#include "daemon/serve.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,31 +26,31 @@
 #include "broker/broker.h"
 #include "console/console.h"
 #include "console/topic_metrics.h"
+#include "daemon/authentication.h"
+#include "daemon/compliance_checks.h"
+#include "daemon/encryption.h"
+#include "daemon/executable.h"
+#include "daemon/feature.h"
+#include "daemon/listener_security.h"
+#include "daemon/listeners.h"
+#include "daemon/log_sink.h"
+#include "daemon/node_config.h"
+#include "daemon/peer_security.h"
+#include "daemon/process_metrics.h"
+#include "daemon/start_summary.h"
+#include "daemon/systemd_notify.h"
 #include "node/data_directory.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "reactor/clock.h"
 #include "reactor/reactor.h"
-#include "server/authentication.h"
-#include "server/compliance_checks.h"
-#include "server/encryption.h"
-#include "server/executable.h"
-#include "server/feature.h"
-#include "server/listener_security.h"
-#include "server/listeners.h"
-#include "server/log_sink.h"
-#include "server/node_config.h"
-#include "server/peer_security.h"
-#include "server/process_metrics.h"
-#include "server/start_summary.h"
-#include "server/systemd_notify.h"
 #include "tls/credentials.h"
 #include "tls/secure_net.h"
 #include "web/gateway.h"
 #include "web/routes.h"
 #include "web/single_sign_on.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -520,4 +520,4 @@ std::string pid_of_running_node(const std::string& dir) {
     return pid;
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <string>
 
-#include "server/config.h"
+#include "daemon/config.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 enum class ServeOutcome : std::uint8_t {
     kStopped,    ///< The node ran and shut down cleanly.
@@ -22,4 +22,4 @@ enum class ServeOutcome : std::uint8_t {
 /// empty string if it is unlocked, and "?" if the lock file has no ID.
 [[nodiscard]] std::string pid_of_running_node(const std::string& dir);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/start_summary.h"
+#include "daemon/start_summary.h"
 
 #include <algorithm>
 #include <cctype>
@@ -6,7 +6,7 @@
 
 #include "node/hosts.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 namespace {
 
@@ -64,4 +64,4 @@ std::string StartSummary::text() const {
            bootstrap_argument(kafka) + "\n\n";
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -8,7 +8,7 @@
 
 #include "node/listener.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// The listeners have their bound ports. Disabled listeners are absent.
 struct StartSummary {
@@ -24,4 +24,4 @@ struct StartSummary {
     [[nodiscard]] std::string text() const;
 };
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

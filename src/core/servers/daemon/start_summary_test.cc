@@ -1,8 +1,8 @@
-#include "server/start_summary.h"
+#include "daemon/start_summary.h"
 
 #include <doctest/doctest.h>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 TEST_CASE("the start summary omits disabled listeners and the default bootstrap address") {
     const StartSummary summary{.program = "/bin/dlog", .kafka = {node::Listener()}};
@@ -22,4 +22,4 @@ TEST_CASE("the start summary of a secured node suggests the owner's socket") {
     CHECK(text.contains("'/ann'\\''s/dlog' cluster status --bootstrap 'unix:/my data/dlog.sock'"));
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,10 +1,10 @@
-#include "server/subprocess_launcher.h"
+#include "daemon/subprocess_launcher.h"
 
 #include <string>
 
-#include "server/executable.h"
+#include "daemon/executable.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 subprocess::Launcher subprocess_launcher(reactor::Reactor& reactor) {
     return [&reactor](const std::string& program, std::size_t memory_bytes) {
@@ -15,4 +15,4 @@ subprocess::Launcher subprocess_launcher(reactor::Reactor& reactor) {
     };
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -4,9 +4,9 @@
 #include "reactor/reactor.h"
 #include "subprocess/subprocess.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// The reactor must outlive the result.
 [[nodiscard]] subprocess::Launcher subprocess_launcher(reactor::Reactor& reactor);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -1,4 +1,4 @@
-#include "server/systemd_notify.h"
+#include "daemon/systemd_notify.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdlib>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 void notify_service_manager(std::string_view lines) {
     const char* const variable = std::getenv("NOTIFY_SOCKET");
@@ -26,4 +26,4 @@ void notify_service_manager(std::string_view lines) {
     ::close(socket);
 }
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -3,10 +3,10 @@
 
 #include <string_view>
 
-namespace dlog::server {
+namespace dlog::daemon {
 
 /// Sends lines such as "READY=1" to the socket named by NOTIFY_SOCKET. Does nothing if that
 /// variable is unset, and never blocks.
 void notify_service_manager(std::string_view lines);
 
-}  // namespace dlog::server
+}  // namespace dlog::daemon

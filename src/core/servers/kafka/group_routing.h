@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/request.h"
 #include "port/task.h"
 

@@ -8,8 +8,8 @@
 
 #include "base/system_topics.h"
 #include "coordination/group/decoded_record.h"
+#include "coordination/runtime/partition_of.h"
 #include "coordination/transaction/records.h"
-#include "coordinators/partition_of.h"
 #include "kafka/request.h"
 
 namespace dlog::kafka {

@@ -566,7 +566,7 @@ void prepare_process() {
     for (const int signal : {SIGPIPE, SIGINT, SIGTERM, SIGHUP}) std::signal(signal, SIG_IGN);
     // Arrow's own allocator keeps much more memory.
     ::setenv("ARROW_DEFAULT_MEMORY_POOL", "system", 1);
-    // The tarball's C library must not load the host's modules (server/executable.cc).
+    // The tarball's C library must not load the host's modules (daemon/executable.cc).
     std::error_code ignored;
     if (std::filesystem::read_symlink("/proc/self/exe", ignored).filename() == "dlog-loader") {
         ::__nss_configure_lookup("hosts", "files dns");

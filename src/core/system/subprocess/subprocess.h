@@ -19,7 +19,7 @@
 namespace dlog::subprocess {
 
 /// Starts the named program with one stream, and limits its memory. The implementations are
-/// `server::subprocess_launcher` and, in the simulator, `in_process`.
+/// `daemon::subprocess_launcher` and, in the simulator, `in_process`.
 using Launcher =
     std::function<port::StartResult(const std::string& program, std::size_t memory_bytes)>;
 

@@ -1,5 +1,5 @@
 /// Registers the console's endpoints for actors with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <vector>
 
@@ -9,13 +9,13 @@ namespace dlog::actors {
 
 namespace {
 
-std::vector<web::Route> make_routes(const server::Host& host) {
+std::vector<web::Route> make_routes(const daemon::Host& host) {
     return console_routes(host.console);
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.make_routes = make_routes};
 }
 

@@ -19,13 +19,13 @@
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/admin/admin.h"
+#include "daemon/cloud_launcher.h"
 #include "files/write_all.h"
 #include "metadata/backupplan/plan.h"
 #include "objects/open.h"
 #include "port/clock.h"
 #include "reactor/reactor.h"
 #include "sasl/json.h"
-#include "server/cloud_launcher.h"
 
 namespace dlog::cli {
 
@@ -117,7 +117,7 @@ port::Task<void> create_and_prune(backup::Destination at, client::Cluster* clust
 /// `relayed` are the ports with a `RelayNet`.
 port::Task<void> run_scheduled_backup(const port::Ports* ports, const port::Ports* relayed,
                                       const ScheduledBackup* job) {
-    objects::CloudProcess clouds(*ports, server::cloud_launcher(*ports));
+    objects::CloudProcess clouds(*ports, daemon::cloud_launcher(*ports));
     // With `state_dir`, a directory whose file system is not mounted is an error.
     const auto store = co_await open_destination(*ports, job->url, job->master_keys,
                                                  {.clouds = &clouds, .state_dir = job->data_dir});

@@ -1,5 +1,5 @@
 /// Registers scheduled backups with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <memory>
 #include <string>
@@ -9,22 +9,22 @@
 #include "backup/node/backuprunner/relay.h"
 #include "backup/node/backuprunner/runner.h"
 #include "base/result.h"
+#include "daemon/config_keys.h"
+#include "daemon/encryption.h"
+#include "daemon/executable.h"
 #include "metadata/backupplan/plan.h"
 #include "node/core.h"
 #include "objects/open.h"
 #include "reactor/loop.h"
 #include "reactor/process.h"
 #include "reactor/wall_clock.h"
-#include "server/config_keys.h"
-#include "server/encryption.h"
-#include "server/executable.h"
 
 namespace dlog::backup {
 
 namespace {
 
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "backup.url",
          .type = KeyType::kText,
@@ -52,38 +52,38 @@ std::vector<server::ConfigKey> feature_settings() {
          .default_value = "0",
          .value_name = "MS",
          .documentation = "Backups younger than this are kept even if they exceed `backup.keep`.",
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
         {.name = "backup.overdue.ms",
          .type = KeyType::kInteger,
          .default_value = "3600000",
          .value_name = "MS",
          .documentation = "A backup is overdue if it is not complete this long after it was due.",
          .minimum = 1,
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
         {.name = "backup.timeout.ms",
          .type = KeyType::kInteger,
          .default_value = "1800000",
          .value_name = "MS",
          .documentation = "A backup that makes no progress for this long is killed and retried.",
          .minimum = 1,
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
     };
 }
 
-server::ConfigResult<void> set_backups(const server::Config& config, node::NodeConfig& node) {
+daemon::ConfigResult<void> set_backups(const daemon::Config& config, node::NodeConfig& node) {
     if (!config.is_set("backup.url")) {
         const std::string key = config.first_changed("backup.");
         if (key.empty()) return {};
         return unexpected(
-            server::ConfigError{key + " is set, but no backups are made without backup.url"});
+            daemon::ConfigError{key + " is set, but no backups are made without backup.url"});
     }
     if (const auto valid = objects::check_location(config.text("backup.url")); !valid) {
         return unexpected(
-            server::ConfigError{"backup.url: " + valid.error().text + "; " + valid.error().hint});
+            daemon::ConfigError{"backup.url: " + valid.error().text + "; " + valid.error().hint});
     }
     auto schedule = backupplan::Schedule::parse(config.text("backup.schedule"));
     if (!schedule) {
-        return unexpected(server::ConfigError{
+        return unexpected(daemon::ConfigError{
             "backup.schedule is \"" + config.text("backup.schedule") + "\": " + schedule.error()});
     }
     node.backups = std::make_shared<const backupplan::Settings>(
@@ -104,7 +104,7 @@ port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
     DLOG_CO_TRY(co_await backuprunner::open_relay(home, relay));
     // The credential chains of the object stores may need any environment variable.
     const reactor::Command command{
-        .program = server::own_program(),
+        .program = daemon::own_program(),
         .arguments = {std::string(backupplan::kScheduledBackupArgument), relay, node.data_dir,
                       node.backups->url, std::to_string(node.backups->keep),
                       std::to_string(node.backups->retention.ms()), std::move(master_keys)},
@@ -118,11 +118,11 @@ port::Task<std::expected<void, std::string>> start_backups(node::Core* home,
     co_return {};
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
-    std::vector<web::Route> attach(const server::Host& host) override {
+    std::vector<web::Route> attach(const daemon::Host& host) override {
         node_ = &host.node;
-        master_keys_ = server::master_keys_for(host.process.config, "backup");
+        master_keys_ = daemon::master_keys_for(host.process.config, "backup");
         return {};
     }
     Outcome serve() override { return start_backups(node_->cores()[0], master_keys_); }
@@ -135,7 +135,7 @@ class NodeService final : public server::Service {
     std::string master_keys_;
 };
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY(set_backups(setup.config, setup.node));
     if (setup.node.backups == nullptr) return nullptr;
     return std::make_unique<NodeService>();
@@ -143,7 +143,7 @@ server::ServiceResult configure(server::Setup& setup) {
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .configure = configure};
 }
 

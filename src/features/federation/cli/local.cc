@@ -11,9 +11,9 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "daemon/executable.h"
 #include "federation/cli/handlers.h"
 #include "federation/cli/identity_files.h"
-#include "server/executable.h"
 
 namespace dlog::cli {
 
@@ -140,10 +140,10 @@ chain::Result<LocalFederation> local_federation(const Invocation& invocation) {
 
 /// `dlog` is next to this program in a build and in the tarball, and otherwise in bin/.
 std::string find_dlog() {
-    const std::string beside = server::program_dir() + "/dlog";
+    const std::string beside = daemon::program_dir() + "/dlog";
     std::error_code error;
     return std::filesystem::exists(beside, error) ? beside
-                                                  : server::program_dir() + "/../../bin/dlog";
+                                                  : daemon::program_dir() + "/../../bin/dlog";
 }
 
 }  // namespace

@@ -11,13 +11,13 @@
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
+#include "daemon/executable.h"
+#include "daemon/log_sink.h"
 #include "federation/cli/federator/federator.h"
 #include "federation/cli/handlers.h"
 #include "federation/cli/identity_files.h"
 #include "reactor/loop.h"
 #include "reactor/process.h"
-#include "server/executable.h"
-#include "server/log_sink.h"
 
 namespace dlog::cli {
 
@@ -39,7 +39,7 @@ chain::Result<federator::DhtLauncher> dht_launcher(const Invocation& invocation,
     DLOG_TRY_ASSIGN(const port::Endpoint listen, endpoint_option("dht", invocation.option("dht")));
     for (const std::string& node : nodes) DLOG_TRY(endpoint_option("dht-node", node));
     const reactor::Command command{
-        .program = server::find_program("dlog-dht"),
+        .program = daemon::find_program("dlog-dht"),
         .arguments = {std::move(chain_id), listen.text(), joined(nodes, ",")},
         .stream_count = 1};
     if (::access(command.program.c_str(), X_OK) != 0) {
@@ -123,7 +123,7 @@ port::Task<int> download_genesis(const port::Ports* ports, const Invocation* inv
 }
 
 port::Task<int> federate(Session& session, const Invocation* invocation, chain::PrivateKey key,
-                         std::optional<server::FileLogSink>* log) {
+                         std::optional<daemon::FileLogSink>* log) {
     std::error_code error;
     if (invocation->is_given("id") &&
         !std::filesystem::exists(invocation->arguments.front(), error)) {
@@ -133,7 +133,7 @@ port::Task<int> federate(Session& session, const Invocation* invocation, chain::
     auto options = federator_options(*invocation, std::move(key));
     if (!options) co_return tell(kUsage, options.error());
     // The sink's thread starts here, so that it inherits the event loop's signal mask.
-    log->emplace(STDERR_FILENO, server::LogFormat::kText, LogLevel::kInfo);
+    log->emplace(STDERR_FILENO, daemon::LogFormat::kText, LogLevel::kInfo);
     const auto with_log = [log](const port::Ports& ports) {
         return port::Ports{ports.clock, ports.disk, ports.net, ports.spawn, ports.entropy, **log};
     };
@@ -155,7 +155,7 @@ int federation_run(const Invocation& invocation) {
     }
     const auto key = read_federation_key(invocation.option("key"));
     if (!key) return tell(kUsage, key.error());
-    std::optional<server::FileLogSink> log;
+    std::optional<daemon::FileLogSink> log;
     const auto body = [&](Session& session) { return federate(session, &invocation, *key, &log); };
     return run_service(invocation, body);
 }

@@ -1,5 +1,5 @@
 /// Registers the HTTP routes of Cypher and SPARQL with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <functional>
 #include <string>
@@ -33,7 +33,7 @@ port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Cor
     co_return co_await sqlnode::handle_sql(service, home, std::move(request), std::move(caller));
 }
 
-std::vector<web::Route> make_routes(const server::Host& host) {
+std::vector<web::Route> make_routes(const daemon::Host& host) {
     supervisor::Service& sql = host.find<sqlnode::Service>().engines();
     return {sparql_route(sql, host.home, "GET"),
             sparql_route(sql, host.home, "POST"),
@@ -45,7 +45,7 @@ std::vector<web::Route> make_routes(const server::Host& host) {
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.make_routes = make_routes};
 }
 

@@ -1,5 +1,5 @@
 /// Registers verified topics and per-key encryption with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <algorithm>
 #include <memory>
@@ -11,6 +11,7 @@
 
 #include "atrest/kms/hsm_key.h"
 #include "base/result.h"
+#include "daemon/lists.h"
 #include "http/client.h"
 #include "http/url.h"
 #include "kafka/gateway.h"
@@ -22,7 +23,6 @@
 #include "proofs/node/proof_route.h"
 #include "proofs/node/signing_hsm.h"
 #include "reactor/reactor.h"
-#include "server/lists.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"
 
@@ -45,8 +45,8 @@ void add_parts(node::Core& core) {
     gateway.set_feature_handler(kAppendLeaves, kafka::handle_append_leaves);
 }
 
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "proofs.witnesses",
          .type = KeyType::kList,
@@ -128,11 +128,11 @@ class Poster final : public node::HttpPoster {
     const tls::CredentialsPtr credentials_;
 };
 
-std::unexpected<server::ConfigError> invalid_setting(std::string_view setting, std::string reason) {
-    return unexpected(server::ConfigError{std::string(setting) + ": " + std::move(reason)});
+std::unexpected<daemon::ConfigError> invalid_setting(std::string_view setting, std::string reason) {
+    return unexpected(daemon::ConfigError{std::string(setting) + ": " + std::move(reason)});
 }
 
-server::ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_view setting,
+daemon::ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_view setting,
                                                                            std::string_view part) {
     const std::size_t at = part.find("@http");
     if (at == std::string_view::npos) {
@@ -153,7 +153,7 @@ server::ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::
     return node::ExternalWitnesses::Place{.key = key->text(), .url = std::move(url)};
 }
 
-server::ConfigResult<node::ExternalWitnesses> parse_witnesses(const server::Config& config,
+daemon::ConfigResult<node::ExternalWitnesses> parse_witnesses(const daemon::Config& config,
                                                               const std::string& setting) {
     node::ExternalWitnesses witnesses;
     std::string_view list = config.text(setting);
@@ -185,7 +185,7 @@ bool is_secure(const node::ExternalWitnesses& witnesses) {
                                [](const auto& place) { return place.url.starts_with("https:"); });
 }
 
-server::ConfigResult<node::ProofConfig> make_proof_config(const server::Config& config) {
+daemon::ConfigResult<node::ProofConfig> make_proof_config(const daemon::Config& config) {
     node::ProofConfig proofs{.checkpoints_interval =
                                  milliseconds(config.integer("proofs.checkpoints.interval.ms"))};
     DLOG_TRY_ASSIGN(proofs.witnesses, parse_witnesses(config, "proofs.witnesses"));
@@ -193,7 +193,7 @@ server::ConfigResult<node::ProofConfig> make_proof_config(const server::Config& 
                     parse_witnesses(config, "proofs.checkpoints.witnesses"));
     proofs.signs_with_ml_dsa = config.boolean("proofs.ml.dsa");
     for (const char* const setting : {"proofs.signing.key", "proofs.node.key"}) {
-        for (const std::string& uri : server::parts_of(config.text(setting))) {
+        for (const std::string& uri : daemon::parts_of(config.text(setting))) {
             if (const auto valid = kms::check_pkcs11_uri(uri); !valid)
                 return invalid_setting(setting, valid.error());
         }
@@ -215,13 +215,13 @@ server::ConfigResult<node::ProofConfig> make_proof_config(const server::Config& 
     return proofs;
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
-    Outcome open(const server::Process* process, node::NodeConfig* node) override {
+    Outcome open(const daemon::Process* process, node::NodeConfig* node) override {
         node->proofs.hsm = &hsm_.emplace(process->reactor.ports(CoreId{0}), process->config);
         co_return {};
     }
-    std::vector<web::Route> attach(const server::Host& host) override {
+    std::vector<web::Route> attach(const daemon::Host& host) override {
         return {proof_route(host.home)};
     }
     port::Task<void> cancel() override {
@@ -232,14 +232,14 @@ class NodeService final : public server::Service {
     std::optional<SigningHsm> hsm_;
 };
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY_ASSIGN(setup.node.proofs, make_proof_config(setup.config));
     return std::make_unique<NodeService>();
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .add_parts = add_parts, .configure = configure};
 }
 

@@ -4,18 +4,18 @@
 #include <utility>
 
 #include "base/result.h"
+#include "daemon/executable.h"
+#include "daemon/lists.h"
 #include "port/spawn.h"
-#include "server/executable.h"
-#include "server/lists.h"
 
 namespace dlog::proofs {
 
-SigningHsm::SigningHsm(const port::Ports& home, const server::Config& config) : home_(home.spawn) {
+SigningHsm::SigningHsm(const port::Ports& home, const daemon::Config& config) : home_(home.spawn) {
     for (const auto& [role, setting] : {std::pair(Role::kCluster, "proofs.signing.key"),
                                         std::pair(Role::kNode, "proofs.node.key")}) {
-        for (const std::string& uri : server::parts_of(config.text(setting)))
+        for (const std::string& uri : daemon::parts_of(config.text(setting)))
             keys_.push_back({role, std::make_unique<kms::HsmKey>(
-                                       home, server::find_program("dlog-pkcs11"), uri)});
+                                       home, daemon::find_program("dlog-pkcs11"), uri)});
     }
 }
 

@@ -6,15 +6,15 @@
 #include <vector>
 
 #include "atrest/kms/hsm_key.h"
+#include "daemon/config.h"
 #include "node/proof_config.h"
-#include "server/config.h"
 
 namespace dlog::proofs {
 
 /// Create and stop it on core 0.
 class SigningHsm final : public node::Hsm {
   public:
-    SigningHsm(const port::Ports& home, const server::Config& config);
+    SigningHsm(const port::Ports& home, const daemon::Config& config);
 
     [[nodiscard]] bool has(Role role) const override;
     Output public_key(port::Spawn* caller, Role role) override;

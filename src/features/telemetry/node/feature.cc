@@ -1,5 +1,5 @@
 /// Registers the ingestion, queries and alerts of telemetry with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <algorithm>
 #include <functional>
@@ -27,13 +27,13 @@ namespace {
 
 /// Raises the CPU budget for building column files if OTLP is enabled, because the normal one
 /// handles only a few thousand spans per second.
-server::ConfigResult<void> set_defaults(server::Config& config) {
+daemon::ConfigResult<void> set_defaults(daemon::Config& config) {
     constexpr std::string_view kKey = "sql.columns.cpu.percent";
-    if (config.source(kKey) != server::ConfigSource::kDefault || !opens_otlp(config)) return {};
-    return config.set(kKey, "50", server::ConfigSource::kDefault, "otlp");
+    if (config.source(kKey) != daemon::ConfigSource::kDefault || !opens_otlp(config)) return {};
+    return config.set(kKey, "50", daemon::ConfigSource::kDefault, "otlp");
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
     /// `log_tap` is null without `observe`.
     NodeService(std::vector<otlp::Port> ports, alerts::Settings alerts,
@@ -42,8 +42,8 @@ class NodeService final : public server::Service {
           alert_settings_(std::move(alerts)),
           log_tap_(std::move(log_tap)) {}
 
-    std::vector<web::Route> attach(const server::Host& host) override {
-        const server::Config& config = host.process.config;
+    std::vector<web::Route> attach(const daemon::Host& host) override {
+        const daemon::Config& config = host.process.config;
         supervisor::Service& sql = host.find<sqlnode::Service>().engines();
         node_ = &host.node;
         otlp_.emplace(host.home, make_otlp_config(config), std::move(ports_),
@@ -71,7 +71,7 @@ class NodeService final : public server::Service {
         if (observer_ != nullptr) observer_->start();
         co_return {};
     }
-    void summarize(server::StartSummary& summary) const override {
+    void summarize(daemon::StartSummary& summary) const override {
         summary.others.emplace_back("otlp_grpc", otlp_->address(0));
         summary.others.emplace_back("otlp_http", otlp_->address(1));
     }
@@ -102,7 +102,7 @@ class NodeService final : public server::Service {
     std::unique_ptr<observe::Observer> observer_;
 };
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY_ASSIGN(auto ports, make_otlp_ports(setup.config, setup.node.listeners));
     DLOG_TRY_ASSIGN(auto alerts, make_alert_settings(setup.config));
     for (const otlp::Port& port : ports) {
@@ -115,7 +115,7 @@ server::ServiceResult configure(server::Setup& setup) {
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .set_defaults = set_defaults, .configure = configure};
 }
 

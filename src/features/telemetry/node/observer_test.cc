@@ -17,7 +17,7 @@
 #include "sim/run_task.h"
 #include "telemetry/node/observe/testing_rows.h"
 
-namespace dlog::server {
+namespace dlog::daemon {
 namespace {
 
 using broker::testing::batch_of;
@@ -194,4 +194,4 @@ TEST_CASE("rows that could not be written come later, once") {
 }
 
 }  // namespace
-}  // namespace dlog::server
+}  // namespace dlog::daemon

@@ -23,12 +23,12 @@ port::Task<client::Result<void>> write_own(otlp::Store* store, bool is_verified,
 
 }  // namespace
 
-std::shared_ptr<observe::LogTap> make_log_tap(const server::Config& config) {
+std::shared_ptr<observe::LogTap> make_log_tap(const daemon::Config& config) {
     return config.boolean("observe") ? std::make_shared<observe::LogTap>(reactor::unix_ns_now)
                                      : nullptr;
 }
 
-std::unique_ptr<observe::Observer> make_observer(const server::Config& config,
+std::unique_ptr<observe::Observer> make_observer(const daemon::Config& config,
                                                  std::shared_ptr<observe::LogTap> log,
                                                  node::Core& home, otlp::Store& store,
                                                  std::function<port::Task<std::string>()> metrics) {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "daemon/config.h"
 #include "port/task.h"
-#include "server/config.h"
 #include "telemetry/node/observe/log_tap.h"
 #include "telemetry/node/observe/observer.h"
 #include "telemetry/node/otlp/store.h"
@@ -14,11 +14,11 @@
 namespace dlog::telemetry {
 
 /// Returns null unless `observe` is enabled.
-[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const server::Config& config);
+[[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const daemon::Config& config);
 
 /// Returns null if `log` is null. `home` and `store` must outlive the observer.
 [[nodiscard]] std::unique_ptr<observe::Observer> make_observer(
-    const server::Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
+    const daemon::Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
     otlp::Store& store, std::function<port::Task<std::string>()> metrics);
 
 }  // namespace dlog::telemetry

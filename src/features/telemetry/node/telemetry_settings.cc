@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "server/config_keys.h"
-#include "server/listener_security.h"
+#include "daemon/config_keys.h"
+#include "daemon/listener_security.h"
 
 namespace dlog::telemetry {
 
@@ -15,20 +15,20 @@ namespace {
 
 constexpr std::string_view kPortKeys[] = {"otlp.grpc", "otlp.http"};
 
-bool is_open(const server::Config& config, std::string_view key) {
+bool is_open(const daemon::Config& config, std::string_view key) {
     const bool is_wanted =
-        config.boolean("otlp") || config.source(key) > server::ConfigSource::kCluster;
+        config.boolean("otlp") || config.source(key) > daemon::ConfigSource::kCluster;
     return is_wanted && config.text(key) != "off";
 }
 
 }  // namespace
 
-bool opens_otlp(const server::Config& config) {
+bool opens_otlp(const daemon::Config& config) {
     return std::ranges::any_of(kPortKeys,
                                [&](std::string_view key) { return is_open(config, key); });
 }
 
-otlp::Config make_otlp_config(const server::Config& config) {
+otlp::Config make_otlp_config(const daemon::Config& config) {
     const auto count_of = [&config](std::string_view key) {
         return static_cast<std::size_t>(config.integer(key));
     };
@@ -41,13 +41,13 @@ otlp::Config make_otlp_config(const server::Config& config) {
             .client_bytes_per_second = count_of("telemetry.clients.bytes.per.second")};
 }
 
-server::ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
-    const server::Config& config, std::span<const node::Listener> listeners) {
+daemon::ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
+    const daemon::Config& config, std::span<const node::Listener> listeners) {
     std::vector<otlp::Port> ports;
     for (const std::string_view key : kPortKeys) {
-        ports.push_back({.flag = "--" + server::flag_name(key)});
+        ports.push_back({.flag = "--" + daemon::flag_name(key)});
         if (!is_open(config, key)) continue;
-        DLOG_TRY_ASSIGN(ports.back().config, server::make_http_config(config, listeners, key));
+        DLOG_TRY_ASSIGN(ports.back().config, daemon::make_http_config(config, listeners, key));
     }
     return ports;
 }

@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "client/admin/descriptions.h"
 #include "metadata/settings/tiering.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/coordinator/list_objects.h"
 #include "transfer/stored/background.h"
 
 namespace dlog::cli {

@@ -10,7 +10,7 @@
 #include "objects/store.h"
 #include "port/task.h"
 #include "tiers/manifest.h"
-#include "tiers/node/tierrecovery/source.h"
+#include "tiers/node/recovery/source.h"
 
 namespace dlog::cli {
 

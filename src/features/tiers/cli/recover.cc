@@ -33,7 +33,7 @@
 #include "schema/sequence.h"
 #include "tiers/cli/handlers.h"
 #include "tiers/cli/inventory.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/coordinator/list_objects.h"
 #include "transfer/copied_settings.h"
 #include "transfer/describe_configs.h"
 #include "transfer/requests.h"

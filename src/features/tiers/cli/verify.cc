@@ -11,8 +11,8 @@
 #include "cli/progress.h"
 #include "tiers/cli/handlers.h"
 #include "tiers/cli/inventory.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
-#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/coordinator/list_objects.h"
+#include "tiers/node/reader/verified_download.h"
 #include "transfer/stored/background.h"
 
 namespace dlog::cli {

@@ -1,5 +1,5 @@
 /// Registers tiered storage and its Iceberg tables with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <cstdint>
 #include <memory>
@@ -9,24 +9,24 @@
 #include <vector>
 
 #include "base/result.h"
+#include "daemon/cloud_launcher.h"
+#include "daemon/encryption.h"
 #include "node/core.h"
 #include "node/tier_settings.h"
 #include "objects/location.h"
 #include "objects/open.h"
 #include "port/spawn.h"
 #include "reactor/reactor.h"
-#include "server/cloud_launcher.h"
-#include "server/encryption.h"
 #include "sqlnode/engine_command.h"
 #include "sqlnode/service.h"
+#include "tiers/node/coordinator/segment_lists.h"
 #include "tiers/node/iceberg_route.h"
+#include "tiers/node/manager/tier_manager.h"
+#include "tiers/node/manager/tier_store.h"
 #include "tiers/node/publisher/publisher.h"
+#include "tiers/node/reader/tier_reader.h"
+#include "tiers/node/recovery/source_follower.h"
 #include "tiers/node/settings.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
-#include "tiers/node/tiermanager/tier_manager.h"
-#include "tiers/node/tiermanager/tier_store.h"
-#include "tiers/node/tierreader/tier_reader.h"
-#include "tiers/node/tierrecovery/source_follower.h"
 
 namespace dlog::tiers {
 
@@ -40,11 +40,11 @@ void add_parts(node::Core& core) {
     core.parts.add<tierrecovery::SourceFollower>(core);
 }
 
-server::ConfigResult<void> set_tier(const server::Config& config, node::NodeConfig& node) {
+daemon::ConfigResult<void> set_tier(const daemon::Config& config, node::NodeConfig& node) {
     if (!config.is_set("tier.url")) return {};
     if (const auto valid = objects::check_location(config.text("tier.url")); !valid) {
         return unexpected(
-            server::ConfigError{"tier.url: " + valid.error().text + "; " + valid.error().hint});
+            daemon::ConfigError{"tier.url: " + valid.error().text + "; " + valid.error().hint});
     }
     const auto bytes = [&](std::string_view key) {
         return static_cast<std::uint64_t>(config.integer(key));
@@ -63,10 +63,10 @@ server::ConfigResult<void> set_tier(const server::Config& config, node::NodeConf
 }
 
 /// Opens the object store on each core, without contacting it.
-port::Task<objects::Result<void>> open_tier(const server::Process* process, node::NodeConfig* node,
+port::Task<objects::Result<void>> open_tier(const daemon::Process* process, node::NodeConfig* node,
                                             std::shared_ptr<objects::CloudProcess> clouds) {
     port::Ports& home = process->reactor.ports(CoreId{0});
-    const std::string master_keys = server::master_keys_for(process->config, "tier");
+    const std::string master_keys = daemon::master_keys_for(process->config, "tier");
     const objects::OpenOptions options{.clouds = clouds.get(), .state_dir = node->data_dir};
     const auto stores = std::make_shared<std::vector<objects::StorePtr>>();
     std::shared_ptr<atrest::KeyStore> keys;
@@ -79,9 +79,9 @@ port::Task<objects::Result<void>> open_tier(const server::Process* process, node
         if (!store) co_return unexpected(std::move(store.error()));
         const std::shared_ptr<objects::Store> plain = *std::move(store);
         if (keys == nullptr) {
-            DLOG_CO_TRY_ASSIGN(keys, server::open_key_store(home, plain, master_keys));
+            DLOG_CO_TRY_ASSIGN(keys, daemon::open_key_store(home, plain, master_keys));
         }
-        stores->push_back(server::with_encryption(ports, plain, keys));
+        stores->push_back(daemon::with_encryption(ports, plain, keys));
     }
     node::TierSettings settings = *node->tier;
     // The stores refer to `clouds`, and may outlive the service.
@@ -92,24 +92,24 @@ port::Task<objects::Result<void>> open_tier(const server::Process* process, node
     co_return objects::Result<void>();
 }
 
-publisher::Settings publisher_settings(const server::Config& config) {
+publisher::Settings publisher_settings(const daemon::Config& config) {
     return {.commit_interval = milliseconds(config.integer("iceberg.commit.interval.ms")),
             .snapshot_retention = milliseconds(config.integer("iceberg.snapshot.retention.ms"))};
 }
 
-class NodeService final : public server::Service {
+class NodeService final : public daemon::Service {
   public:
-    Outcome open(const server::Process* process, node::NodeConfig* node) override {
+    Outcome open(const daemon::Process* process, node::NodeConfig* node) override {
         if (node->tier == nullptr) co_return {};
         port::Ports& home = process->reactor.ports(CoreId{0});
-        clouds_ = std::make_shared<objects::CloudProcess>(home, server::cloud_launcher(home));
+        clouds_ = std::make_shared<objects::CloudProcess>(home, daemon::cloud_launcher(home));
         const auto opened = co_await open_tier(process, node, clouds_);
         if (opened) co_return {};
         const objects::Error& error = opened.error();
         co_return unexpected("cannot open the object store in tier.url: " + error.text +
                              (error.hint.empty() ? "" : "; " + error.hint));
     }
-    std::vector<web::Route> attach(const server::Host& host) override {
+    std::vector<web::Route> attach(const daemon::Host& host) override {
         publisher_ = &publisher::add_publisher(host.home, publisher_settings(host.process.config),
                                                sqlnode::internal_access(host.node),
                                                host.find<sqlnode::Service>().engines());
@@ -132,14 +132,14 @@ class NodeService final : public server::Service {
     publisher::Publisher* publisher_ = nullptr;
 };
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY(set_tier(setup.config, setup.node));
     return std::make_unique<NodeService>();
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .add_parts = add_parts, .configure = configure};
 }
 

@@ -3,8 +3,8 @@
 namespace dlog::tiers {
 
 // NOLINTNEXTLINE(readability-function-size): a table without logic.
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "tier.url",
          .type = KeyType::kText,
@@ -31,7 +31,7 @@ std::vector<server::ConfigKey> feature_settings() {
          .default_value = "600000",
          .value_name = "MS",
          .documentation = "A smaller remote segment is uploaded once its first record is this old.",
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
         {.name = "tier.upload.bytes.per.second",
          .type = KeyType::kBytes,
          .default_value = "0",
@@ -43,14 +43,14 @@ std::vector<server::ConfigKey> feature_settings() {
          .value_name = "MS",
          .documentation = "How long an expired or replaced remote segment stays in the object "
                           "store, so that ongoing reads can finish.",
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
         {.name = "tier.orphan.age.ms",
          .type = KeyType::kInteger,
          .default_value = "86400000",
          .value_name = "MS",
          .documentation = "How long the objects of a failed upload stay in the object store.",
          .minimum = 1,
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
         {.name = "tier.verify.replicas",
          .type = KeyType::kChoice,
          .default_value = "all",
@@ -78,7 +78,7 @@ std::vector<server::ConfigKey> feature_settings() {
          .value_name = "MS",
          .documentation = "How long a snapshot of such a table stays readable after the next one.",
          .minimum = 0,
-         .maximum = server::kPeriodMsMax},
+         .maximum = daemon::kPeriodMsMax},
     };
 }
 

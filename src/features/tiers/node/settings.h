@@ -3,10 +3,10 @@
 
 #include <vector>
 
-#include "server/config_keys.h"
+#include "daemon/config_keys.h"
 
 namespace dlog::tiers {
 
-[[nodiscard]] std::vector<server::ConfigKey> feature_settings();
+[[nodiscard]] std::vector<daemon::ConfigKey> feature_settings();
 
 }  // namespace dlog::tiers

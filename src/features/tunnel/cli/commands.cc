@@ -7,7 +7,7 @@
 #include "cli/exit_code.h"
 #include "cli/options.h"
 #include "cli/session.h"
-#include "server/executable.h"
+#include "daemon/executable.h"
 
 namespace dlog::cli {
 
@@ -15,7 +15,7 @@ namespace {
 
 /// Replaces this process by dlog-tunnel, which parses its own options. Returns only on failure.
 int exec_tunnel(std::span<const std::string> words) {
-    auto program = server::find_tunnel_program();
+    auto program = daemon::find_tunnel_program();
     if (!program) return tell(kFailed, program.error());
     std::vector<char*> arguments = {program->data()};
     for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));

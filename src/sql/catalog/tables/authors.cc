@@ -8,8 +8,8 @@
 #include <duckdb/planner/binder.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "duck/errors.h"
-#include "functions/builtin.h"
 #include "schema/sequence.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"

@@ -22,10 +22,10 @@
 #include <duckdb/planner/operator/logical_set_operation.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "duck/sql_trees.h"
 #include "duck/types/postgres_text.h"
-#include "functions/builtin.h"
 #include "tables/column_origins.h"
 #include "translate/type_modifiers.h"
 

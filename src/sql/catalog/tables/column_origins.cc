@@ -15,9 +15,9 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "base/utf8.h"
+#include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
-#include "functions/builtin.h"
 #include "pgcatalog/catalog.h"
 #include "pgtypes/types.h"
 #include "tables/table.h"

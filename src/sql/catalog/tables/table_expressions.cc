@@ -18,6 +18,7 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -26,7 +27,6 @@
 #include "duck/types/json_comparisons.h"
 #include "duck/types/literals.h"
 #include "duck/types/postgres_casts.h"
-#include "functions/builtin.h"
 #include "pgcatalog/object_names.h"
 #include "schema/pipeline.h"
 #include "statements/names/names.h"

@@ -5,11 +5,11 @@
 #include "duck/errors.h"
 #include "duck/types/jsonb_type.h"
 #include "duck/types/vector_type.h"
+#include "pgcatalog/engine/index_progress.h"
 #include "search/fulltext/query.h"
 #include "search/searchstore/segments.h"
 #include "search/text_functions.h"
 #include "session/session.h"
-#include "syscatalog/index_progress.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {

@@ -11,10 +11,10 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
 #include "duck/types/jsonb_type.h"
-#include "functions/builtin.h"
 #include "tables/char_padding.h"
 #include "tables/column_origins.h"
 

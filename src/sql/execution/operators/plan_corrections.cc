@@ -1,10 +1,10 @@
 #include "operators/plan_corrections.h"
 
+#include "builtins/engine/corrected_functions.h"
+#include "builtins/engine/sort_key_aggregates.h"
 #include "duck/types/json_comparisons.h"
 #include "duck/types/literals.h"
 #include "duck/types/postgres_casts.h"
-#include "functions/corrected_functions.h"
-#include "functions/sort_key_aggregates.h"
 #include "translate/nested_nulls.h"
 #include "translate/row_comparisons.h"
 

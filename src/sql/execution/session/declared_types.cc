@@ -6,10 +6,10 @@
 #include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
 
+#include "builtins/engine/builtin.h"
 #include "ddl/column_types.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "functions/builtin.h"
 #include "pgtypes/types.h"
 #include "tables/column_origins.h"
 #include "translate/column_names.h"

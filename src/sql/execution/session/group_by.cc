@@ -6,7 +6,7 @@
 #include <duckdb/parser/expression/columnref_expression.hpp>
 #include <duckdb/parser/expression/function_expression.hpp>
 
-#include "syscatalog/session_catalog.h"
+#include "pgcatalog/engine/session_catalog.h"
 
 namespace dlog::duck {
 namespace {

@@ -10,7 +10,7 @@
 #include "base/ascii.h"
 #include "duck/statement_walk.h"
 #include "operators/keyed_scan.h"
-#include "syscatalog/session_catalog.h"
+#include "pgcatalog/engine/session_catalog.h"
 
 namespace dlog::duck {
 namespace {

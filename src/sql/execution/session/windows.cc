@@ -16,8 +16,8 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/statement_walk.h"
+#include "pgcatalog/engine/session_catalog.h"
 #include "session/group_by.h"
-#include "syscatalog/session_catalog.h"
 #include "tables/authors.h"
 #include "tables/table_expressions.h"
 

@@ -20,8 +20,8 @@
 #include <duckdb/parser/query_node/set_operation_node.hpp>
 #include <duckdb/parser/statement/list.hpp>
 
+#include "builtins/engine/builtin.h"
 #include "ddl/user_types.h"
-#include "functions/builtin.h"
 #include "translate/type_modifiers.h"
 
 namespace dlog::duck {

@@ -13,10 +13,10 @@
 #include "base/ascii.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "functions/builtin.h"
 
 namespace dlog::duck {
 namespace {

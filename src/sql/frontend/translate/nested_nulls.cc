@@ -20,9 +20,9 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 
 #include "base/assert.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/numeric_aggregates.h"
 #include "duck/plan_expressions.h"
-#include "functions/builtin.h"
-#include "functions/numeric_aggregates.h"
 
 namespace dlog::duck {
 namespace {

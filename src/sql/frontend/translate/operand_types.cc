@@ -11,9 +11,9 @@
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/builtin_operators.h"
 #include "duck/sql_trees.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
 
 namespace dlog::duck {
 namespace {

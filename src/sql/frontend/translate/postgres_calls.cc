@@ -10,10 +10,10 @@
 #include "base/hex.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/builtin_operators.h"
 #include "builtins/operator_syntax.h"
 #include "builtins/time_units.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
 #include "translate/row_constructors.h"
 #include "translate/type_modifiers.h"
 

@@ -18,12 +18,12 @@
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
+#include "builtins/engine/builtin.h"
 #include "builtins/operator_syntax.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
 #include "duck/types/decimals.h"
 #include "duck/types/literals.h"
-#include "functions/builtin.h"
 #include "translate/chain_limit.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"

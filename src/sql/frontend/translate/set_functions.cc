@@ -14,11 +14,11 @@
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/builtin_operators.h"
 #include "builtins/operator_syntax.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
 
 namespace dlog::duck {
 namespace {

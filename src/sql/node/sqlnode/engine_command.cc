@@ -13,9 +13,9 @@
 #include <system_error>
 
 #include "access/tenant.h"
+#include "daemon/executable.h"
 #include "iceberg/columnar/build_request.h"
 #include "node/engine_directories.h"
-#include "server/executable.h"
 #include "wasm/limits.h"
 #include "wire/ipc/shm/layout.h"
 #include "wire/ipc/start_options.h"
@@ -37,21 +37,21 @@ constexpr std::chrono::hours kUnusedMax(7 * 24);
 
 }  // namespace
 
-server::ConfigResult<void> check_engine_memory(const server::Config& config) {
+daemon::ConfigResult<void> check_engine_memory(const daemon::Config& config) {
     if (engine_memory_bytes(config, 1) >= kEngineBytesMin ||
         config.boolean("sql.memory.overcommit"))
         return {};
-    return std::unexpected(server::ConfigError{
+    return std::unexpected(daemon::ConfigError{
         "sql.memory.bytes is less than 256 MiB, which a SQL engine needs to stay within its limit\n"
         "  increase it, or set sql.memory.overcommit=true to let the engine exceed it"});
 }
 
-std::size_t engine_memory_bytes(const server::Config& config, std::size_t sharer_count) {
+std::size_t engine_memory_bytes(const daemon::Config& config, std::size_t sharer_count) {
     const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
     return std::max(all_bytes / sharer_count, kMemoryMin);
 }
 
-reactor::Command engine_command(const server::Config& config, std::size_t core_count,
+reactor::Command engine_command(const daemon::Config& config, std::size_t core_count,
                                 const std::string& privileges, const supervisor::EngineShare& share,
                                 std::string data_keys) {
     const std::size_t memory_bytes =
@@ -87,7 +87,7 @@ reactor::Command engine_command(const server::Config& config, std::size_t core_c
         .statements_max = statements_max,
         .core_count = static_cast<std::uint32_t>(core_count),
         .key_bytes = data_keys.size()};
-    return {.program = server::find_program(kProgram),
+    return {.program = daemon::find_program(kProgram),
             .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = supervisor::kStreamsOfCore * core_count,
@@ -98,7 +98,7 @@ reactor::Command engine_command(const server::Config& config, std::size_t core_c
 }
 
 bool is_engine_compiling() {
-    const std::string program = server::find_program(kProgram);
+    const std::string program = daemon::find_program(kProgram);
     if (::access(program.c_str(), X_OK) == 0) return false;
     const int marker = ::open((program + ".building").c_str(), O_RDONLY | O_CLOEXEC);
     if (marker < 0) return false;

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "daemon/config.h"
 #include "reactor/process.h"
-#include "server/config.h"
 #include "supervisor/engine_host.h"
 
 namespace dlog::sqlnode {
@@ -15,14 +15,14 @@ namespace dlog::sqlnode {
 inline constexpr std::size_t kEngineBytesMin = std::size_t{256} << 20;
 
 /// Rejects a memory limit that even a single engine could not keep.
-[[nodiscard]] server::ConfigResult<void> check_engine_memory(const server::Config& config);
+[[nodiscard]] daemon::ConfigResult<void> check_engine_memory(const daemon::Config& config);
 /// Returns the memory limit of one of this many engines.
-[[nodiscard]] std::size_t engine_memory_bytes(const server::Config& config,
+[[nodiscard]] std::size_t engine_memory_bytes(const daemon::Config& config,
                                               std::size_t sharer_count);
 
 /// Takes the arguments of `supervisor::EngineRunner::start`. The dlog-engine executable is next to
 /// the running program, or in ../lib/dlog once installed.
-[[nodiscard]] reactor::Command engine_command(const server::Config& config, std::size_t core_count,
+[[nodiscard]] reactor::Command engine_command(const daemon::Config& config, std::size_t core_count,
                                               const std::string& privileges,
                                               const supervisor::EngineShare& share,
                                               std::string data_keys = {});

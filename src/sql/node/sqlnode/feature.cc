@@ -1,5 +1,5 @@
 /// Registers SQL with the node.
-#include "server/feature.h"
+#include "daemon/feature.h"
 
 #include <filesystem>
 #include <memory>
@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/result.h"
+#include "daemon/listeners.h"
 #include "kafka/gateway.h"
 #include "lockmanager/lock_manager.h"
 #include "node/core.h"
 #include "objects/location.h"
-#include "server/listeners.h"
 #include "sqlnode/column_files.h"
 #include "sqlnode/engine_command.h"
 #include "sqlnode/service.h"
@@ -36,10 +36,10 @@ std::string real_directory(const std::string& path) {
     return (error ? absolute.lexically_normal() : real) / "";
 }
 
-server::ConfigResult<void> check_external_directories(const server::Config& config) {
+daemon::ConfigResult<void> check_external_directories(const daemon::Config& config) {
     std::vector<std::string> own = {config.text("data.dir")};
     for (const std::string_view key : {"tier.url", "backup.url"}) {
-        if (server::find_config_key(key) < 0) continue;
+        if (daemon::find_config_key(key) < 0) continue;
         const auto store = objects::parse_location(config.text(key));
         if (store && store->scheme.empty()) own.push_back(store->text);
     }
@@ -48,7 +48,7 @@ server::ConfigResult<void> check_external_directories(const server::Config& conf
         for (const std::string& path : own) {
             const std::string other = real_directory(path);
             if (!real.starts_with(other) && !other.starts_with(real)) continue;
-            return unexpected(server::ConfigError{"sql.external.directories: " + directory +
+            return unexpected(daemon::ConfigError{"sql.external.directories: " + directory +
                                                   " overlaps " + path +
                                                   ", which holds the node's own data"});
         }
@@ -56,18 +56,18 @@ server::ConfigResult<void> check_external_directories(const server::Config& conf
     return {};
 }
 
-server::ServiceResult configure(server::Setup& setup) {
+daemon::ServiceResult configure(daemon::Setup& setup) {
     DLOG_TRY(check_external_directories(setup.config));
     DLOG_TRY(check_engine_memory(setup.config));
     DLOG_TRY_ASSIGN(auto listener,
-                    server::make_postgres_listener(setup.config, setup.node.listeners));
+                    daemon::make_postgres_listener(setup.config, setup.node.listeners));
     if (listener) setup.other_listeners.push_back(*listener);
     return std::make_unique<Service>(std::move(listener));
 }
 
 }  // namespace
 
-server::Feature node_feature() {
+daemon::Feature node_feature() {
     return {.settings = feature_settings, .add_parts = add_parts, .configure = configure};
 }
 

@@ -7,6 +7,9 @@
 #include "base/split.h"
 #include "base/trim.h"
 #include "control/cluster_side.h"
+#include "daemon/cloud_launcher.h"
+#include "daemon/encryption.h"
+#include "daemon/subprocess_launcher.h"
 #include "iceberg/columnar/build_request.h"
 #include "kafka/client_throttle.h"
 #include "kafka/internal_audit.h"
@@ -15,9 +18,6 @@
 #include "reactor/loop.h"
 #include "reactor/reactor.h"
 #include "replicas/call_kinds.h"
-#include "server/cloud_launcher.h"
-#include "server/encryption.h"
-#include "server/subprocess_launcher.h"
 #include "sqlnode/engine_command.h"
 #include "sqlnode/import_route.h"
 #include "sqlnode/sql_route.h"
@@ -43,9 +43,9 @@ port::Task<void> run_on_pool(std::shared_ptr<reactor::WorkerPool> pool,
 }
 
 /// The arguments must outlive the returned runner.
-supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const server::Config& config,
+supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const daemon::Config& config,
                                        LogSink& log,
-                                       const server::DirectoryEncryption& encryption) {
+                                       const daemon::DirectoryEncryption& encryption) {
     const auto start = [&](const std::string& privileges, const supervisor::EngineShare& share) {
         if (engine_memory_bytes(config, share.sharer_count) < kEngineBytesMin &&
             !config.boolean("sql.memory.overcommit")) {
@@ -64,13 +64,13 @@ supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const server::
         .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
         .trim_tenants = std::bind_front(trim_tenant_dirs, config.text("data.dir")),
         .is_compiling = is_engine_compiling,
-        .launcher = server::subprocess_launcher(reactor),
+        .launcher = daemon::subprocess_launcher(reactor),
         .objects = {.directories = external_directories(config),
                     .run_blocking = std::bind_front(
                         run_on_pool,
                         std::make_shared<reactor::WorkerPool>(
                             "dlog-external", 8, reactor::WorkerPool::Priority::kBackground)),
-                    .cloud_launcher = server::cloud_launcher(reactor.ports(CoreId{0}))},
+                    .cloud_launcher = daemon::cloud_launcher(reactor.ports(CoreId{0}))},
         .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
         .tenant_engines_max = static_cast<std::size_t>(config.integer("sql.tenant.engines.max")),
         .has_columns = config.integer("sql.columns.bytes") > 0};
@@ -121,7 +121,7 @@ supervisor::InternalAccess internal_access(broker::Broker& node) {
             }};
 }
 
-std::vector<std::string> external_directories(const server::Config& config) {
+std::vector<std::string> external_directories(const daemon::Config& config) {
     std::vector<std::string> directories;
     for (const std::string_view path : split_at(config.text("sql.external.directories"), ',')) {
         std::error_code error;
@@ -131,8 +131,8 @@ std::vector<std::string> external_directories(const server::Config& config) {
     return directories;
 }
 
-std::vector<web::Route> Service::attach(const server::Host& host) {
-    const server::Process& process = host.process;
+std::vector<web::Route> Service::attach(const daemon::Host& host) {
+    const daemon::Process& process = host.process;
     home_ = &host.home;
     engines_.emplace(
         host.node.cores(), internal_access(host.node),
@@ -155,7 +155,7 @@ Service::Outcome Service::serve() {
     co_return {};
 }
 
-void Service::summarize(server::StartSummary& summary) const {
+void Service::summarize(daemon::StartSummary& summary) const {
     summary.postgres = postgres_->address();
     summary.is_sql_compiling = engines_->is_compiling();
 }

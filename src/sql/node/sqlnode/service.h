@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/feature.h"
+#include "daemon/feature.h"
 #include "sqlnode/postgres/server.h"
 #include "supervisor/engine_service.h"
 
@@ -16,19 +16,19 @@ namespace dlog::sqlnode {
 [[nodiscard]] supervisor::InternalAccess internal_access(broker::Broker& node);
 
 /// Returns the absolute paths in `sql.external.directories`, each with a final slash.
-[[nodiscard]] std::vector<std::string> external_directories(const server::Config& config);
+[[nodiscard]] std::vector<std::string> external_directories(const daemon::Config& config);
 
-class Service final : public server::Service {
+class Service final : public daemon::Service {
   public:
     explicit Service(std::optional<node::Listener> listener) : listener_(std::move(listener)) {}
 
     /// Valid after `attach`.
     [[nodiscard]] supervisor::EngineService& engines() { return *engines_; }
 
-    std::vector<web::Route> attach(const server::Host& host) override;
+    std::vector<web::Route> attach(const daemon::Host& host) override;
     port::Task<void> advertise(broker::Services* services) override;
     Outcome serve() override;
-    void summarize(server::StartSummary& summary) const override;
+    void summarize(daemon::StartSummary& summary) const override;
     port::Task<void> cancel() override;
     port::Task<void> stop() override { return engines_->stop(); }
 

@@ -5,8 +5,8 @@
 namespace dlog::sqlnode {
 
 // NOLINTNEXTLINE(readability-function-size): a table without logic.
-std::vector<server::ConfigKey> feature_settings() {
-    using server::KeyType;
+std::vector<daemon::ConfigKey> feature_settings() {
+    using daemon::KeyType;
     return {
         {.name = "postgres",
          .type = KeyType::kText,

@@ -8,6 +8,7 @@
 
 #include "base/system_topics.h"
 #include "client/ranges.h"
+#include "daemon/built_features.h"
 #include "iceberg/columnar/copy_request.h"
 #include "iceberg/columnar/file_name.h"
 #include "node/engine_directories.h"
@@ -18,7 +19,6 @@
 #include "protocol/messages/forget_keys.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "record/builder.h"
-#include "server/built_features.h"
 #include "sqlnode/postgres/server.h"
 #include "sqlnode/testing_engine.h"
 #include "wire/ipc/messages/copies.h"
@@ -247,7 +247,7 @@ TEST_CASE("an engine for column files reads before any session, but not the audi
 }
 
 TEST_CASE("forget ends an engine that has read the encrypted topic under another name" *
-          doctest::skip(!server::built::proofs)) {
+          doctest::skip(!daemon::built::proofs)) {
     ColumnNode node;
     node.create("t", {{"columns", "always"}});
     node.cluster.run([](Wire& wire) {

@@ -16,7 +16,7 @@
 #include "base/split.h"
 #include "broker/testing_nodes.h"
 #include "broker/testing_transactions.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 #include "kafka/internal_net.h"
 #include "node/engine_directories.h"
 #include "partition/commit_times.h"

@@ -15,7 +15,7 @@
 #include "broker/testing_transactions.h"
 #include "control/catalog_calls.h"
 #include "control/controller.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 #include "kafka/internal_net.h"
 #include "metadata/catalog/former_names.h"
 #include "metadata/catalog/hidden_names.h"

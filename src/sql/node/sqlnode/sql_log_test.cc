@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "daemon/feature.h"
 #include "kafka/internal_net.h"
 #include "node/cross_core.h"
 #include "partition/hybrid_clock.h"
 #include "reactor/reactor.h"
 #include "remote/remote_log.h"
-#include "server/feature.h"
 #include "supervisor/commits/committer.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/requests/log_calls.h"
@@ -58,7 +58,7 @@ struct RunningNode {
         config.access.is_open_without_rules = true;
         config.transactions_topic_partitions = 2;
         self->node =
-            std::make_unique<broker::Broker>(cores, std::move(config), server::add_feature_parts);
+            std::make_unique<broker::Broker>(cores, std::move(config), daemon::add_feature_parts);
         self->names.emplace(self->node->cores().front()->shared);
         const auto started = co_await self->node->start();
         if (!started) self->failure = started.error();

@@ -1,12 +1,12 @@
-#include "coordinators/batch_times.h"
+#include "coordination/runtime/batch_times.h"
 
 #include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
 
-#include "coordinators/messages/transaction_calls.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/messages/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"

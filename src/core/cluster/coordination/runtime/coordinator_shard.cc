@@ -1,9 +1,9 @@
-#include "coordinators/coordinator_shard.h"
+#include "coordination/runtime/coordinator_shard.h"
 
-#include "coordinators/coordinator_shard_impl.h"
-#include "coordinators/core_shards_impl.h"
-#include "coordinators/group_machine.h"
-#include "coordinators/transaction_machine.h"
+#include "coordination/runtime/coordinator_shard_impl.h"
+#include "coordination/runtime/core_shards_impl.h"
+#include "coordination/runtime/group_machine.h"
+#include "coordination/runtime/transaction_machine.h"
 
 namespace dlog::coordinators {
 

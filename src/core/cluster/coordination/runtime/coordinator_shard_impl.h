@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "coordinators/batch_writer.h"
-#include "coordinators/coordinator_shard.h"
+#include "coordination/runtime/batch_writer.h"
+#include "coordination/runtime/coordinator_shard.h"
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "port/spawn.h"

@@ -1,6 +1,6 @@
 // Tests one group coordinator on a partition whose leadership and commits the test controls.
 #include "base/system_topics.h"
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 
 #include <doctest/doctest.h>
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "coordinators/coordinator_shard.h"
+#include "coordination/runtime/coordinator_shard.h"
 #include "port/sync.h"
 #include "port/task.h"
 

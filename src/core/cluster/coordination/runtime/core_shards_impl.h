@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "coordinators/core_shards.h"
+#include "coordination/runtime/core_shards.h"
 #include "node/core.h"
 
 namespace dlog::coordinators {

@@ -1,9 +1,9 @@
-#include "coordinators/group_machine.h"
+#include "coordination/runtime/group_machine.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "coordinators/group_topics.h"
+#include "coordination/runtime/group_topics.h"
 #include "node/core.h"
 #include "port/entropy.h"
 #include "record/end_marker.h"

@@ -8,7 +8,7 @@
 
 #include "base/system_topics.h"
 #include "coordination/group/coordinator.h"
-#include "coordinators/coordinator_shard.h"
+#include "coordination/runtime/coordinator_shard.h"
 #include "record/reader.h"
 
 namespace dlog::coordinators {

@@ -1,14 +1,14 @@
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 
 #include <optional>
 #include <utility>
 
 #include "base/system_topics.h"
-#include "coordinators/group_metrics.h"
-#include "coordinators/join_transaction.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/share_progress_calls.h"
-#include "coordinators/state_topic.h"
+#include "coordination/runtime/group_metrics.h"
+#include "coordination/runtime/join_transaction.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/share_progress_calls.h"
+#include "coordination/runtime/state_topic.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"

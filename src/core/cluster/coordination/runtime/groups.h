@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "coordinators/core_shards.h"
-#include "coordinators/group_machine.h"
+#include "coordination/runtime/core_shards.h"
+#include "coordination/runtime/group_machine.h"
 #include "node/part.h"
 #include "port/task.h"
 

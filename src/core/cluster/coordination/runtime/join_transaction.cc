@@ -1,13 +1,13 @@
-#include "coordinators/join_transaction.h"
+#include "coordination/runtime/join_transaction.h"
 
 #include <algorithm>
 #include <variant>
 
 #include "base/assert.h"
 #include "base/system_topics.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/transaction_calls.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/transaction_calls.h"
+#include "coordination/runtime/transactions.h"
 #include "node/core.h"
 
 namespace dlog::coordinators {

@@ -1,9 +1,9 @@
-#include "coordinators/marker_sender.h"
+#include "coordination/runtime/marker_sender.h"
 
 #include <utility>
 
-#include "coordinators/messages/transaction_calls.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/messages/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/spawn.h"

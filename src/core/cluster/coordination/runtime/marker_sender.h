@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "coordination/runtime/coordinator_shard.h"
+#include "coordination/runtime/marker_writer.h"
 #include "coordination/transaction/input.h"
-#include "coordinators/coordinator_shard.h"
-#include "coordinators/marker_writer.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"

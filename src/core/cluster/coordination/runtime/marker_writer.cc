@@ -1,4 +1,4 @@
-#include "coordinators/marker_writer.h"
+#include "coordination/runtime/marker_writer.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "base/system_topics.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/transactions.h"
 #include "coordination/transaction/input.h"
-#include "coordinators/groups.h"
-#include "coordinators/transactions.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/errors.h"

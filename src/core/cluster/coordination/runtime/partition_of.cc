@@ -1,4 +1,4 @@
-#include "coordinators/partition_of.h"
+#include "coordination/runtime/partition_of.h"
 
 #include "base/assert.h"
 #include "base/utf8.h"

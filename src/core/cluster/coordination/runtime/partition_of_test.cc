@@ -1,4 +1,4 @@
-#include "coordinators/partition_of.h"
+#include "coordination/runtime/partition_of.h"
 
 #include <doctest/doctest.h>
 

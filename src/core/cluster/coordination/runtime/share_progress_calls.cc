@@ -1,13 +1,13 @@
-#include "coordinators/share_progress_calls.h"
+#include "coordination/runtime/share_progress_calls.h"
 
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/system_topics.h"
-#include "coordinators/groups.h"
-#include "coordinators/messages/share_calls.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/messages/share_calls.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"

@@ -1,4 +1,4 @@
-#include "coordinators/state_topic.h"
+#include "coordination/runtime/state_topic.h"
 
 #include <string>
 #include <utility>

@@ -1,11 +1,11 @@
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 
-#include "coordinators/messages/transaction_calls.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/messages/transaction_calls.h"
+#include "coordination/runtime/transactions.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "replicas/call_body.h"

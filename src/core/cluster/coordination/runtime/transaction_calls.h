@@ -7,8 +7,8 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "coordinators/join_transaction.h"
-#include "coordinators/marker_writer.h"
+#include "coordination/runtime/join_transaction.h"
+#include "coordination/runtime/marker_writer.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
 

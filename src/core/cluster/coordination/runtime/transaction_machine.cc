@@ -1,4 +1,4 @@
-#include "coordinators/transaction_machine.h"
+#include "coordination/runtime/transaction_machine.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 #include "node/core.h"
 #include "partition/hybrid_clock.h"
 #include "replicas/cluster.h"

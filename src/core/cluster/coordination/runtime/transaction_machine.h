@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/system_topics.h"
+#include "coordination/runtime/coordinator_shard.h"
 #include "coordination/transaction/coordinator.h"
-#include "coordinators/coordinator_shard.h"
 #include "record/reader.h"
 
 namespace dlog::coordinators {

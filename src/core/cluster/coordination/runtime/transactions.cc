@@ -1,4 +1,4 @@
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 
 #include <string>
 #include <variant>
@@ -6,11 +6,11 @@
 #include "base/log.h"
 #include "base/system_topics.h"
 #include "control/producer_ids.h"
-#include "coordinators/batch_times.h"
-#include "coordinators/group_metrics.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/state_topic.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/batch_times.h"
+#include "coordination/runtime/group_metrics.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/state_topic.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "coordinators/core_shards.h"
-#include "coordinators/join_transaction.h"
-#include "coordinators/marker_sender.h"
-#include "coordinators/transaction_machine.h"
+#include "coordination/runtime/core_shards.h"
+#include "coordination/runtime/join_transaction.h"
+#include "coordination/runtime/marker_sender.h"
+#include "coordination/runtime/transaction_machine.h"
 #include "node/part.h"
 #include "port/task.h"
 

@@ -11,7 +11,7 @@
 
 #include "base/buffer.h"
 #include "base/hybrid_time.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "metadata/catalog/definition.h"
 #include "port/task.h"
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "base/time.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "metadata/catalog/changes.h"
 #include "node/part.h"
 

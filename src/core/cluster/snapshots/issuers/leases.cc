@@ -7,7 +7,7 @@
 #include <variant>
 
 #include "base/key_partition.h"
-#include "coordinators/coordinator_shard_impl.h"
+#include "coordination/runtime/coordinator_shard_impl.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"

@@ -5,7 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "port/task.h"
 
 namespace dlog::splits {

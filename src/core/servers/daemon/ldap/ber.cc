@@ -1,4 +1,4 @@
-#include "server/ldap/ber.h"
+#include "daemon/ldap/ber.h"
 
 #include "base/assert.h"
 

@@ -1,4 +1,4 @@
-#include "server/ldap/exchange.h"
+#include "daemon/ldap/exchange.h"
 
 #include <algorithm>
 #include <utility>
@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
-#include "server/ldap/template.h"
+#include "daemon/ldap/template.h"
 
 namespace dlog::ldap {
 

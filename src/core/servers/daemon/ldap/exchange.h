@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/ldap/message.h"
+#include "daemon/ldap/message.h"
 
 namespace dlog::ldap {
 

@@ -1,4 +1,4 @@
-#include "server/ldap/exchange.h"
+#include "daemon/ldap/exchange.h"
 
 #include <doctest/doctest.h>
 
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/ldap/template.h"
+#include "daemon/ldap/template.h"
 
 namespace dlog::ldap {
 namespace {

@@ -1,9 +1,9 @@
-#include "server/ldap/message.h"
+#include "daemon/ldap/message.h"
 
 #include <utility>
 
 #include "base/assert.h"
-#include "server/ldap/ber.h"
+#include "daemon/ldap/ber.h"
 
 namespace dlog::ldap {
 

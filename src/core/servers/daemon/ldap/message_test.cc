@@ -1,4 +1,4 @@
-#include "server/ldap/message.h"
+#include "daemon/ldap/message.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/ldap/ber.h"
+#include "daemon/ldap/ber.h"
 
 namespace dlog::ldap {
 namespace {

@@ -3,9 +3,9 @@
 #include <cstdint>
 #include <string_view>
 
-#include "server/ldap/ber.h"
-#include "server/ldap/exchange.h"
-#include "server/ldap/message.h"
+#include "daemon/ldap/ber.h"
+#include "daemon/ldap/exchange.h"
+#include "daemon/ldap/message.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::ldap;

@@ -1,4 +1,4 @@
-#include "server/ldap/template.h"
+#include "daemon/ldap/template.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/result.h"
-#include "server/ldap/ber.h"
+#include "daemon/ldap/ber.h"
 
 namespace dlog::ldap {
 

@@ -1,11 +1,11 @@
-#include "server/ldap/template.h"
+#include "daemon/ldap/template.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <string_view>
 
-#include "server/ldap/ber.h"
+#include "daemon/ldap/ber.h"
 
 namespace dlog::ldap {
 namespace {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "access/tenant.h"
-#include "coordinators/groups.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/transactions.h"
 #include "metadata/tenants/settings.h"
 #include "node/cross_core.h"
 #include "partition/partition.h"

@@ -1,9 +1,9 @@
 /// FindCoordinator: returns the leader of the partition that stores a group or a transactional id.
 #include "protocol/messages/find_coordinator.h"
 #include "base/system_topics.h"
-#include "coordinators/groups.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/transactions.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
 #include "kafka/handlers/duplicates.h"

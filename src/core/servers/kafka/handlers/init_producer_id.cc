@@ -6,8 +6,8 @@
 
 #include "control/catalog_calls.h"
 #include "control/producer_ids.h"
+#include "coordination/runtime/transactions.h"
 #include "coordination/transaction/owner.h"
-#include "coordinators/transactions.h"
 #include "guard/tenants/accounts.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"

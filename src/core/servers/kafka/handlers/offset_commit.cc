@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
 #include "kafka/handlers/handlers.h"

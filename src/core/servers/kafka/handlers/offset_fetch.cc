@@ -3,7 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"

@@ -9,7 +9,7 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 #include "guard/tenants/accounts.h"
 #include "kafka/authorization.h"
 #include "kafka/capabilities.h"

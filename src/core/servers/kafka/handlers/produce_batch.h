@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "access/capability/capability.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 #include "kafka/connection.h"
 #include "kafka/encrypted_values.h"
 #include "kafka/handlers/produce_trace.h"

@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
-#include "coordinators/marker_writer.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/marker_writer.h"
+#include "coordination/runtime/transactions.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/respond.h"

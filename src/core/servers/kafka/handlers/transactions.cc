@@ -1,5 +1,5 @@
 /// AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
-#include "coordinators/transactions.h"
+#include "coordination/runtime/transactions.h"
 
 #include <string>
 #include <utility>
@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/system_topics.h"
-#include "coordinators/groups.h"
-#include "coordinators/partition_of.h"
+#include "coordination/runtime/groups.h"
+#include "coordination/runtime/partition_of.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "coordination/group/share_group.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
 #include "kafka/handlers/duplicates.h"

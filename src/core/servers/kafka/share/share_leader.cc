@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "coordinators/share_progress_calls.h"
+#include "coordination/runtime/share_progress_calls.h"
 #include "guard/memory_budget.h"
 #include "kafka/compute_pool.h"
 #include "kafka/encrypted_values.h"

@@ -1,6 +1,6 @@
 #include "kafka/share/share_service.h"
 
-#include "coordinators/partition_of.h"
+#include "coordination/runtime/partition_of.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"

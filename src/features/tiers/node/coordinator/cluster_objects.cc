@@ -1,4 +1,4 @@
-#include "tiers/node/tiercoordinator/cluster_objects.h"
+#include "tiers/node/coordinator/cluster_objects.h"
 
 #include <algorithm>
 #include <map>
@@ -12,8 +12,8 @@
 #include "metadata/settings/tiering.h"
 #include "node/core.h"
 #include "port/entropy.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/list_objects.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 namespace dlog::tiercoordinator {
 

@@ -10,10 +10,10 @@
 #include "node/core.h"
 #include "port/entropy.h"
 #include "port/run_all.h"
-#include "tiers/node/tiercoordinator/cluster_objects.h"
-#include "tiers/node/tiercoordinator/coordinators.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/cluster_objects.h"
+#include "tiers/node/coordinator/coordinators.h"
+#include "tiers/node/coordinator/list_objects.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 namespace dlog::tiercoordinator {
 

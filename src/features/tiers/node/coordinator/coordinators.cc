@@ -1,18 +1,18 @@
-#include "tiers/node/tiercoordinator/coordinators.h"
+#include "tiers/node/coordinator/coordinators.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
-#include "coordinators/coordinator_shard_impl.h"
-#include "coordinators/core_shards_impl.h"
-#include "coordinators/state_topic.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/coordinator_shard_impl.h"
+#include "coordination/runtime/core_shards_impl.h"
+#include "coordination/runtime/state_topic.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 template class dlog::coordinators::CoordinatorShard<dlog::tiercoordinator::ListCoordinator>;
 template class dlog::coordinators::CoreShards<dlog::tiercoordinator::ListCoordinator>;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/system_topics.h"
-#include "coordinators/core_shards.h"
+#include "coordination/runtime/core_shards.h"
 #include "port/stop_signal.h"
 #include "record/reader.h"
 #include "tiers/list_machine.h"

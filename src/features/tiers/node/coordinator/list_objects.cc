@@ -1,4 +1,4 @@
-#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/coordinator/list_objects.h"
 
 #include <algorithm>
 #include <functional>

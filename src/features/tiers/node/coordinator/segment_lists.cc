@@ -1,4 +1,4 @@
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 #include <algorithm>
 #include <span>
@@ -7,8 +7,8 @@
 #include "base/result.h"
 #include "node/core.h"
 #include "port/entropy.h"
-#include "tiers/node/tiercoordinator/coordinators.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/coordinator/coordinators.h"
+#include "tiers/node/coordinator/list_objects.h"
 
 namespace dlog::tiercoordinator {
 

@@ -1,6 +1,6 @@
 /// Tests the lists on complete nodes in the simulator. The nodes have no `tier.url`, so nothing
 /// else changes the lists.
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 #include <doctest/doctest.h>
 
@@ -11,8 +11,8 @@
 #include "node/core.h"
 #include "protocol/messages/delete_topics.h"
 #include "record/builder.h"
-#include "tiers/node/tiercoordinator/coordinators.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
+#include "tiers/node/coordinator/coordinators.h"
+#include "tiers/node/coordinator/list_objects.h"
 
 namespace dlog::tiercoordinator {
 namespace {

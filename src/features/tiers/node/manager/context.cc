@@ -1,4 +1,4 @@
-#include "tiers/node/tiermanager/context.h"
+#include "tiers/node/manager/context.h"
 
 namespace dlog::tiermanager {
 

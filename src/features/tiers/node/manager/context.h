@@ -10,7 +10,7 @@
 #include "objects/store.h"
 #include "partition/byte_rate.h"
 #include "port/stop_signal.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
+#include "tiers/node/coordinator/segment_lists.h"
 
 namespace dlog::tiermanager {
 

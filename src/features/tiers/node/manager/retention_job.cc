@@ -11,9 +11,9 @@
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
 #include "record/copy.h"
-#include "tiers/node/tiermanager/reused_offsets.h"
-#include "tiers/node/tiermanager/tier_store.h"
-#include "tiers/node/tiermanager/tiered_partition.h"
+#include "tiers/node/manager/reused_offsets.h"
+#include "tiers/node/manager/tier_store.h"
+#include "tiers/node/manager/tiered_partition.h"
 
 namespace dlog::tiermanager {
 

@@ -1,8 +1,8 @@
-#include "tiers/node/tiermanager/reused_offsets.h"
+#include "tiers/node/manager/reused_offsets.h"
 
 #include <algorithm>
 
-#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/reader/verified_download.h"
 #include "tiers/policy.h"
 
 namespace dlog::tiermanager {

@@ -3,7 +3,7 @@
 
 #include "partition/partition.h"
 #include "port/task.h"
-#include "tiers/node/tiermanager/context.h"
+#include "tiers/node/manager/context.h"
 
 namespace dlog::tiermanager {
 

@@ -1,4 +1,4 @@
-#include "tiers/node/tiermanager/segment_upload.h"
+#include "tiers/node/manager/segment_upload.h"
 
 #include <algorithm>
 #include <utility>

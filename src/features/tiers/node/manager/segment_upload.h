@@ -7,7 +7,7 @@
 #include "partition/partition.h"
 #include "port/task.h"
 #include "storage/aborted_transactions.h"
-#include "tiers/node/tiermanager/context.h"
+#include "tiers/node/manager/context.h"
 #include "tiers/remote_segment.h"
 
 namespace dlog::tiermanager {

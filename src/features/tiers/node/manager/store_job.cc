@@ -8,10 +8,10 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "port/entropy.h"
-#include "tiers/node/tiermanager/reused_offsets.h"
-#include "tiers/node/tiermanager/segment_upload.h"
-#include "tiers/node/tiermanager/tiered_partition.h"
-#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/manager/reused_offsets.h"
+#include "tiers/node/manager/segment_upload.h"
+#include "tiers/node/manager/tiered_partition.h"
+#include "tiers/node/reader/verified_download.h"
 
 namespace dlog::tiermanager {
 

@@ -1,4 +1,4 @@
-#include "tiers/node/tiermanager/tier_manager.h"
+#include "tiers/node/manager/tier_manager.h"
 
 #include <algorithm>
 #include <utility>
@@ -9,8 +9,8 @@
 #include "node/metric_sums.h"
 #include "partition/tiered_log.h"
 #include "port/turn.h"
-#include "tiers/node/tiercoordinator/cluster_objects.h"
-#include "tiers/node/tiermanager/tier_store.h"
+#include "tiers/node/coordinator/cluster_objects.h"
+#include "tiers/node/manager/tier_store.h"
 
 namespace dlog::tiermanager {
 

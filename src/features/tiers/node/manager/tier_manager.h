@@ -9,8 +9,8 @@
 #include <set>
 
 #include "node/tier_status.h"
-#include "tiers/node/tiermanager/context.h"
-#include "tiers/node/tiermanager/tiered_partition.h"
+#include "tiers/node/manager/context.h"
+#include "tiers/node/manager/tiered_partition.h"
 
 namespace dlog::tiermanager {
 

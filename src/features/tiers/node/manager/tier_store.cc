@@ -1,4 +1,4 @@
-#include "tiers/node/tiermanager/tier_store.h"
+#include "tiers/node/manager/tier_store.h"
 
 #include "node/core.h"
 #include "node/tier_settings.h"

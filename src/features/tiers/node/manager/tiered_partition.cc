@@ -1,11 +1,11 @@
-#include "tiers/node/tiermanager/tiered_partition.h"
+#include "tiers/node/manager/tiered_partition.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/log.h"
 #include "partition/tiered_log.h"
-#include "tiers/node/tierreader/tier_reader.h"
+#include "tiers/node/reader/tier_reader.h"
 
 namespace dlog::tiermanager {
 

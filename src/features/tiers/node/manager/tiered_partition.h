@@ -10,7 +10,7 @@
 #include "partition/partition.h"
 #include "partition/tiered_log.h"
 #include "port/task.h"
-#include "tiers/node/tiermanager/context.h"
+#include "tiers/node/manager/context.h"
 #include "tiers/policy.h"
 
 namespace dlog::tiermanager {

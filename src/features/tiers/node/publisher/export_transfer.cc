@@ -5,8 +5,8 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "codec/crc32c.h"
+#include "tiers/node/manager/tier_store.h"
 #include "tiers/node/publisher/table_location.h"
-#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::publisher {
 

@@ -13,7 +13,7 @@
 #include "objects/location.h"
 #include "objects/open.h"
 #include "objects/s3_settings.h"
-#include "tiers/node/tiermanager/tier_store.h"
+#include "tiers/node/manager/tier_store.h"
 
 namespace dlog::publisher {
 namespace {

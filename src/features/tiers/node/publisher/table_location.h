@@ -10,8 +10,8 @@
 #include "node/core.h"
 #include "objects/store.h"
 #include "port/task.h"
+#include "tiers/node/coordinator/segment_lists.h"
 #include "tiers/node/publisher/context.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
 #include "tiers/publication/history.h"
 
 namespace dlog::publisher {

@@ -16,11 +16,11 @@
 #include "node/tier_settings.h"
 #include "port/entropy.h"
 #include "supervisor/column_policy.h"
+#include "tiers/node/coordinator/cluster_objects.h"
+#include "tiers/node/manager/tier_manager.h"
+#include "tiers/node/manager/tier_store.h"
 #include "tiers/node/publisher/export_transfer.h"
 #include "tiers/node/publisher/table_location.h"
-#include "tiers/node/tiercoordinator/cluster_objects.h"
-#include "tiers/node/tiermanager/tier_manager.h"
-#include "tiers/node/tiermanager/tier_store.h"
 
 namespace dlog::publisher {
 

@@ -8,8 +8,8 @@
 #include "client/ranges.h"
 #include "iceberg/columnar/export_request.h"
 #include "port/task.h"
+#include "tiers/node/coordinator/segment_lists.h"
 #include "tiers/node/publisher/context.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
 #include "tiers/publication/history.h"
 
 namespace dlog::publisher {

@@ -10,8 +10,8 @@
 #include "objects/store.h"
 #include "partition/remote_log.h"
 #include "port/ports.h"
-#include "tiers/node/tierreader/download_cache.h"
-#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/reader/download_cache.h"
+#include "tiers/node/reader/verified_download.h"
 #include "tiers/remote_segment.h"
 
 namespace dlog::node {

@@ -1,4 +1,4 @@
-#include "tiers/node/tierreader/cached_segments.h"
+#include "tiers/node/reader/cached_segments.h"
 
 #include <doctest/doctest.h>
 

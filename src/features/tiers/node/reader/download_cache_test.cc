@@ -1,4 +1,4 @@
-#include "tiers/node/tierreader/download_cache.h"
+#include "tiers/node/reader/download_cache.h"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tiers/node/tierreader/tier_reader.h"
+#include "tiers/node/reader/tier_reader.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,8 +15,8 @@
 #include "objects/store.h"
 #include "partition/remote_log.h"
 #include "port/sync.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
-#include "tiers/node/tierreader/cached_segments.h"
+#include "tiers/node/coordinator/segment_lists.h"
+#include "tiers/node/reader/cached_segments.h"
 
 namespace dlog::tierreader {
 

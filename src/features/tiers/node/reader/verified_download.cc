@@ -1,4 +1,4 @@
-#include "tiers/node/tierreader/verified_download.h"
+#include "tiers/node/reader/verified_download.h"
 
 #include <algorithm>
 #include <utility>

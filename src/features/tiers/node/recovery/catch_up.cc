@@ -1,4 +1,4 @@
-#include "tiers/node/tierrecovery/catch_up.h"
+#include "tiers/node/recovery/catch_up.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,12 +12,12 @@
 #include "partition/commit_times.h"
 #include "partition/tiered_log.h"
 #include "record/copy.h"
-#include "tiers/node/tiercoordinator/list_objects.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
-#include "tiers/node/tiermanager/tier_manager.h"
-#include "tiers/node/tiermanager/tier_store.h"
-#include "tiers/node/tierreader/verified_download.h"
-#include "tiers/node/tierrecovery/source.h"
+#include "tiers/node/coordinator/list_objects.h"
+#include "tiers/node/coordinator/segment_lists.h"
+#include "tiers/node/manager/tier_manager.h"
+#include "tiers/node/manager/tier_store.h"
+#include "tiers/node/reader/verified_download.h"
+#include "tiers/node/recovery/source.h"
 
 namespace dlog::tierrecovery {
 

@@ -1,12 +1,12 @@
-#include "tiers/node/tierrecovery/source_follower.h"
+#include "tiers/node/recovery/source_follower.h"
 
 #include <utility>
 
 #include "base/log.h"
 #include "node/tier_settings.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
-#include "tiers/node/tiermanager/tier_manager.h"
-#include "tiers/node/tierrecovery/catch_up.h"
+#include "tiers/node/coordinator/segment_lists.h"
+#include "tiers/node/manager/tier_manager.h"
+#include "tiers/node/recovery/catch_up.h"
 
 namespace dlog::tierrecovery {
 

@@ -1,4 +1,4 @@
-#include "syscatalog/catalog_functions.h"
+#include "pgcatalog/engine/catalog_functions.h"
 
 #include <string>
 #include <string_view>
@@ -10,9 +10,9 @@
 
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "pgcatalog/engine/catalog_types.h"
+#include "pgcatalog/engine/session_catalog.h"
 #include "pgcatalog/functions.h"
-#include "syscatalog/catalog_types.h"
-#include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {

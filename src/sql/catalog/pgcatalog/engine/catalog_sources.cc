@@ -1,4 +1,4 @@
-#include "syscatalog/catalog_sources.h"
+#include "pgcatalog/engine/catalog_sources.h"
 
 #include <algorithm>
 #include <chrono>
@@ -23,9 +23,9 @@
 #include "base/quotes.h"
 #include "base/sql_normal_form.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "ddl/recorded_columns.h"
 #include "duck/statement_walk.h"
-#include "functions/builtin.h"
 #include "schema/comments.h"
 #include "schema/foreign_sql.h"
 #include "schema/live.h"

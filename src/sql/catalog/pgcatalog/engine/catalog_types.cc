@@ -1,4 +1,4 @@
-#include "syscatalog/catalog_types.h"
+#include "pgcatalog/engine/catalog_types.h"
 
 #include <algorithm>
 #include <charconv>
@@ -12,8 +12,8 @@
 #include "duck/errors.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "syscatalog/node_calls.h"
-#include "syscatalog/session_catalog.h"
+#include "pgcatalog/engine/node_calls.h"
+#include "pgcatalog/engine/session_catalog.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "syscatalog/coordination_functions.h"
+#include "pgcatalog/engine/coordination_functions.h"
 
 #include <algorithm>
 #include <functional>
@@ -7,10 +7,10 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
+#include "pgcatalog/engine/node_calls.h"
 #include "primitives/generator.h"
 #include "primitives/lease.h"
-#include "syscatalog/namespaces/session_scope.h"
-#include "syscatalog/node_calls.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,12 +1,12 @@
-#include "syscatalog/index_progress.h"
+#include "pgcatalog/engine/index_progress.h"
 
 #include <mutex>
 #include <utility>
 
 #include <duckdb/storage/object_cache.hpp>
 
-#include "syscatalog/node_calls.h"
-#include "syscatalog/session_catalog.h"
+#include "pgcatalog/engine/node_calls.h"
+#include "pgcatalog/engine/session_catalog.h"
 
 namespace dlog::duck {
 

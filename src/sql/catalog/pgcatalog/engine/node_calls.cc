@@ -1,4 +1,4 @@
-#include "syscatalog/node_calls.h"
+#include "pgcatalog/engine/node_calls.h"
 
 #include <algorithm>
 #include <memory>

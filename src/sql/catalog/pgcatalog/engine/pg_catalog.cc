@@ -1,4 +1,4 @@
-#include "syscatalog/pg_catalog.h"
+#include "pgcatalog/engine/pg_catalog.h"
 
 #include <algorithm>
 #include <array>
@@ -15,10 +15,10 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/catalog_functions.h"
+#include "pgcatalog/engine/catalog_types.h"
+#include "pgcatalog/engine/session_catalog.h"
 #include "pgcatalog/facts.h"
-#include "syscatalog/catalog_functions.h"
-#include "syscatalog/catalog_types.h"
-#include "syscatalog/session_catalog.h"
 #include "tables/plan_copies.h"
 
 namespace dlog::duck {

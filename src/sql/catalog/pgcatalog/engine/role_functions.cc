@@ -11,11 +11,11 @@
 #include "contract/role_oid.h"
 #include "contract/staged_log.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
+#include "pgcatalog/engine/node_calls.h"
+#include "pgcatalog/engine/session_catalog.h"
 #include "pgcatalog/object_names.h"
 #include "statements/names/databases.h"
-#include "syscatalog/namespaces/session_scope.h"
-#include "syscatalog/node_calls.h"
-#include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {

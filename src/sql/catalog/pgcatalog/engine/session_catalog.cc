@@ -1,4 +1,4 @@
-#include "syscatalog/session_catalog.h"
+#include "pgcatalog/engine/session_catalog.h"
 
 #include <algorithm>
 #include <tuple>
@@ -6,10 +6,10 @@
 
 #include "contract/client.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/catalog_sources.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
 #include "pgcatalog/tables.h"
 #include "statements/names/databases.h"
-#include "syscatalog/catalog_sources.h"
-#include "syscatalog/namespaces/session_scope.h"
 #include "tables/catalog.h"
 #include "tables/transaction.h"
 

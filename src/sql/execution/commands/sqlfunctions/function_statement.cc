@@ -13,6 +13,7 @@
 #include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
 #include "pgcatalog/types.h"
 #include "schema/names.h"
 #include "schema/object.h"
@@ -21,7 +22,6 @@
 #include "session/session.h"
 #include "session/statement.h"
 #include "statements/routines/routine.h"
-#include "syscatalog/namespaces/session_scope.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {

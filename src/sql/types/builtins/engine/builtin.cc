@@ -1,4 +1,4 @@
-#include "functions/builtin.h"
+#include "builtins/engine/builtin.h"
 
 #include <map>
 #include <utility>
@@ -9,6 +9,11 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin_operators.h"
+#include "builtins/engine/builtin_signature.h"
+#include "builtins/engine/corrected_functions.h"
+#include "builtins/engine/float_errors.h"
+#include "builtins/engine/vector_functions.h"
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
@@ -18,11 +23,6 @@
 #include "duck/types/sort_key.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "functions/builtin_operators.h"
-#include "functions/builtin_signature.h"
-#include "functions/corrected_functions.h"
-#include "functions/float_errors.h"
-#include "functions/vector_functions.h"
 
 namespace dlog::duck {
 namespace {

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
 #include "duck/types/postgres_text.h"
 #include "duck/types/sort_key.h"
 #include "duck/types/vector_type.h"
-#include "functions/builtin.h"
 
 namespace dlog::duck {
 namespace {

@@ -4,10 +4,10 @@
 
 #include "base/ascii.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "builtins/time_units.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "functions/builtin.h"
 #include "pgtypes/time_input.h"
 #include "pgtypes/zones.h"
 

@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/sqlstate.h"
 #include "builtins/containment.h"
+#include "builtins/engine/builtin.h"
 #include "builtins/jsonb.h"
 #include "builtins/texts.h"
 #include "duck/memory_limit.h"
@@ -16,7 +17,6 @@
 #include "duck/types/values.h"
 #include "duck/types/vector_type.h"
 #include "duck/vectors.h"
-#include "functions/builtin.h"
 
 namespace dlog::duck {
 namespace {

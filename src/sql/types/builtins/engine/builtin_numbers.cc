@@ -8,15 +8,15 @@
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/builtin_operators.h"
+#include "builtins/engine/float_errors.h"
+#include "builtins/engine/numeric_operators.h"
 #include "builtins/number_template.h"
 #include "builtins/numeral.h"
 #include "builtins/texts.h"
 #include "duck/types/numeric.h"
 #include "duck/types/type_names.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
-#include "functions/float_errors.h"
-#include "functions/numeric_operators.h"
 
 namespace dlog::duck {
 namespace {

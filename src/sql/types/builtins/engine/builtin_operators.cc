@@ -1,4 +1,4 @@
-#include "functions/builtin_operators.h"
+#include "builtins/engine/builtin_operators.h"
 
 #include <algorithm>
 #include <array>
@@ -9,14 +9,14 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/float_errors.h"
+#include "builtins/engine/numeric_operators.h"
+#include "builtins/engine/vector_functions.h"
 #include "duck/replaced_bind.h"
 #include "duck/types/jsonb_type.h"
 #include "duck/types/values.h"
 #include "duck/types/vector_type.h"
-#include "functions/builtin.h"
-#include "functions/float_errors.h"
-#include "functions/numeric_operators.h"
-#include "functions/vector_functions.h"
 
 namespace dlog::duck {
 namespace {

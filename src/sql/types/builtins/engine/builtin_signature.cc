@@ -1,4 +1,4 @@
-#include "functions/builtin_signature.h"
+#include "builtins/engine/builtin_signature.h"
 
 #include <algorithm>
 

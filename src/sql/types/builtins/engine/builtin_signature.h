@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "functions/builtin.h"
+#include "builtins/engine/builtin.h"
 
 namespace dlog::duck {
 

@@ -6,11 +6,11 @@
 #include <thread>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
 #include "builtins/time_template.h"
 #include "contract/cluster_time.h"
 #include "duck/memory_limit.h"
 #include "duck/types/session_client.h"
-#include "functions/builtin.h"
 #include "pgtypes/zones.h"
 
 namespace dlog::duck {

@@ -1,4 +1,4 @@
-#include "functions/corrected_functions.h"
+#include "builtins/engine/corrected_functions.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,14 +14,14 @@
 #include "base/assert.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/builtin_operators.h"
+#include "builtins/engine/sort_key_aggregates.h"
 #include "duck/plan_expressions.h"
 #include "duck/replaced_bind.h"
 #include "duck/types/sort_key.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
-#include "functions/sort_key_aggregates.h"
 
 namespace dlog::duck {
 namespace {

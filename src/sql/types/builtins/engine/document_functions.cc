@@ -1,4 +1,4 @@
-#include "functions/document_functions.h"
+#include "builtins/engine/document_functions.h"
 
 #include <optional>
 #include <string>
@@ -9,12 +9,12 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/json_path.h"
+#include "builtins/engine/xml_path.h"
 #include "builtins/jsonpath/parser.h"
 #include "duck/errors.h"
 #include "duck/types/json_document.h"
 #include "duck/vectors.h"
-#include "functions/json_path.h"
-#include "functions/xml_path.h"
 
 namespace dlog::duck {
 namespace {

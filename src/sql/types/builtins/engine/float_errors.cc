@@ -1,4 +1,4 @@
-#include "functions/float_errors.h"
+#include "builtins/engine/float_errors.h"
 
 #include <algorithm>
 #include <array>
@@ -7,9 +7,9 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin_operators.h"
+#include "builtins/engine/numeric_aggregates.h"
 #include "duck/errors.h"
-#include "functions/builtin_operators.h"
-#include "functions/numeric_aggregates.h"
 
 namespace dlog::duck {
 namespace {

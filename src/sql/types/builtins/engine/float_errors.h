@@ -1,8 +1,8 @@
 /// Raises PostgreSQL's errors for floating-point operations where IEEE 754 gives Infinity or NaN.
 #pragma once
 
+#include "builtins/engine/numeric_operators.h"
 #include "duck/duckdb.h"
-#include "functions/numeric_operators.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "functions/json_path.h"
+#include "builtins/engine/json_path.h"
 
 #include <algorithm>
 #include <charconv>

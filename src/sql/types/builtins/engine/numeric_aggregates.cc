@@ -1,4 +1,4 @@
-#include "functions/numeric_aggregates.h"
+#include "builtins/engine/numeric_aggregates.h"
 
 #include <cmath>
 #include <type_traits>
@@ -6,7 +6,7 @@
 #include <duckdb/catalog/catalog_entry/aggregate_function_catalog_entry.hpp>
 
 #include "base/decimal.h"
-#include "functions/numeric_operators.h"
+#include "builtins/engine/numeric_operators.h"
 
 namespace dlog::duck {
 namespace {

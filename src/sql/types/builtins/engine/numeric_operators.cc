@@ -1,4 +1,4 @@
-#include "functions/numeric_operators.h"
+#include "builtins/engine/numeric_operators.h"
 
 #include <algorithm>
 
@@ -8,9 +8,9 @@
 
 #include "base/decimal.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin_operators.h"
 #include "duck/replaced_bind.h"
 #include "duck/types/numeric.h"
-#include "functions/builtin_operators.h"
 
 namespace dlog::duck {
 namespace {

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string_view>
 
+#include "builtins/engine/builtin.h"
 #include "duck/scaled_integers.h"
-#include "functions/builtin.h"
 
 namespace dlog::duck {
 

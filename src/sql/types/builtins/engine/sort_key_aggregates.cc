@@ -1,4 +1,4 @@
-#include "functions/sort_key_aggregates.h"
+#include "builtins/engine/sort_key_aggregates.h"
 
 #include <algorithm>
 #include <cmath>
@@ -16,10 +16,10 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin.h"
+#include "builtins/engine/numeric_aggregates.h"
 #include "duck/plan_expressions.h"
 #include "duck/types/sort_key.h"
-#include "functions/builtin.h"
-#include "functions/numeric_aggregates.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "functions/vector_functions.h"
+#include "builtins/engine/vector_functions.h"
 
 #include <algorithm>
 #include <array>
@@ -11,11 +11,11 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/builtin_operators.h"
+#include "builtins/engine/numeric_aggregates.h"
 #include "duck/errors.h"
 #include "duck/types/vector_type.h"
 #include "duck/vectors.h"
-#include "functions/builtin_operators.h"
-#include "functions/numeric_aggregates.h"
 
 namespace dlog::duck {
 namespace {

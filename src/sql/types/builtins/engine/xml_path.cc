@@ -1,4 +1,4 @@
-#include "functions/xml_path.h"
+#include "builtins/engine/xml_path.h"
 
 #include <ranges>
 #include <set>
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/sqlstate.h"
+#include "builtins/engine/xpath_parser.h"
 #include "duck/errors.h"
-#include "functions/xpath_parser.h"
 
 namespace dlog::duck {
 namespace {

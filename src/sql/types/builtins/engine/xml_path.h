@@ -7,8 +7,8 @@
 
 #include <pugixml.hpp>
 
-#include "functions/xpath_evaluator.h"
-#include "functions/xpath_tree.h"
+#include "builtins/engine/xpath_evaluator.h"
+#include "builtins/engine/xpath_tree.h"
 
 namespace dlog::duck {
 

@@ -1,4 +1,4 @@
-#include "functions/xpath_evaluator.h"
+#include "builtins/engine/xpath_evaluator.h"
 
 #include <algorithm>
 #include <cmath>
@@ -6,8 +6,8 @@
 
 #include "base/sqlstate.h"
 #include "base/utf8.h"
+#include "builtins/engine/xpath_text.h"
 #include "duck/errors.h"
-#include "functions/xpath_text.h"
 
 namespace dlog::duck::xpath {
 namespace {

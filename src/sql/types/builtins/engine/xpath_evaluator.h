@@ -5,8 +5,8 @@
 #include <string>
 #include <variant>
 
-#include "functions/xpath_nodes.h"
-#include "functions/xpath_tree.h"
+#include "builtins/engine/xpath_nodes.h"
+#include "builtins/engine/xpath_tree.h"
 
 namespace dlog::duck::xpath {
 

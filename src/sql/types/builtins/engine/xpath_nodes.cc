@@ -1,4 +1,4 @@
-#include "functions/xpath_nodes.h"
+#include "builtins/engine/xpath_nodes.h"
 
 #include <algorithm>
 #include <functional>

@@ -7,8 +7,8 @@
 
 #include <pugixml.hpp>
 
+#include "builtins/engine/xpath_tree.h"
 #include "duck/duckdb.h"
-#include "functions/xpath_tree.h"
 
 namespace dlog::duck::xpath {
 

@@ -1,4 +1,4 @@
-#include "functions/xpath_parser.h"
+#include "builtins/engine/xpath_parser.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "functions/xpath_text.h"
+#include "builtins/engine/xpath_text.h"
 
 namespace dlog::duck::xpath {
 namespace {

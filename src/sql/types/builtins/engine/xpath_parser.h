@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "functions/xpath_tree.h"
+#include "builtins/engine/xpath_tree.h"
 
 namespace dlog::duck::xpath {
 

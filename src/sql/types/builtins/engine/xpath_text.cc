@@ -1,4 +1,4 @@
-#include "functions/xpath_text.h"
+#include "builtins/engine/xpath_text.h"
 
 #include <array>
 #include <charconv>

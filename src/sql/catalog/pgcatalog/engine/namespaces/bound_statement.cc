@@ -1,4 +1,4 @@
-#include "syscatalog/namespaces/bound_statement.h"
+#include "pgcatalog/engine/namespaces/bound_statement.h"
 
 #include <algorithm>
 #include <string>
@@ -11,8 +11,8 @@
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
 #include "statements/names/binding.h"
-#include "syscatalog/namespaces/session_scope.h"
 
 namespace dlog::duck {
 namespace {

@@ -1,4 +1,4 @@
-#include "syscatalog/namespaces/session_scope.h"
+#include "pgcatalog/engine/namespaces/session_scope.h"
 
 #include <algorithm>
 #include <array>
