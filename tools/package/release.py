@@ -20,7 +20,8 @@ FULLTEXT = "libdlog_fulltext.so"
 ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
 OPENSSL = ROOT / ".cache/openssl"
 # The programs that `dlog` starts.
-CHILDREN = ("dlog-dht", "dlog-engine", "dlog-functions", "dlog-objects", "dlog-pkcs11", "dlog-schemas")
+CHILDREN = ("dlog-dht", "dlog-engine", "dlog-federation", "dlog-functions", "dlog-mirror", "dlog-objects",
+            "dlog-pkcs11", "dlog-schemas")
 COMPLETIONS = {
     "bash": "bash-completion/completions/dlog",
     "zsh": "zsh/vendor-completions/_dlog",
@@ -119,7 +120,7 @@ class Release:
         return gzipped(archive, 1 if self.is_fast else 6)
 
     def add_programs(self, files: Files) -> None:
-        """In the places where a node looks for its programs (server/executable.cc)."""
+        """In the places where a node looks for its programs (daemon/executable.cc)."""
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)

@@ -10,6 +10,7 @@
 
 #include "base/json.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -32,11 +33,8 @@ using protocol::RescuePartitionsRequest;
 using Line = protocol::RescuePartitionsResponse::RescuedPartition;
 using Lines = std::vector<Line>;
 
-constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
-constexpr std::string_view kTransactionsTopic = "__transaction_state";
 /// A controller election that can succeed finishes well within this time.
 constexpr Duration kControllerPatience = seconds(3);
-constexpr Duration kRecoveryRetryInterval = milliseconds(200);
 /// Limits the time to read group offsets, during which the partitions stay leaderless.
 constexpr Duration kGroupsPatience = seconds(10);
 
@@ -66,7 +64,7 @@ Task<std::expected<Lines, int>> request_recovery(Session* session,
             co_return unexpected(tell(
                 client::broker_error(response.error_code, response.error_message.value_or(""))));
         }
-        if (!co_await session->cluster.wait(kRecoveryRetryInterval, patience)) {
+        if (!co_await session->cluster.wait(kRemoteRetryPause, patience)) {
             co_return unexpected(
                 tell(kFailed, "the cluster has no controller" + std::string(kWithoutController)));
         }
@@ -128,7 +126,7 @@ Task<client::Result<GroupOffsets>> read_groups(Session* session) {
     while (true) {
         auto groups = co_await read_groups_once(session, deadline);
         if (groups || !groups.error().is_retriable()) co_return groups;
-        if (!co_await session->cluster.wait(kRecoveryRetryInterval, deadline)) co_return groups;
+        if (!co_await session->cluster.wait(kRemoteRetryPause, deadline)) co_return groups;
     }
 }
 
@@ -192,9 +190,9 @@ std::string recovery_warnings(const Lines& lines) {
     bool loses_transactions = false;
     for (const Line& line : lines) {
         if (!is_fine(line) || !line.may_lose) continue;
-        loses_offsets = loses_offsets || line.topic == kOffsetsTopic;
-        loses_transactions = loses_transactions || line.topic == kTransactionsTopic;
-        if (line.topic == "__tiers") {
+        loses_offsets = loses_offsets || line.topic == kOffsetsTopicName;
+        loses_transactions = loses_transactions || line.topic == kTransactionsTopicName;
+        if (line.topic == kTiersTopicName) {
             text += place_of(line) +
                     " lists remote segments: if records are lost, tiered topics may have to be "
                     "restored with `dlog tier recover`.\n";
@@ -297,7 +295,7 @@ Task<int> recover_planned(Session* session, Lines plan, bool is_json) {
     Lines offsets;
     Lines others;
     for (Line& line : plan) {
-        Lines& turn = line.topic == kOffsetsTopic ? offsets : others;
+        Lines& turn = line.topic == kOffsetsTopicName ? offsets : others;
         turn.push_back(std::move(line));
     }
     Lines outcomes;
@@ -360,7 +358,7 @@ Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, R
 }  // namespace
 
 bool CoordinatorRows::take(std::string_view topic) {
-    const bool is_taken = topic == kOffsetsTopic || topic == kTransactionsTopic;
+    const bool is_taken = topic == kOffsetsTopicName || topic == kTransactionsTopicName;
     if (is_taken) ++count_;
     return is_taken;
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -16,9 +17,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The cluster's metadata log. It is not a topic, but is verified like one.
-constexpr std::string_view kMetadataLog = "__cluster_metadata";
-
 template <class Request>
 using ResponseTo = RawResponse<typename Request::Response>;
 
@@ -28,7 +26,7 @@ port::Task<Result<ResponseTo<Request>>> ask_leader(Cluster* cluster, TopicInfoPt
     const std::string place = partition_text(topic->name, request.partition);
     if (request.partition < 0 ||
         std::cmp_greater_equal(request.partition, topic->partitions.size())) {
-        co_return unexpected(Error{.kind = ErrorKind::kRefused, .detail = "there is no " + place});
+        co_return refused("there is no " + place);
     }
     const NodeId leader = topic->partitions[static_cast<std::size_t>(request.partition)].leader;
     if (leader.value < 0) {
@@ -46,8 +44,7 @@ Result<RawResponse<Response>> check(Result<RawResponse<Response>> answer,
     if (!answer || (*answer)->error_code == ErrorCode::kNone) return answer;
     const Response& response = answer->message;
     if (response.error_code == ErrorCode::kInvalidRequest) {
-        return unexpected(
-            Error{.kind = ErrorKind::kRefused, .detail = response.error_message.value_or(place)});
+        return refused(response.error_message.value_or(place));
     }
     return unexpected(broker_error(response.error_code, place));
 }
@@ -57,9 +54,9 @@ Result<RawResponse<Response>> check(Result<RawResponse<Response>> answer,
 template <class Request>
 port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request request,
                                                       Instant deadline) {
-    Backoff backoff(cluster->config(), cluster->random());
+    Backoff backoff;
     const std::string place = partition_text(request.topic, request.partition);
-    const bool is_topic = request.topic != kMetadataLog;
+    const bool is_topic = request.topic != kMetadataTopicName;
     while (true) {
         TopicInfoPtr info;
         if (is_topic) {
@@ -71,7 +68,7 @@ port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request 
                             place);
         if (answer || !answer.error().is_retriable()) co_return answer;
         cluster->forget_topic(request.topic);
-        if (!co_await cluster->wait(backoff.next(), deadline)) co_return answer;
+        if (!co_await cluster->pause(backoff, deadline)) co_return answer;
     }
 }
 

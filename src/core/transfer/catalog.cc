@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/snapshot.h"
 #include "crypto/digest/base64.h"
 #include "metadata/catalog/hidden_names.h"
@@ -95,7 +96,7 @@ Task<Result<DescribeCatalogResponse>> read_catalog_pages(client::Cluster* cluste
     DescribeCatalogResponse all;
     const auto request_page = [&] { return request_catalog_page(cluster, request, deadline); };
     for (;;) {
-        DLOG_CO_TRY_ASSIGN(auto page, co_await retry(*cluster, deadline, request_page));
+        DLOG_CO_TRY_ASSIGN(auto page, co_await client::retry(*cluster, deadline, request_page));
         if (!std::exchange(request.probed_ids, {}).empty()) all.dropped_ids = page.dropped_ids;
         for (auto& topic : page.topics) {
             if (topic.topic_id <= request.after || topic.versions.empty() ||
@@ -173,7 +174,8 @@ Task<Result<Catalog>> read_catalog(client::Cluster& cluster, CatalogQuery query,
     catalog.dropped_ids.insert(all.dropped_ids.begin(), all.dropped_ids.end());
     for (const auto& topic : all.topics) {
         DLOG_CO_TRY_ASSIGN(TopicHistory history, history_of(topic, cluster_id));
-        if (is_copied(history.versions.back().name)) catalog.topics.push_back(std::move(history));
+        if (topic_properties(history.versions.back().name).is_copied)
+            catalog.topics.push_back(std::move(history));
     }
     co_return catalog;
 }
@@ -217,7 +219,7 @@ Task<Result<void>> alter_copies(client::Cluster& cluster, std::vector<CopyChange
         }
     }
     const auto send = [&] { return send_alter_copies(&cluster, request, deadline); };
-    DLOG_CO_TRY(co_await retry(cluster, deadline, send));
+    DLOG_CO_TRY(co_await client::retry(cluster, deadline, send));
     co_return Result<void>();
 }
 
@@ -230,7 +232,7 @@ Task<Result<TopicId>> create_hidden_copy(client::Cluster& cluster, client::NewTo
         request.new_topics.back().settings.push_back({name, value});
     }
     const auto send = [&] { return send_alter_copies(&cluster, request, deadline); };
-    DLOG_CO_TRY_ASSIGN(const auto ids, co_await retry(cluster, deadline, send));
+    DLOG_CO_TRY_ASSIGN(const auto ids, co_await client::retry(cluster, deadline, send));
     if (ids.size() != 1) co_return invalid_catalog_response();
     co_return ids.front();
 }

@@ -8,6 +8,7 @@
 #include "base/hash_ranges.h"
 #include "base/rank.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "client/admin/admin.h"
@@ -246,7 +247,7 @@ class CopyMaker {
             if (is_new) return client::check_new_topic(cluster_, new_topic(changes), deadline_);
             return client::alter_settings(cluster_, target(), changes, true, deadline_);
         };
-        co_return co_await retry(cluster_, deadline_, ask);
+        co_return co_await client::retry(cluster_, deadline_, ask);
     }
 
     /// Returns the changes that the target accepts, and adds a note for each of the others.
@@ -307,11 +308,11 @@ class CopyMaker {
         std::int16_t& factor = wanted_.replication_factor;
         std::string name = wanted_.name;
         const auto read = [&] { return read_default_replicas(name); };
-        auto least = co_await retry(cluster_, deadline_, read);
+        auto least = co_await client::retry(cluster_, deadline_, read);
         if (!least && least.error().code == ErrorCode::kTopicAlreadyExists &&
             options_.creates_hidden) {
             name = name.substr(0, 200) + '.' + metadata::topic_id_hex(wanted_.id);
-            least = co_await retry(cluster_, deadline_, read);
+            least = co_await client::retry(cluster_, deadline_, read);
             // The caller's privileges may cover only the exact name.
             if (!least && least.error().code == ErrorCode::kTopicAuthorizationFailed) {
                 note("it has its source's number of replicas, even if the default here is higher");
@@ -406,7 +407,7 @@ class CopyMaker {
             co_return Result<void>();
         }
         const auto send = [&] { return send_creation_once(topic); };
-        co_return co_await retry(cluster_, deadline_, send);
+        co_return co_await client::retry(cluster_, deadline_, send);
     }
 
     Task<Result<void>> set_name_and_owner(TopicId id) {
@@ -521,7 +522,7 @@ Task<Result<void>> check_view_owner(client::Cluster& cluster, TopicDefinition de
 Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition definition,
                                       std::string source, Instant deadline, CopyOptions options) {
     DLOG_ASSERT(!source.empty());
-    if (!is_copied(definition.name)) {
+    if (!topic_properties(definition.name).is_copied) {
         co_return refused("topic " + printable(definition.name) +
                           " is internal, and cannot be copied");
     }

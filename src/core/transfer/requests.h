@@ -1,4 +1,4 @@
-/// Small requests that backups and mirrors share, and their retry loop.
+/// Small requests that backups and mirrors share.
 #pragma once
 
 #include <cstddef>
@@ -7,31 +7,16 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <type_traits>
 #include <utility>
 #include <vector>
 
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "metadata/internal_topics.h"
 #include "port/task.h"
 #include "transfer/results.h"
 
 namespace dlog::transfer {
-
-/// Retries `attempt`, which returns a `Task<Result<T>>`, with backoff while its error is retriable.
-/// Returns the last result once the deadline passes or the cluster is closed.
-template <class Attempt>
-[[nodiscard]] std::invoke_result_t<Attempt&> retry(client::Cluster& cluster, Instant deadline,
-                                                   Attempt attempt) {
-    client::Backoff backoff(cluster.config(), cluster.random());
-    while (true) {
-        auto result = co_await attempt();
-        if (result || !result.error().is_retriable()) co_return result;
-        if (!co_await cluster.wait(backoff.next(), deadline)) co_return result;
-    }
-}
 
 /// Returns an empty string if the broker does not report a cluster id.
 [[nodiscard]] port::Task<Result<std::string>> read_cluster_id(client::Cluster& cluster,
@@ -41,16 +26,15 @@ template <class Attempt>
 [[nodiscard]] port::Task<Result<std::vector<Offset>>> read_high_watermarks(
     client::Cluster& cluster, std::string topic, std::size_t partition_count, Instant deadline);
 
-using metadata::kSchemasTopicName;
 /// Each is the ending of a subject, "-key" or "-value", and the schema id of one of its versions.
 using SchemaIds = std::set<std::pair<std::string, std::int32_t>>;
 
-/// Returns the versions of the topic's subjects. Unlike a read of `kSchemasTopicName`, it needs
+/// Returns the versions of the topic's subjects. Unlike a read of `_schemas`, it needs
 /// only the privilege to describe the topic. It returns none for a broker without a registry.
 [[nodiscard]] port::Task<Result<SchemaIds>> read_schema_ids(client::Cluster& cluster,
                                                             std::string topic, Instant deadline);
 
-/// Finds topics that need the schema registry, for a copy that lacks `kSchemasTopicName`. That
+/// Finds topics that need the schema registry, for a copy that lacks `_schemas`. That
 /// topic may be unselected, or not even be listed for this user.
 class MissingSchemas {
   public:

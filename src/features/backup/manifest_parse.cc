@@ -8,6 +8,8 @@
 #include "base/ascii.h"
 #include "base/format_version.h"
 #include "base/hex.h"
+#include "base/json_cursor.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 
 namespace dlog::backup {
@@ -20,21 +22,9 @@ using nlohmann::json;
 constexpr std::int64_t kOffsetMax = std::int64_t{1} << 62;
 constexpr std::int64_t kFileBytesMax = std::int64_t{1} << 36;
 constexpr std::int64_t kIndexFileBytesMax = 16 << 20;
-constexpr int kDepthMax = 32;
+constexpr std::size_t kDepthMax = 32;
 
 /// The JSON library copies and prints values recursively, so nesting depth must be limited.
-bool is_too_deep(std::string_view text) {
-    std::int64_t depth = 0;
-    bool is_in_string = false;
-    for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; ++i) {
-        const char c = text[i];
-        if (c == '\\') ++i;
-        if (c == '"') is_in_string = !is_in_string;
-        if (!is_in_string) depth += (c == '[' || c == '{') - (c == ']' || c == '}');
-    }
-    return depth > kDepthMax;
-}
-
 bool has_right_checksum(std::string_view text) {
     const std::size_t head_bytes = with_checksum("").size();
     return text.size() >= head_bytes && with_checksum(text.substr(head_bytes)) == text;
@@ -224,7 +214,7 @@ transfer::TopicHistory Reader::history(const json& topic, const transfer::TopicD
         auto version = transfer::parse_definition(value.dump());
         const bool is_valid = version && version->catalog && version->id == last.id &&
                               version->partition_count == last.partition_count &&
-                              transfer::is_copied(version->name);
+                              topic_properties(version->name).is_copied;
         if (!require(is_valid, "history")) break;
         read.versions.push_back(*std::move(version));
     }
@@ -281,7 +271,7 @@ Manifest Reader::manifest(const json& value) {
         if (!fault_.empty()) break;
         read.topics.push_back(topic(one));
         const std::string& name = read.topics.back().definition.name;
-        require(names.insert(name).second && transfer::is_copied(name), "name");
+        require(names.insert(name).second && topic_properties(name).is_copied, "name");
     }
     for (const json& one : array(value, "groups")) {
         if (fault_.empty()) read.groups.push_back(group(one));
@@ -293,8 +283,9 @@ Manifest Reader::manifest(const json& value) {
 
 Result<Manifest> parse_manifest(std::string_view text) {
     if (!has_right_checksum(text)) return failed("is corrupt: checksum mismatch");
-    const json value =
-        is_too_deep(text) ? json() : json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
+    const json value = json_depth(text) > kDepthMax
+                           ? json()
+                           : json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
     if (!value.is_object()) return failed("is corrupt: it is not a JSON manifest");
     const auto version = value.find("dlog_backup");
     if (version != value.end() && version->is_number_integer() &&

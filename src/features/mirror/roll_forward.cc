@@ -10,6 +10,7 @@
 #include "base/hybrid_conversions.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/time_text.h"
 #include "client/admin/admin.h"
 #include "client/admin/transaction_admin.h"
@@ -114,10 +115,10 @@ port::Task<Result<void>> RollForward::complete_rounds(std::string source_cluster
     for (const std::string& name : names) {
         Journal journal(reader_, writer_, name);
         const Instant deadline = target_.default_deadline();
-        client::Backoff backoff(target_.config(), target_.random());
+        Backoff backoff;
         Result<void> opened = co_await journal.open(true);
         while (!opened && is_transient_copy_error(opened.error()) &&
-               co_await target_.wait(backoff.next(), deadline)) {
+               co_await target_.pause(backoff, deadline)) {
             opened = co_await journal.open(true);
         }
         if (!opened) {
@@ -162,7 +163,7 @@ port::Task<Result<void>> RollForward::check_no_open_transaction(std::string topi
         " has an open transaction, and this user cannot read whether SQL has shown it as "
         "committed\n  run this again as a super user, or after `dlog acl add --allow USER "
         "--operation all --topic '" +
-        std::string(client::kJournalPrefix) + "*'`" +
+        std::string(kMirrorJournalPrefix) + "*'`" +
         (is_table ? "" : "\n  if the mirror ran without --snapshot-topics, add --no-snapshots"));
 }
 
@@ -221,7 +222,7 @@ port::Task<Result<void>> RollForward::resolve(const Fence* fence, const Side* si
     topic.name = fence->topic;
     const auto attempt = [&] { return try_resolve(fence, &topic); };
     DLOG_CO_TRY_ASSIGN(const bool is_at_cuts,
-                       co_await transfer::retry(target_, target_.default_deadline(), attempt));
+                       co_await client::retry(target_, target_.default_deadline(), attempt));
     if (is_at_cuts) times_[topic.name] = topic.time;
     co_return Result<void>();
 }

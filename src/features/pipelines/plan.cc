@@ -4,13 +4,12 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
-#include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
 #include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
@@ -40,7 +39,7 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
     if (!own_setting(input, schema::kPipelineSetting).empty())
         return unexpected("the input " + input.topic->name + " stores a function or trigger");
     // A pipeline's own commits append to some of these, so it would feed itself.
-    if (input.is_internal && input.topic->name != metadata::kAuditTopicName)
+    if (input.is_internal && input.topic->name != kAuditTopicName)
         return unexpected("the input " + input.topic->name + " is an internal topic");
     if (!own_setting(input, "view").empty())
         return unexpected("the input " + input.topic->name + " is a view without records");
@@ -138,7 +137,8 @@ void Planner::add_view_edges(const node::TopicView& view) {
 std::expected<const node::TopicView*, std::string> Planner::find(const access::Caller& user,
                                                                  Operation operation,
                                                                  const std::string& name) const {
-    if (operation == Operation::kWrite && access::is_access_control_topic(name))
+    if (operation == Operation::kWrite &&
+        topic_properties(name).access == SystemTopic::kClusterAlter)
         return unexpected("a function or trigger cannot write to " + name);
     if (metadata::is_hidden_name(name) ||
         !node::may_use_topic(view_.state(), policy_, user, operation, name)) {

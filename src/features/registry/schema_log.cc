@@ -6,15 +6,15 @@
 
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "client/admin/admin.h"
 #include "client/cluster.h"
 #include "client/consumer/fetcher.h"
 #include "client/consumer/record_cursor.h"
 #include "control/catalog_calls.h"
 #include "control/controller_calls.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "metadata/catalog/hidden_names.h"
-#include "metadata/internal_topics.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "port/time_slice.h"
@@ -28,7 +28,6 @@ namespace dlog::registry {
 
 using confluent::Code;
 using confluent::fail;
-using metadata::kSchemasTopicName;
 using port::Task;
 
 namespace {
@@ -362,10 +361,10 @@ Task<confluent::Result<void>> SchemaLog::propagate(std::string subject, Instant 
     if (!topic_ || propagated_ == progress()) co_return {};
     const port::Gate::Hold hold = core_.work.enter();
     client::Cluster* const cluster = &client().cluster;
-    for (client::Backoff backoff(cluster->config(), cluster->random());;) {
+    for (Backoff backoff;;) {
         const std::string failure = co_await try_propagate(subject, deadline);
         if (failure.empty()) co_return {};
-        if (co_await cluster->wait(backoff.next(), deadline)) continue;
+        if (co_await cluster->pause(backoff, deadline)) continue;
         co_return fail(Code::kUnknownOutcome,
                        "The change has been made, but has not reached all nodes: " + failure +
                            ". Retry the request.");

@@ -4,7 +4,8 @@
 
 #include "actors/format.h"
 #include "base/ascii.h"
-#include "base/json_children.h"
+#include "base/json_cursor.h"
+#include "base/system_topics.h"
 #include "base/text.h"
 
 namespace dlog::hosting {
@@ -84,24 +85,13 @@ Members members_of(std::string_view json) {
     return members;
 }
 
-int depth_of(std::string_view json) {
-    int depth = 0;
-    int deepest = 0;
-    while (!json.empty()) {
-        if (json[0] == '[' || json[0] == '{') deepest = std::max(deepest, ++depth);
-        if (json[0] == ']' || json[0] == '}') --depth;
-        json.remove_prefix(json[0] == '"' ? json_value_size(json) : 1);
-    }
-    return deepest;
-}
-
 bool is_topic_name(std::string_view name) {
     return is_word(name, "_.-", 249);
 }
 
 bool is_type_name(std::string_view name) {
     using namespace actors;
-    return is_word(name, "_.-", 200) && !name.starts_with("__") && !name.starts_with('.') &&
+    return is_word(name, "_.-", 200) && !has_system_prefix(name) && !name.starts_with('.') &&
            !name.contains(".replies.") && !name.ends_with(kStateSuffix) &&
            !name.ends_with(kShardsSuffix) && !name.ends_with(kDeadSuffix) &&
            !name.ends_with(kRepliesSuffix);

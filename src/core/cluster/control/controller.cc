@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/catalog_calls.h"
 #include "control/membership.h"
 #include "control/metadata_install.h"
@@ -26,11 +27,11 @@
 #include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/tenants/limits.h"
-#include "metadata/topic_name.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "node/log_replay.h"
 #include "node/node_config.h"
+#include "node/value_keys.h"
 #include "partition/hybrid_clock.h"
 #include "port/entropy.h"
 #include "record/builder.h"
@@ -46,8 +47,6 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The retry interval when the log cannot be read.
-constexpr Duration kReadAgain = seconds(1);
 constexpr Duration kLookForLeader = milliseconds(20);
 /// The commit timeout of a change. It is shorter than the RPC timeout of other nodes.
 constexpr Duration kChangePatience = seconds(5);
@@ -207,7 +206,7 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
         return std::unexpected("cannot open the metadata log: " +
                                std::string(partition::error_name(error)));
     };
-    partition::PartitionKey key{.topic = std::string(metadata::kMetadataTopicName),
+    partition::PartitionKey key{.topic = std::string(kMetadataTopicName),
                                 .topic_id = replicas::kMetadataGroup.topic,
                                 .partition = PartitionId(0)};
     replicas::Cluster* const cluster = core_.shared.cluster;
@@ -235,7 +234,7 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
     replicas::Replicas& all = cluster->at(node::kControllerCore).replicas();
     auto replica = co_await all.open(key, metadata_log_config(core_.config), start);
     while (replica == std::unexpected(partition::Error::kDamaged) &&
-           co_await core_.stopping.pause_for(core_.ports.clock, kReadAgain)) {
+           co_await core_.stopping.pause_for(core_.ports.clock, kFaultRetryPause)) {
         core_.ports.log.info("waiting for a controller to replace the damaged metadata log");
         replica = co_await all.open(key, metadata_log_config(core_.config), start);
     }
@@ -276,7 +275,7 @@ port::Task<void> Controller::follow(Controller* self) {
         }
         if (done || self->is_closing_) continue;
         self->core_.ports.log.error("cannot replay the metadata log", {{"error", done.error()}});
-        (void)co_await log->progress().wait_until(clock, clock.now() + kReadAgain);
+        (void)co_await log->progress().wait_until(clock, clock.now() + kFaultRetryPause);
     }
 }
 
@@ -535,6 +534,7 @@ metadata::Defaults Controller::defaults() const {
         .scatter_width = static_cast<std::size_t>(
             node::integer_setting(settings, node::kScatterWidthSetting).value_or(0)),
         .is_clustered = core_.shared.cluster != nullptr,
+        .has_proofs = core_.part<node::ValueKeys>().is_available(),
         .broker = settings,
         .down = std::move(down)};
 }

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "control/messages/node_calls.h"
 #include "control/remote_append.h"
@@ -36,7 +37,6 @@ namespace {
 
 /// How long a client request waits for a responsive controller.
 constexpr Duration kClientPatience = seconds(10);
-constexpr Duration kControllerRetryPause = milliseconds(50);
 /// The delay before a starting node logs that it is waiting for a controller.
 constexpr Duration kBeforeFirstWord = seconds(3);
 constexpr Duration kBetweenWords = seconds(30);
@@ -82,7 +82,7 @@ Task<CallAttempt> call_until_deadline(node::Core* core, std::uint16_t kind, Buff
         // The request may have been executed, so only the client can decide to retry.
         if (answer.error() == CallError::kLost && !is_repeatable) break;
         if (answer.error() == CallError::kTimedOut || clock.now() >= deadline) break;
-        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
+        (void)co_await core->stopping.pause_for(clock, kElectionRetryPause);
     }
     co_return CallAttempt{};
 }
@@ -206,6 +206,7 @@ Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> allocate_here(
 }  // namespace
 
 Task<bool> ensure_topic(node::Core& core, metadata::NewTopic topic) {
+    DLOG_ASSERT(!topic.name.starts_with('_') || is_system_topic(topic.name), topic.name);
     if (core.view->find(topic.name) != nullptr) co_return true;
     const auto reply = co_await make_topics(core, {.topics = {topic}});
     const auto& outcome = reply.at(0).second;
@@ -342,7 +343,7 @@ Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buff
             reply = reply_in(asked.answer);
         }
         if (reply && !is_open(*reply)) co_return *std::move(reply);
-        (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
+        (void)co_await core->stopping.pause_for(clock, kElectionRetryPause);
     }
     co_return std::unexpected(Rejection{ErrorCode::kNotController, "This node is stopping."});
 }

@@ -6,12 +6,12 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
+#include "base/system_topics.h"
 #include "control/controller.h"
 #include "control/unclean_recovery.h"
 #include "metadata/log_replayer.h"
 #include "metadata/records.h"
 #include "metadata/recovery/unclean_recovery.h"
-#include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/data_directory.h"
 #include "partition/hybrid_clock.h"
@@ -38,7 +38,6 @@ constexpr std::size_t kReadBytes = 1 << 20;
 /// The lost controllers may have allocated producer ids unknown to the survivor. If such an id were
 /// reused, the new producer's batches would be dropped as duplicates.
 constexpr std::int32_t kSkippedProducerIds = 1 << 26;
-constexpr Duration kRescueRetryPause = milliseconds(50);
 
 Task<RecoveryResult<node::DataDirectory>> open_dir(port::Ports ports, std::string data_dir) {
     DLOG_CO_TRY(co_await node::check_data_format(&ports.disk, data_dir));
@@ -126,7 +125,7 @@ Task<RecoveryResult<void>> survey_logs(replicas::ReplicaLogs logs, DirectorySurv
     const std::string unreadable = "This node's copy of the cluster metadata is unusable: ";
     const auto log =
         co_await replicas::open_replica_log(logs,
-                                            {.topic = std::string(metadata::kMetadataTopicName),
+                                            {.topic = std::string(kMetadataTopicName),
                                              .topic_id = replicas::kMetadataGroup.topic,
                                              .partition = PartitionId(0)},
                                             {});
@@ -187,7 +186,7 @@ Task<RecoveryResult<void>> take_over(node::Core* home) {
     DLOG_ASSERT(meta.is_taking_over && meta.rescue.survivor == meta.node_id, meta.node_id);
     const metadata::AllocateProducerIds skip{.node = meta.node_id, .count = kSkippedProducerIds};
     while (!co_await home->shared.controller->allocate_producer_ids(skip)) {
-        if (co_await home->stopping.pause_for(home->ports.clock, kRescueRetryPause)) continue;
+        if (co_await home->stopping.pause_for(home->ports.clock, kElectionRetryPause)) continue;
         co_return unexpected(std::string("Stopped before the unclean recovery finished."));
     }
     home->ports.log.warn(

@@ -5,13 +5,12 @@
 #include <utility>
 
 #include "access/caller_text.h"
-#include "access/control_topics.h"
 #include "access/tenant.h"
+#include "base/lookup.h"
+#include "base/system_topics.h"
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/copy_origin.h"
-#include "metadata/internal_topics.h"
 #include "metadata/pipeline_settings.h"
-#include "metadata/topic_name.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
@@ -24,14 +23,9 @@ using access::ResourceType;
 
 namespace {
 
-std::string_view setting_text(const metadata::TopicState& topic, std::string_view name) {
-    const auto found = topic.configs.find(name);
-    return found == topic.configs.end() ? std::string_view() : found->second;
-}
-
 /// Goes by the table's own columns, so that deleting its view does not expose it.
 bool is_state_table(const metadata::TopicState& topic) {
-    const auto columns = schema::parse_columns(setting_text(topic, schema::kSetting));
+    const auto columns = schema::parse_columns(value_or_empty(topic.configs, schema::kSetting));
     return columns && columns->size() > 1 && (*columns)[0].name == schema::kStateKeyColumn &&
            (*columns)[1].name == "c0";
 }
@@ -53,10 +47,12 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
     const bool is_administrator = is_cluster_administrator(state, policy, caller);
     const metadata::TopicPtr view =
         state.topic(name.substr(0, name.size() - schema::kStateEnding.size()));
-    const std::string_view inputs = view ? setting_text(*view, schema::kLiveInputsSetting) : "";
+    const std::string_view inputs =
+        view ? value_or_empty(view->configs, schema::kLiveInputsSetting) : "";
     if (!schema::has_input(inputs, name))
         return is_administrator || acts_as(state, caller, creator);
-    const auto owner = access::parse_caller(setting_text(*view, schema::kLiveOwnerSetting));
+    const auto owner =
+        access::parse_caller(value_or_empty(view->configs, schema::kLiveOwnerSetting));
     // If the view and the table have different creators, one of them was created again. The view
     // must not write its rows to another user's table.
     if (!owner || (creator != view->catalog.current.owner && creator != owner->principal.text()))
@@ -103,7 +99,8 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
                access::is_tenant_administrator(state.rules(), caller);
     if (operation == Operation::kDescribeConfigs) return !has_pipeline_secrets(*topic);
     // The log and the status quote input records.
-    const auto pipeline = schema::parse_pipeline(setting_text(*topic, schema::kPipelineSetting));
+    const auto pipeline =
+        schema::parse_pipeline(value_or_empty(topic->configs, schema::kPipelineSetting));
     if (!pipeline) return false;
     const std::string& input = pipeline->input;
     return input.empty() ||
@@ -120,7 +117,7 @@ bool may_use_packs(const metadata::State& state, const access::Policy& policy,
     const metadata::TopicPtr source = state.topic(schema::kPackedTopic);
     if (source == nullptr) return false;
     const auto origin = metadata::copy_origin_of(source->catalog.first_name, source->configs);
-    return setting_text(*packs, schema::kPackSourceSetting) ==
+    return value_or_empty(packs->configs, schema::kPackSourceSetting) ==
            metadata::topic_id_hex(origin ? origin->topic_id : source->id);
 }
 
@@ -157,8 +154,9 @@ bool may_use_topic(const metadata::State& state, const access::Policy& policy,
 }
 
 bool is_covered_by_cluster(std::string_view name) {
-    return !metadata::is_for_super_users(name) && name != metadata::kSchemasTopicName &&
-           !access::is_access_control_topic(name);
+    // The controller rejects the metadata log's name itself, with a more precise error.
+    return name == kMetadataTopicName ||
+           (topic_properties(name).access == SystemTopic::kAcls && name != kSchemasTopicName);
 }
 
 std::vector<metadata::TopicPtr> list_dropped_topics(const metadata::State& state,

@@ -16,7 +16,6 @@ namespace {
 
 /// How often a leader checks which followers are in sync.
 constexpr Duration kLookInterval = seconds(1);
-constexpr Duration kHandOverRetry = milliseconds(20);
 
 }  // namespace
 
@@ -75,8 +74,6 @@ Task<std::expected<Buffer, peers::CallError>> Member::answer(NodeId from, std::u
     co_await port::hop(home, here);
     co_return answer;
 }
-
-void Member::notified(NodeId /*from*/, std::uint16_t /*kind*/, Buffer /*body*/) {}
 
 void Member::send(NodeId to, const GroupId& group, consensus::raft::Message message,
                   std::vector<Buffer> records) {
@@ -182,7 +179,7 @@ Task<void> Member::hand_over(Instant deadline) {
             }
         }
         if (!is_waiting) co_return;
-        co_await port::sleep_for(clock, kHandOverRetry);
+        co_await port::sleep_for(clock, kQuickRetryPause);
     }
 }
 

@@ -4,8 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include "coordinators/transaction_calls.h"
-#include "coordinators/transactions.h"
+#include "base/system_topics.h"
+#include "coordination/runtime/transaction_calls.h"
+#include "coordination/runtime/transactions.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "partition/commit_times.h"
@@ -15,7 +16,6 @@
 
 namespace dlog::snapshots {
 
-using coordinators::kTransactionsTopicName;
 using port::Task;
 
 namespace {

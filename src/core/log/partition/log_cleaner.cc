@@ -56,9 +56,7 @@ storage::SwapFileName swap_name(const Segment& segment) {
 /// Tombstones and markers stay until every copy of the log has them: the replicas and the tier.
 Offset deletions_end(const PartitionState& state) {
     const Offset end = state.owner.tier().is_writable() ? state.kept_for_tier : Offset(INT64_MAX);
-    if (state.consensus != nullptr) return std::min(end, state.consensus->held_by_all());
-    // A replica that has left its group no longer knows what the others have.
-    return state.leadership.is_here ? end : Offset{0};
+    return state.consensus == nullptr ? end : std::min(end, state.consensus->held_by_all());
 }
 
 }  // namespace
@@ -80,7 +78,6 @@ std::span<const Segment> LogCleaner::committed_segments() const {
     if (state_.config().write_caching) {
         end = std::min(end, log_.persisted_offset());
         if (state_.consensus != nullptr) end = std::min(end, state_.consensus->synced_by_quorum());
-        if (state_.consensus == nullptr && !state_.leadership.is_here) end = Offset{0};
     }
     return storage::segments_before(log_.sealed_segments(), end);
 }
@@ -153,7 +150,7 @@ Task<bool> LogCleaner::clean() {
     state_.notify_readers();
     if (was_cleaned) {
         is_uncleanable_ = false;
-        delay_ = {};
+        backoff_.reset();
     } else {
         put_off();
     }
@@ -167,8 +164,7 @@ Task<void> LogCleaner::suspend() {
 
 void LogCleaner::put_off() {
     const Duration first = std::max(services_.config.cleaner.backoff, milliseconds(1));
-    delay_ = std::clamp(delay_ * 2, std::min(first, kDelayMax), kDelayMax);
-    wanted_from_ = services_.ports.clock.now() + delay_;
+    wanted_from_ = services_.ports.clock.now() + backoff_.next({first, kDelayMax});
 }
 
 Task<bool> LogCleaner::clean_once() {

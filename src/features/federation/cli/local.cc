@@ -11,6 +11,7 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
+#include "daemon/executable.h"
 #include "federation/cli/handlers.h"
 #include "federation/cli/identity_files.h"
 
@@ -137,12 +138,20 @@ chain::Result<LocalFederation> local_federation(const Invocation& invocation) {
     return plan;
 }
 
+/// `dlog` is next to this program in a build and in the tarball, and otherwise in bin/.
+std::string find_dlog() {
+    const std::string beside = daemon::program_dir() + "/dlog";
+    std::error_code error;
+    return std::filesystem::exists(beside, error) ? beside
+                                                  : daemon::program_dir() + "/../../bin/dlog";
+}
+
 }  // namespace
 
 int federation_local(const Invocation& invocation) {
     const auto plan = local_federation(invocation);
     if (!plan) return tell(kUsage, plan.error());
-    LocalProcesses processes;
+    LocalProcesses processes(find_dlog());
     if (const auto started = start_members(*plan, processes); !started) {
         processes.stop();
         return tell(kFailed, started.error());

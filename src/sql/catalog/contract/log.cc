@@ -1,7 +1,5 @@
 #include "contract/log.h"
 
-#include <utility>
-
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
@@ -113,14 +111,6 @@ Result<void> Log::truncate(const TopicPtr& topic) {
     DLOG_TRY_ASSIGN(const TopicCuts seen, ranges({&topic, 1}));
     DLOG_TRY(check_truncation(*this, topic, seen.at(0)));
     return delete_before({.topic = topic, .ends = stable_ends(seen.at(0))});
-}
-
-Result<void> Log::set_fields(const TopicPtr& topic, std::vector<Field> fields) {
-    return alter(topic, {.fields = std::move(fields), .dropped = topic->dropped});
-}
-
-Result<void> Log::set_indexes(const TopicPtr& topic, std::string indexes) {
-    return alter(topic, {.settings = {{"indexes", std::move(indexes)}}});
 }
 
 }  // namespace dlog::contract

@@ -31,8 +31,7 @@ constexpr Duration kRoomInterval = milliseconds(50);
 /// How often the node checks that the fully privileged engine runs while topics need it.
 constexpr Duration kStandingInterval = seconds(1);
 /// The restart backoff, which doubles while that engine exits soon after starting.
-constexpr Duration kRestartPauseMin = milliseconds(500);
-constexpr Duration kRestartPauseMax = seconds(60);
+constexpr RetryPolicy kRestartRetry{milliseconds(500), seconds(60)};
 
 wire::Error no_room(std::string_view tenant) {
     return {.sqlstate = sqlstate::kTooManyConnections,
@@ -235,11 +234,6 @@ port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
 }
 
 port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffer question) {
-    if (const auto claims = replicas::decode_body<ipc::LockClaims>(question.view())) {
-        co_return co_await node::on(
-            settings_.cores.at(home.core().value), &first(),
-            [&](node::Core& /*first*/) { return services_.locks().answer(*claims); });
-    }
     const auto wrapped = replicas::decode_body<ipc::EngineCall>(question.view());
     if (!wrapped) co_return std::nullopt;
     if (wrapped->privileges == columnar::kBuilderName) {
@@ -362,7 +356,7 @@ port::Task<void> EngineService::keep_standing() {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = first().ports.clock;
     EngineHost& host = *hosts_.front();
-    Duration pause = kRestartPauseMin;
+    Duration pause = kRestartRetry.first;
     Instant next_start = clock.now();
     while (!is_stopping_) {
         if (!host.is_standing()) {
@@ -373,8 +367,8 @@ port::Task<void> EngineService::keep_standing() {
         if (is_stopping_) break;
         // If an engine with other privileges occupies the only host, wait until it stops when idle.
         if (!host.has_process() && clock.now() >= next_start && !is_compiling()) {
-            const bool has_lived = clock.now() - next_start > kRestartPauseMax;
-            pause = has_lived ? kRestartPauseMin : std::min(pause + pause, kRestartPauseMax);
+            const bool has_lived = clock.now() - next_start > kRestartRetry.max;
+            pause = has_lived ? kRestartRetry.first : kRestartRetry.after(pause);
             next_start = clock.now() + pause;
             // The host logs any failure.
             (void)co_await host.start({}, "the node itself");

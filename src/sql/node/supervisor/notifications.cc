@@ -10,6 +10,7 @@
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "base/utf8.h"
 #include "client/admin/admin.h"
 #include "contract/node.h"
@@ -29,7 +30,6 @@ namespace {
 constexpr std::size_t kMessageCost = 64;
 constexpr std::size_t kTakenBytes = 1 << 20;
 constexpr Duration kCatchUpMax = milliseconds(250);
-constexpr Duration kRetryPause = milliseconds(100);
 /// The fetch long-poll time. New records complete the fetch immediately.
 constexpr Duration kFetchWait = seconds(5);
 
@@ -86,7 +86,7 @@ Notifications::Notifications(node::Core& core, const InternalAccess& access,
                              std::string_view tenant)
     : core_(core),
       access_(access),
-      topic_name_(access::in_tenant(tenant, contract::kNotificationsTopic)),
+      topic_name_(access::in_tenant(tenant, kNotificationsTopicName)),
       waiting_bytes_max_(tenant.empty() ? kCoreBytesMax : kListenerBytesMax) {}
 
 std::string Notifications::topic_id() const {
@@ -179,7 +179,8 @@ port::Task<void> Notifications::follow(std::shared_ptr<Follower> follower) {
             }
         }
         if (!id.empty()) co_await fetch(follower.get());
-        if (!follower->client.is_ended()) co_await port::sleep_for(core_.ports.clock, kRetryPause);
+        if (!follower->client.is_ended())
+            co_await port::sleep_for(core_.ports.clock, kRemoteRetryPause);
     }
     co_await follower->client.close();
 }
@@ -191,7 +192,7 @@ port::Task<void> Notifications::fetch(Follower* follower) {
     fetcher.assign(topic_name(), 0, Offset(follower->position));
     for (;;) {
         const auto answers =
-            co_await fetcher.poll(core_.ports.clock.now() + kRetryPause + kFetchWait);
+            co_await fetcher.poll(core_.ports.clock.now() + kRemoteRetryPause + kFetchWait);
         if (!answers || follower->client.is_ended() || topic_id() != follower->topic_id) break;
         if (answers->empty()) {
             follower->position = fetcher.position(topic_name(), 0).value;

@@ -1,10 +1,9 @@
 /// OffsetFetch: committed offsets. From version 8 on, a request can name several groups (KIP-709).
-#include <algorithm>
 #include <set>
 #include <utility>
 #include <vector>
 
-#include "coordinators/groups.h"
+#include "coordination/runtime/groups.h"
 #include "kafka/authorization.h"
 #include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"

@@ -1,12 +1,10 @@
 /// The membership and the administration of share groups. Their start offsets are committed
 /// offsets, so the last two handlers translate to OffsetCommit and OffsetDelete.
-#include <algorithm>
-#include <functional>
 #include <map>
 #include <utility>
 
 #include "coordination/group/share_group.h"
-#include "coordinators/transaction_calls.h"
+#include "coordination/runtime/transaction_calls.h"
 #include "kafka/authorization.h"
 #include "kafka/group_routing.h"
 #include "kafka/handlers/duplicates.h"

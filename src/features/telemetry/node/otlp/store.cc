@@ -69,13 +69,8 @@ port::Task<client::Result<Duration>> produce_once(client::Cluster* cluster,
 }
 
 port::Task<client::Result<Duration>> produce(client::Cluster* cluster, const Delivery* delivery) {
-    client::Backoff backoff(cluster->config(), cluster->random());
-    for (;;) {
-        client::Result<Duration> throttle = co_await produce_once(cluster, delivery);
-        if (throttle || !throttle.error().is_retriable()) co_return throttle;
-        cluster->forget_topic(delivery->topic);
-        if (!co_await cluster->wait(backoff.next(), delivery->deadline)) co_return throttle;
-    }
+    const auto send = [=] { return produce_once(cluster, delivery); };
+    return client::retry(*cluster, delivery->deadline, send, delivery->topic);
 }
 
 /// A user may have created or altered the table. PromQL would not see the samples that need a
@@ -89,9 +84,8 @@ client::Result<void> check_sample_columns(const metadata::TopicState& topic) {
             return one.name == name && one.member() == name;
         };
         if (declared && std::ranges::any_of(declared->columns, is_it)) continue;
-        return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
-                                        .detail = "the table lacks its original column " + name +
-                                                  ": add it, or drop the table"});
+        return client::refused("the table lacks its original column " + name +
+                               ": add it, or drop the table");
     }
     return {};
 }

@@ -4,13 +4,13 @@
 #include <cmath>
 #include <memory>
 
-#include "base/json_children.h"
+#include "base/json_cursor.h"
 #include "base/parse_number.h"
 #include "codec/compression.h"
 #include "telemetry/histograms/json.h"
 #include "telemetry/json_values.h"
+#include "telemetry/promql/labels.h"
 #include "telemetry/promql/packs/unpacker.h"
-#include "telemetry/promql/sample_table.h"
 
 namespace dlog::packer {
 namespace {

@@ -8,8 +8,8 @@
 #include "client/ranges.h"
 #include "iceberg/columnar/export_request.h"
 #include "port/task.h"
+#include "tiers/node/coordinator/segment_lists.h"
 #include "tiers/node/publisher/context.h"
-#include "tiers/node/tiercoordinator/segment_lists.h"
 #include "tiers/publication/history.h"
 
 namespace dlog::publisher {
@@ -72,7 +72,7 @@ class TablePublisher {
     Instant orphans_at_ = {};
     Instant rows_at_ = {};  ///< The earliest time at which a keyed table is exported again.
     std::int64_t definitions_version_ = -1;  ///< As of the last request for the schema.
-    Duration retry_pause_ = {};
+    Backoff backoff_;
 
     tiers::ClaimId claim_;
     tiers::TablePointer pointer_;

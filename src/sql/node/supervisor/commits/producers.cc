@@ -11,12 +11,13 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "base/system_topics.h"
 #include "client/admin/transaction_admin.h"
 #include "client/coordinator.h"
 #include "control/controller_calls.h"
-#include "coordinators/partition_of.h"
-#include "coordinators/transaction_calls.h"
-#include "coordinators/transactions.h"
+#include "coordination/runtime/partition_of.h"
+#include "coordination/runtime/transaction_calls.h"
+#include "coordination/runtime/transactions.h"
 #include "node/disk_reserve.h"
 #include "port/spawn.h"
 #include "protocol/messages/add_partitions_to_txn.h"
@@ -146,7 +147,7 @@ port::Task<contract::Result<void>> await_producer_ids(CommitContext* context) {
     const auto gives_up = [context, deadline] {
         return context->is_interrupted() || context->is_over() || context->now() >= deadline;
     };
-    for (Duration backoff; core.producer_ids.count == 0;) {
+    for (Backoff backoff; core.producer_ids.count == 0;) {
         const auto block =
             co_await await_detached(&core, control::allocate_producer_ids(core), gives_up);
         if (block && *block && core.producer_ids.count == 0) core.producer_ids = **block;
@@ -192,11 +193,10 @@ port::Task<CoordinatorReply> LastingProducer::call(CommitContext* context, Input
     node::Core& core = context->core();
     const Instant began = context->now();
     CoordinatorReply reply;
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         CoordinatorResult result = transaction::Outcome{ErrorCode::kCoordinatorNotAvailable};
         std::optional<NodeId> leader;
-        if (const node::TopicView* const topic =
-                core.view->find(coordinators::kTransactionsTopicName)) {
+        if (const node::TopicView* const topic = core.view->find(kTransactionsTopicName)) {
             const Destination partition{
                 topic->topic->id, coordinators::partition_of(name_, topic->partition_count())};
             leader = (co_await context->leader_of(partition)).node;
@@ -325,7 +325,7 @@ port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool
     }
     DLOG_CO_TRY(co_await await_coordinators(context, give_up));
     const node::MetadataPtr view = core.view;
-    const node::TopicView* const topic = view->find(coordinators::kTransactionsTopicName);
+    const node::TopicView* const topic = view->find(kTransactionsTopicName);
     std::vector<int> ratings;
     for (std::int32_t i = 0; i < topic->partition_count(); ++i) {
         const lockmanager::Leader leader = co_await context->leader_of({topic->topic->id, i});
@@ -342,13 +342,13 @@ port::Task<std::expected<ProducerPool::ProducerPtr, CommitFailure>> ProducerPool
 port::Task<CommitAttempt> ProducerPool::await_coordinators(CommitContext* context,
                                                            Instant give_up) {
     node::Core& core = clients_.core();
-    for (Duration backoff;;) {
+    for (Backoff backoff;;) {
         ErrorCode code =
             (co_await await_detached(&core, coordinators::ensure_transactions_topic(core),
                                      [context] { return context->is_interrupted(); }))
                 .value_or(ErrorCode::kCoordinatorNotAvailable);
         if (code == ErrorCode::kNone) {
-            const bool is_known = core.view->find(coordinators::kTransactionsTopicName) != nullptr;
+            const bool is_known = core.view->find(kTransactionsTopicName) != nullptr;
             if (is_known && resets_.held() < kProducerResetsMax) co_return {};
             code = ErrorCode::kCoordinatorNotAvailable;
         }

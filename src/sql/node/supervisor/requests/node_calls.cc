@@ -67,9 +67,7 @@ bool NodeCalls::takes(const ipc::ToNode& question) {
 
 bool NodeCalls::ask(FromEngine question) {
     if (calls_.is_closed()) {
-        const contract::Error error{.sqlstate = sqlstate::kAdminShutdown,
-                                    .message = "the session has ended"};
-        (void)lane_.questions().send(question.address, ipc::to_message(error));
+        (void)lane_.questions().send(question.address, ipc::to_message(session_ended()));
         return true;
     }
     if (std::exchange(is_answering_, true)) return false;
@@ -129,12 +127,13 @@ port::Task<void> NodeCalls::return_from_locks() {
 }
 
 NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
-    LockRequest request{.process = info_.process,
-                        .user = access::charged_principal(log_.privileges().caller()),
-                        .lock = masked(ipc::lock_in(question)),
-                        .is_for_transaction = question.is_for_transaction,
-                        .wait = milliseconds(std::max(question.wait_ms, 0)),
-                        .is_interrupted = log_.interruption()};
+    lockmanager::AdvisoryRequest request{
+        .requester = {.process = info_.process,
+                      .user = access::charged_principal(log_.privileges().caller()),
+                      .is_interrupted = log_.interruption()},
+        .lock = masked(ipc::lock_in(question)),
+        .is_for_transaction = question.is_for_transaction,
+        .wait = milliseconds(std::max(question.wait_ms, 0))};
     holds_locks_ = true;  // It may be granted at any moment.
     co_await go_to_locks();
     const auto is_taken = co_await lane_.services().locks().take(std::move(request));
