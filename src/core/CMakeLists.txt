@@ -115,7 +115,7 @@ dlog_mutant(clock partition/hybrid_clock.cc "wall_at(offset_)" "ports_.clock.wal
 dlog_mutant(slow partition/hybrid_clock.cc "wall_at(median_)" "ports_.clock.wall_now()")
 dlog_mutant(cached replicas/replica.cc "is_suspect ? LogIntegrity::kSuspect : " "")
 dlog_mutant(stale node/health.cc "end == kNever || core" "true || end == kNever || core")
-dlog_mutant(unawaited control/metadata_leases.cc "clock.now() < lease_end &&" "false &&")
+dlog_mutant(unawaited control/metadata_leases.cc "retry.pause_unless_past(lease_end)" "retry.pause_unless_past({})")
 dlog_mutant(roles metadata/catalog/changes.cc "access_records(state, pending.access)" "access_records(state, {})")
 foreach(canary terms fence quorum)
     add_executable(test_consensus_${canary} $<TARGET_OBJECTS:test_consensus>

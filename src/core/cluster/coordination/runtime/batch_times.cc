@@ -58,7 +58,7 @@ Task<std::optional<HybridTime>> latest_on_node(node::Core* home, std::vector<Log
 
 Task<std::optional<HybridTime>> send_batch_times_call(node::Core* home, NodeId node,
                                                       std::vector<LogPlace> places) {
-    BatchTimesCall call;
+    runtime::BatchTimesCall call;
     for (const LogPlace& place : places) {
         call.partitions.push_back({.topic_id = place.topic, .partition = place.partition.value});
     }
@@ -67,7 +67,7 @@ Task<std::optional<HybridTime>> send_batch_times_call(node::Core* home, NodeId n
         co_await links.call(node, replicas::kBatchTimesCall, replicas::encode_body(std::move(call)),
                             home->ports.clock.now() + kBatchTimesCallTimeout);
     if (!body) co_return std::nullopt;
-    const auto reply = replicas::decode_body<BatchTimesReply>(body->view());
+    const auto reply = replicas::decode_body<runtime::BatchTimesReply>(body->view());
     if (!reply || !is_hybrid_time(reply->latest)) co_return std::nullopt;
     co_return HybridTime(reply->latest);
 }
@@ -127,7 +127,7 @@ Task<std::optional<HybridTime>> latest_batch_time(
 }
 
 Task<std::optional<Buffer>> serve_batch_times_call(node::Core& core, Buffer request) {
-    const auto call = replicas::decode_body<BatchTimesCall>(request.view());
+    const auto call = replicas::decode_body<runtime::BatchTimesCall>(request.view());
     if (!call) co_return std::nullopt;
     std::vector<LogPlace> places;
     for (const auto& one : call->partitions) {
@@ -136,7 +136,7 @@ Task<std::optional<Buffer>> serve_batch_times_call(node::Core& core, Buffer requ
     }
     const auto latest = co_await latest_on_node(&core, std::move(places));
     if (!latest) co_return std::nullopt;
-    BatchTimesReply reply;
+    runtime::BatchTimesReply reply;
     reply.latest = latest->value;
     co_return replicas::encode_body(reply);
 }

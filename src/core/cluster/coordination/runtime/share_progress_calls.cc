@@ -52,20 +52,20 @@ Task<ShareProgressReply> write_share_progress(node::Core* home, ShareWrite write
         co_return co_await write_share_progress_here(home, std::move(write));
     }
     const coordination::ShareFields& share = write.progress.share;
-    Buffer call =
-        replicas::encode_body(ShareProgressCall{.group_id = write.group_id,
-                                                .topic_id = write.topic,
-                                                .partition = write.partition,
-                                                .start_offset = write.progress.start_offset,
-                                                .token = share.token,
-                                                .sequence = share.sequence,
-                                                .state = as_bytes(share.state)});
+    Buffer call = replicas::encode_body(
+        runtime::ShareProgressCall{.group_id = write.group_id,
+                                   .topic_id = write.topic,
+                                   .partition = write.partition,
+                                   .start_offset = write.progress.start_offset,
+                                   .token = share.token,
+                                   .sequence = share.sequence,
+                                   .state = as_bytes(share.state)});
     const auto body = co_await home->shared.cluster->at(home->id())
                           .links()
                           .call(*coordinator, replicas::kShareProgressCall, std::move(call),
                                 home->ports.clock.now() + kShareProgressTimeout);
     if (!body) co_return unavailable;
-    const auto result = replicas::decode_body<ShareProgressResult>(body->view());
+    const auto result = replicas::decode_body<runtime::ShareProgressResult>(body->view());
     if (!result) co_return unavailable;
     co_return ShareProgressReply{
         .error = result->error_code,
@@ -75,7 +75,7 @@ Task<ShareProgressReply> write_share_progress(node::Core* home, ShareWrite write
 }
 
 Task<std::optional<Buffer>> serve_share_progress_call(node::Core& core, Buffer request) {
-    auto call = replicas::decode_body<ShareProgressCall>(request.view());
+    auto call = replicas::decode_body<runtime::ShareProgressCall>(request.view());
     if (!call || core.view == nullptr) co_return std::nullopt;
     ShareWrite write{.group_id = std::move(call->group_id),
                      .topic = call->topic_id,
@@ -86,10 +86,10 @@ Task<std::optional<Buffer>> serve_share_progress_call(node::Core& core, Buffer r
                                             .state = std::string(as_text(call->state))}}};
     const ShareProgressReply reply = co_await write_share_progress_here(&core, std::move(write));
     co_return replicas::encode_body(
-        ShareProgressResult{.error_code = reply.error,
-                            .start_offset = reply.progress.start_offset,
-                            .token = reply.progress.share.token,
-                            .state = as_bytes(reply.progress.share.state)});
+        runtime::ShareProgressResult{.error_code = reply.error,
+                                     .start_offset = reply.progress.start_offset,
+                                     .token = reply.progress.share.token,
+                                     .state = as_bytes(reply.progress.share.state)});
 }
 
 }  // namespace dlog::coordinators

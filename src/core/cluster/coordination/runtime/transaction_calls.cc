@@ -30,7 +30,7 @@ peers::Links& links_of(node::Core* core) {
     return core->shared.cluster->at(core->id()).links();
 }
 
-Task<std::optional<Buffer>> serve_stage_call(node::Core* core, StageCall call) {
+Task<std::optional<Buffer>> serve_stage_call(node::Core* core, runtime::StageCall call) {
     if (!is_hybrid_time(call.batches_until)) co_return std::nullopt;
     transaction::End end{
         .transactional_id = call.transactional_id,
@@ -42,7 +42,7 @@ Task<std::optional<Buffer>> serve_stage_call(node::Core* core, StageCall call) {
     const TransactionResult result = co_await call_transaction(core, call.transactional_id, end);
     const transaction::Outcome outcome = result ? std::get<transaction::Outcome>(result->message)
                                                 : transaction::Outcome{result.error()};
-    StageReply reply;
+    runtime::StageReply reply;
     reply.error_code = outcome.error;
     reply.commit_time = outcome.commit_time.value;
     co_return encode_body(reply);
@@ -68,7 +68,7 @@ Task<std::vector<std::optional<NodeId>>> find_leaders(node::Core* core,
 Task<std::vector<ErrorCode>> send_markers_call(node::Core* core, NodeId node,
                                                std::vector<PlacedMarker> markers,
                                                Instant deadline) {
-    MarkersCall call;
+    runtime::MarkersCall call;
     call.wait_ms = static_cast<std::int32_t>((deadline - core->ports.clock.now()).ms());
     for (const PlacedMarker& one : markers) {
         call.markers.push_back({.topic_id = one.topic,
@@ -83,8 +83,8 @@ Task<std::vector<ErrorCode>> send_markers_call(node::Core* core, NodeId node,
     std::vector<ErrorCode> errors(markers.size(), ErrorCode::kNetworkException);
     const auto reply = co_await links_of(core).call(node, replicas::kMarkersCall,
                                                     encode_body(std::move(call)), deadline);
-    const auto answer =
-        reply ? decode_body<MarkersReply>(reply->view()) : std::optional<MarkersReply>();
+    const auto answer = reply ? decode_body<runtime::MarkersReply>(reply->view())
+                              : std::optional<runtime::MarkersReply>();
     if (!answer || answer->error_codes.size() != errors.size()) co_return errors;
     std::ranges::transform(answer->error_codes, errors.begin(),
                            [](std::int16_t code) { return static_cast<ErrorCode>(code); });
@@ -93,7 +93,7 @@ Task<std::vector<ErrorCode>> send_markers_call(node::Core* core, NodeId node,
 
 Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest request,
                                Instant deadline) {
-    JoinCall call;
+    runtime::JoinCall call;
     call.transactional_id = std::move(request.transactional_id);
     call.producer_id = request.producer.id.value;
     call.producer_epoch = request.producer.epoch.value;
@@ -104,13 +104,13 @@ Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest reques
     const auto reply = co_await links_of(core).call(node, replicas::kJoinCall,
                                                     encode_body(std::move(call)), deadline);
     if (!reply) co_return ErrorCode::kNetworkException;
-    const auto answer = decode_body<JoinReply>(reply->view());
+    const auto answer = decode_body<runtime::JoinReply>(reply->view());
     co_return answer ? answer->error_code : ErrorCode::kUnknownServerError;
 }
 
 Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transaction::End end,
                                            Instant deadline) {
-    StageCall call;
+    runtime::StageCall call;
     call.transactional_id = end.transactional_id;
     call.producer_id = end.producer.id.value;
     call.producer_epoch = end.producer.epoch.value;
@@ -118,7 +118,7 @@ Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transa
     const auto body = co_await links_of(core).call(node, replicas::kJoinCall,
                                                    encode_body(std::move(call)), deadline);
     if (!body) co_return transaction::Outcome{ErrorCode::kNetworkException};
-    const auto reply = decode_body<StageReply>(body->view());
+    const auto reply = decode_body<runtime::StageReply>(body->view());
     if (!reply || !is_hybrid_time(reply->commit_time)) {
         co_return transaction::Outcome{ErrorCode::kUnknownServerError};
     }
@@ -130,13 +130,13 @@ Task<transaction::Outcome> send_stage_call(node::Core* core, NodeId node, transa
 
 Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) {
     if (core.view == nullptr) co_return std::nullopt;
-    auto call = decode_body<JoinCall>(question.view());
+    auto call = decode_body<runtime::JoinCall>(question.view());
     if (!call) {
-        auto stage = decode_body<StageCall>(question.view());
+        auto stage = decode_body<runtime::StageCall>(question.view());
         if (!stage) co_return std::nullopt;
         co_return co_await serve_stage_call(&core, *std::move(stage));
     }
-    JoinReply answer;
+    runtime::JoinReply answer;
     answer.error_code =
         co_await join_here(&core, {.transactional_id = std::move(call->transactional_id),
                                    .producer = {.id = ProducerId(call->producer_id),
@@ -148,7 +148,7 @@ Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) 
 }
 
 Task<std::optional<Buffer>> answer_markers_call(node::Core& core, Buffer question) {
-    const auto call = decode_body<MarkersCall>(question.view());
+    const auto call = decode_body<runtime::MarkersCall>(question.view());
     if (!call || core.view == nullptr) co_return std::nullopt;
     std::vector<PlacedMarker> markers;
     for (const auto& one : call->markers) {
@@ -165,7 +165,7 @@ Task<std::optional<Buffer>> answer_markers_call(node::Core& core, Buffer questio
     const Duration wait = std::clamp(milliseconds(call->wait_ms), Duration{}, kWaitMax);
     const auto errors =
         co_await write_markers(&core, std::move(markers), core.ports.clock.now() + wait);
-    MarkersReply answer;
+    runtime::MarkersReply answer;
     for (const ErrorCode error : errors) {
         answer.error_codes.push_back(static_cast<std::int16_t>(error));
     }

@@ -99,17 +99,17 @@ Task<Result<void>> check_restored(client::Cluster& cluster, chain::CharterPtr ge
                                   std::string name, bool is_restored) {
     const Topics topics{genesis->topic};
     DLOG_CO_TRY_ASSIGN(const auto source, co_await read_source(cluster, topics.blocks()));
-    Result<chain::CharterPtr> stored = refused({});
+    Result<chain::CharterPtr> stored = fatal({});
     if (source) stored = co_await Archive(cluster, topics).genesis();
     if (!stored && !is_fatal(stored.error())) co_return unexpected(stored.error());
     if (!stored || (*stored)->hash != genesis->hash) {
-        co_return refused("the topic " + name +
-                          " exists, and is not part of this federation: delete or rename it");
+        co_return fatal("the topic " + name +
+                        " exists, and is not part of this federation: delete or rename it");
     }
     if (is_restored) co_return {};
-    co_return refused("the topic " + name +
-                      " accepts producers, as it does after a restore or a failover: start with "
-                      "--restored to verify it and resume");
+    co_return fatal("the topic " + name +
+                    " accepts producers, as it does after a restore or a failover: start with "
+                    "--restored to verify it and resume");
 }
 
 /// The hash of the block in a batch of the topic NAME.blocks.
@@ -134,6 +134,10 @@ bool is_same(const record::BatchSplitter::Item& stored, const record::BatchSplit
 }
 
 }  // namespace
+
+std::unexpected<client::Error> fatal(std::string detail) {
+    return client::refused(std::move(detail));
+}
 
 bool is_fatal(const client::Error& error) {
     return error.kind == client::ErrorKind::kRefused;
@@ -173,8 +177,7 @@ Task<Result<void>> set_up_topics(client::Cluster& cluster, chain::CharterPtr gen
             if (name != topics.blocks())
                 DLOG_CO_TRY(co_await set_mirror_source(cluster, name, source));
         } else if (*present != source) {
-            co_return refused("the topic " + name + " belongs to " + *present + ", not to " +
-                              source);
+            co_return fatal("the topic " + name + " belongs to " + *present + ", not to " + source);
         }
     }
     co_return {};
@@ -198,16 +201,16 @@ Task<Result<void>> repair_topics(client::Cluster& cluster, Topics topics, Offset
     DLOG_CO_TRY_ASSIGN(const Offset present,
                        co_await offset_at(cluster, topics.records, client::kLatestOffset));
     if (present < end) {
-        co_return refused("the topic " + topics.records +
-                          " has lost its last records: restart this process to download them");
+        co_return fatal("the topic " + topics.records +
+                        " has lost its last records: restart this process to download them");
     }
     for (const std::string& name : {topics.blocks(), topics.ledger(), topics.records}) {
         DLOG_CO_TRY_ASSIGN(const Offset start,
                            co_await offset_at(cluster, name, client::kEarliestOffset));
         if (start == Offset{0}) continue;
-        co_return refused("the topic " + name + " has lost its records below offset " +
-                          std::to_string(start.value) +
-                          ": stop this process, delete the topic, and start again to rebuild it");
+        co_return fatal("the topic " + name + " has lost its records below offset " +
+                        std::to_string(start.value) +
+                        ": stop this process, delete the topic, and start again to rebuild it");
     }
     co_return {};
 }
@@ -251,8 +254,8 @@ Task<Result<Buffer>> read_batches(client::Cluster& cluster, std::string topic, O
         co_await client::fetch_past(&cluster, &fetcher, from, cluster.default_deadline(), timeout));
     if (fetched.error) co_return unexpected(*fetched.error);
     if (fetched.batches.empty()) {
-        co_return refused("the topic " + topic + " has no record at offset " +
-                          std::to_string(from.value));
+        co_return fatal("the topic " + topic + " has no record at offset " +
+                        std::to_string(from.value));
     }
     co_return client::join_batches(fetched.frame, fetched.batches);
 }
@@ -269,9 +272,8 @@ Task<Result<Buffer>> read_range(client::Cluster& cluster, std::string topic, Off
         for (auto batch = splitter.next(); batch && *batch && from < to; batch = splitter.next()) {
             const record::BatchHeader& header = (*batch)->header;
             if (header.base_offset != from || header.next_offset() > to) {
-                co_return refused("the topic " + topic +
-                                  " differs from the federation's at offset " +
-                                  std::to_string(from.value));
+                co_return fatal("the topic " + topic + " differs from the federation's at offset " +
+                                std::to_string(from.value));
             }
             parts.push_back(page.slice_of((*batch)->bytes));
             from = header.next_offset();
@@ -291,8 +293,8 @@ Result<std::vector<Buffer>> values_in(const Buffer& batches, Offset from) {
             values.push_back(Buffer::copy_of(record.value.value_or(ByteView())));
         }
         if ((*batch)->header.next_offset() > from + std::ssize(values)) {
-            return refused("a record is missing at offset " +
-                           std::to_string(from.value + std::ssize(values)));
+            return fatal("a record is missing at offset " +
+                         std::to_string(from.value + std::ssize(values)));
         }
     }
     return values;
@@ -322,8 +324,8 @@ Task<Result<Buffer>> compare(client::Cluster& cluster, std::string topic, Buffer
         }
         const auto present = stored.next().value_or(std::nullopt);
         if (!present || !is_same(*present, *batch, topic)) {
-            co_return refused("the topic " + topic + " has other records at offset " +
-                              std::to_string(offset.value));
+            co_return fatal("the topic " + topic + " has other records at offset " +
+                            std::to_string(offset.value));
         }
     }
 }
@@ -339,14 +341,14 @@ Task<Result<void>> append_exactly(client::Cluster& cluster,
             client::CopyAppend& append = appends[i];
             DLOG_CO_TRY_ASSIGN(const client::CopyRange range, std::move(ranges[i]));
             if (range.end < append.from) {
-                co_return refused("the topic " + append.topic +
-                                  " has lost records: it ends at offset " +
-                                  std::to_string(range.end.value) + ", not at " +
-                                  std::to_string(append.from.value));
+                co_return fatal("the topic " + append.topic +
+                                " has lost records: it ends at offset " +
+                                std::to_string(range.end.value) + ", not at " +
+                                std::to_string(append.from.value));
             }
             if (range.start > append.from) {
-                co_return refused("the topic " + append.topic + " already starts after offset " +
-                                  std::to_string(append.from.value));
+                co_return fatal("the topic " + append.topic + " already starts after offset " +
+                                std::to_string(append.from.value));
             }
             if (range.is_appended) append.batches = {};
             DLOG_CO_TRY_ASSIGN(append.batches,
