@@ -1,6 +1,7 @@
 """A statement's timeout ends no other session, and an engine that hangs blocks no other node."""
 
 import concurrent.futures
+import contextlib
 import time
 
 import psycopg
@@ -49,7 +50,7 @@ def test_an_engine_without_cpu_time_is_not_killed_for_a_timeout(tmp_path):
         assert idle.execute("SELECT * FROM kept").fetchall() == [(1,)]
 
 
-def test_a_statement_that_ignores_its_timeout_runs_on_until_its_client_leaves(tmp_path):
+def test_a_statement_that_ignores_its_timeout_runs_on_until_it_is_cancelled(tmp_path):
     with Node(tmp_path, {"sql-statements-max": "1"}) as node:
         busy, other = connect(node), connect(node)
         other.execute("CREATE TEMP TABLE kept AS SELECT 1")
@@ -57,9 +58,13 @@ def test_a_statement_that_ignores_its_timeout_runs_on_until_its_client_leaves(tm
         busy.execute("SET statement_timeout = 500")
         busy.pgconn.send_query(b"SELECT repeat('a', 100000) LIKE '%a%a%a%a%a%a%a_b'")
         wait_until_active(other, "SELECT repeat")
+        pid = busy.info.backend_pid
+        eventually(lambda: "a statement ignores its timeout" in node.log, "the node warns")
+        busy.close()
         time.sleep(STALL_S)
         assert other.execute("SELECT * FROM kept").fetchall() == [(1,)]
-        busy.close()
+        with contextlib.suppress(psycopg.OperationalError):
+            other.execute("SELECT pg_cancel_backend(%s)", [pid])
         eventually(lambda: node.engines != engines, "the engine is killed")
 
 

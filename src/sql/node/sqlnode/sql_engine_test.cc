@@ -138,6 +138,9 @@ TEST_CASE("statements that ignore their timeouts end no other session") {
         node.ports().spawn.spawn(node.advance(stuck.back().get()));
     }
     node.cluster.world.run_for(seconds(60));
+    // A client without a response gives up.
+    stuck.front()->interrupt(wire::Interrupt::kUnwanted);
+    node.cluster.world.run_for(seconds(60));
     CHECK_FALSE(other->has_ended());
     CHECK(node.cluster.host.log().has("a statement ignores its timeout"));
     node.run(other->close());

@@ -349,7 +349,7 @@ void EngineSession::interrupt(wire::Interrupt reason) {
     locks_.wake();
     if (std::exchange(pause_, std::nullopt)) return changed_.notify_all();
     if (!is_advancing_) return;
-    is_cancelled_ |= reason != wire::Interrupt::kTimedOut;
+    is_cancelled_ |= reason == wire::Interrupt::kRequested || loss_.has_value();
     if (!std::exchange(interrupt_, reason)) {
         interrupted_at_ = lane_->core().ports.clock.now();
         if (!is_enforcing_) lane_->core().ports.spawn.spawn(enforce(shared_from_this()));
@@ -392,7 +392,7 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         }
         if (is_late && !was_late) {
             core.ports.log.warn(
-                "a statement ignores its timeout; pg_cancel_backend ends it with its SQL engine",
+                "a statement ignores its timeout or disconnect; pg_cancel_backend ends its engine",
                 {{"user", self->info_.user}, {"pid", self->info_.process}});
         }
         ipc::Interrupt message;

@@ -28,7 +28,7 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
   public:
     /// If an interrupt does not stop its statement within this time, the engine is killed. An
     /// engine that has had less than `kInterruptCpuMin` meanwhile may be starved, and gets longer.
-    /// After a timeout, the statement runs on for as long as the engine has other sessions.
+    /// After a timeout or a disconnect, the statement runs on while the engine has other sessions.
     static constexpr Duration kInterruptMax = seconds(2);
     static constexpr Duration kInterruptCpuMin = seconds(1);
     static constexpr Duration kStarvedInterruptMax = seconds(30);

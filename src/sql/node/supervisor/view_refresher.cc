@@ -118,6 +118,8 @@ std::string_view ViewRefresher::setting(const Kept& kept, std::string_view name)
 void ViewRefresher::let_go(Kept& kept) {
     if (std::exchange(kept.is_wanted, false) && kept.session != nullptr) {
         kept.session->interrupt(wire::Interrupt::kUnwanted);
+        // Only a cancel also stops a refresh that does not check for interrupts.
+        kept.session->interrupt(wire::Interrupt::kRequested);
     }
 }
 

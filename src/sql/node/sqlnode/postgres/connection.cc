@@ -39,8 +39,6 @@ wire::Error idle_error(const wire::Response& last) {
 }  // namespace
 
 void ClientConnection::Interrupter::fired() {
-    // Unlike a timeout, a request stops even a statement that does not check for interrupts.
-    if (has_client_left) session_.interrupt(wire::Interrupt::kRequested);
     // Always report a timeout. The only other cause is a disconnect, after which no client reads
     // the error.
     session_.interrupt(wire::Interrupt::kTimedOut);
@@ -93,7 +91,6 @@ port::Task<void> ClientConnection::read_ahead(ClientConnection* self) {
         self->changed_.notify_all();
     }
     self->has_client_finished_ = true;
-    self->interrupter_.has_client_left = true;
     // If the client disconnects with messages still queued, they are still executed.
     if (self->is_running_ && self->ahead_.empty()) self->interrupter_.fired();
     self->changed_.notify_all();

@@ -44,8 +44,6 @@ class ClientConnection {
             : clock_(clock), session_(session) {}
         void fired() override;
 
-        bool has_client_left = false;
-
       private:
         port::Clock& clock_;
         supervisor::Session& session_;
