@@ -86,14 +86,15 @@ Task<void> send_part(BucketPtr bucket, std::shared_ptr<Upload> upload, std::size
     bucket->part_ended.notify_all();
 }
 
-Task<Result<void>> abort_upload(BucketPtr bucket, std::string name, std::string id) {
+Task<Result<void>> abort_upload(BucketPtr bucket, std::string name, std::string id,
+                                bool limits_retries) {
     DLOG_ASSERT(!name.empty() && !id.empty());
     DLOG_CO_TRY(co_await bucket->client.send({.action = "abort the upload of",
                                               .method = "DELETE",
                                               .name = std::move(name),
                                               .query = {{"uploadId", std::move(id)}},
                                               .expected_failures = {kNotFound},
-                                              .limits_retries = true}));
+                                              .limits_retries = limits_retries}));
     co_return {};
 }
 
@@ -135,7 +136,7 @@ class BucketWriter final : public Writer {
         if (std::exchange(has_ended_, true) || upload_->id.empty()) co_return;
         // Wait for in-flight parts, because S3 may keep a part that arrives during the abort.
         while (upload_->parts_under_way > 0) co_await bucket_->part_ended.wait();
-        (void)co_await abort_upload(bucket_, upload_->name, upload_->id);
+        (void)co_await abort_upload(bucket_, upload_->name, upload_->id, /*limits_retries=*/true);
     }
 
   private:
@@ -320,7 +321,9 @@ class BucketStore final : public Store, public ForeignStore {
             if (!page) break;
             for (const UploadName& upload : page->uploads) {
                 const std::optional<std::string> name = name_of(upload.key, prefix);
-                if (name) DLOG_CO_TRY(co_await abort_upload(bucket_, *name, upload.id));
+                if (name)
+                    DLOG_CO_TRY(
+                        co_await abort_upload(bucket_, *name, upload.id, /*limits_retries=*/false));
             }
             if (!page->next) co_return {};
             const Parameters before = request.query;
