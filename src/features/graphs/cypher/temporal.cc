@@ -24,7 +24,8 @@ void append_fraction(std::string& to, std::int64_t nanos) {
 void append_date(std::string& to, std::int64_t days) {
     const CivilDate date = date_of(days);
     if (date.year < 0) to += '-';
-    if (date.year > 9999) to += '+' + zero_padded(std::abs(date.year), 4);
+    if (date.year > 9999) to += '+';
+    to += zero_padded(std::abs(date.year), 4);
     to += '-' + zero_padded(date.month, 2);
     to += '-' + zero_padded(date.day, 2);
 }
