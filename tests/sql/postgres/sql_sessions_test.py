@@ -92,6 +92,15 @@ def test_a_lock_of_a_transaction_ends_with_it(session):
         assert one(bob, "SELECT pg_try_advisory_xact_lock(4)"), end
 
 
+@pytest.mark.parametrize(("savepoint", "is_released"), [("", True), ("SAVEPOINT s", False)])
+def test_a_failed_transaction_releases_its_locks_unless_it_can_resume(session, savepoint, is_released):
+    root, bob = session("root"), session("bob")
+    root.execute(f"BEGIN; SELECT pg_advisory_xact_lock(4); {savepoint}")
+    assert outcome(root, "SELECT 1 / 0") == "22012"
+    assert one(bob, "SELECT pg_try_advisory_xact_lock(4)") == is_released
+    root.execute("ROLLBACK")
+
+
 def test_a_wait_ends_by_cancel_time_limit_and_deadlock(session, beside):
     root, bob = session("root"), session("bob")
     root.execute("SELECT pg_advisory_lock(5)")

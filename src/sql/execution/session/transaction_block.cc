@@ -8,6 +8,7 @@
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "contract/client.h"
+#include "contract/node.h"
 #include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "session/session.h"
@@ -118,8 +119,12 @@ TransactionState TransactionBlock::state() const {
 void TransactionBlock::note_failure() {
     has_failed_ = is_open_;
     // The failure of an internal statement may only restart the client's.
-    if (is_open_ && !session_.state().statement.is_running)
-        session_.state().locks.release(savepoints_.empty() ? 0 : savepoints_.back().step);
+    if (!is_open_ || session_.state().statement.is_running) return;
+    session_.state().locks.release(savepoints_.empty() ? 0 : savepoints_.back().step);
+    // Without a savepoint the transaction cannot resume. The call fails only if the session has
+    // ended.
+    if (contract::Node* const node = session_.node(); node != nullptr && savepoints_.empty())
+        (void)node->unlock_all(/*is_for_transaction=*/true);
 }
 
 void TransactionBlock::expect_open(std::string_view command) const {
