@@ -73,6 +73,7 @@ FOUND_SEEDS = (
     ("brokers", 6000206),  # A damaged compacted replica is its partition's preferred leader.
     ("brokers", 6000059),  # A damaged compacted replica must load its keys.
     ("brokers", 10609492239045),  # A sync ends after its replica has closed, during a truncation.
+    ("node", 20270105400347),  # A read passes over a batch whose last offset delta has a flipped bit.
     ("tiers", 54351036083010),  # A leader loses a log start offset that it has not confirmed.
     ("tiers", 77010500061),  # A replica of a compacted partition is removed, and added again with its old files.
     ("partitions", 77010601654),  # A power loss follows the recovery from a killed compaction.

@@ -54,6 +54,15 @@ Located locate_in_bytes(ByteView bytes, Offset expected, Offset wanted) {
                     .first_offset = item->header.base_offset};
         }
     }
+    // No later header confirms the last one's size and offsets. If they are corrupt, the caller
+    // would blame the intact batches after it.
+    const Verified passed = verify_range(bytes.first(walker.position()), expected);
+    if (passed.size_bytes < walker.position()) {
+        return {.outcome = Located::Outcome::kCorrupt,
+                .position = passed.size_bytes,
+                .first_offset = passed.next_offset,
+                .reason = passed.reason};
+    }
     Located located{.position = walker.position(), .first_offset = walker.expected()};
     switch (walker.stop()) {
         case BatchWalker::Stop::kNone:

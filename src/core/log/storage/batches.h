@@ -77,7 +77,7 @@ struct Located {
     Offset first_offset = kNoOffset;
     CorruptionReason reason = CorruptionReason::kBadHeader;
 };
-/// Finds the first batch that ends after `wanted`. Reads only headers.
+/// Finds the first batch that ends after `wanted`. Checks CRCs only if it does not find it.
 [[nodiscard]] Located locate_in_bytes(ByteView bytes, Offset expected, Offset wanted);
 
 /// The longest run of intact batches at the beginning of `bytes`.

@@ -215,11 +215,14 @@ TEST_CASE("a batch between a damaged one and one with a wrong offset is served")
     }
 }
 
-TEST_CASE("a reader that begins behind damage in the same stretch finds its batch") {
-    for (std::size_t hurt = 100; hurt < 130; ++hurt) {
-        Filled filled(1 << 20);
+TEST_CASE("a reader that begins behind any flipped bit of a header finds its batch") {
+    for (std::size_t bit = 0; bit < 8 * record::kBatchHeaderSize; ++bit) {
+        CAPTURE(bit);
+        Filled filled(4'000);
+        // These batches have three records, and lie in a segment that recovery does not scan.
+        const std::size_t hurt = 2 + 3 * (bit % 7);
         Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
-        file[filled.starts[hurt].position + 40] ^= 4;
+        file[filled.starts[hurt].position + bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
         for (std::size_t i = hurt + 1; i < hurt + 12; ++i) {
             const auto read = filled.partition.read({filled.starts[i].offset, kFar, 300, true});
             REQUIRE_FALSE(read->corruption);
