@@ -215,6 +215,19 @@ TEST_CASE("a batch between a damaged one and one with a wrong offset is served")
     }
 }
 
+TEST_CASE("a reader that begins behind damage in the same stretch finds its batch") {
+    for (std::size_t hurt = 100; hurt < 130; ++hurt) {
+        Filled filled(1 << 20);
+        Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
+        file[filled.starts[hurt].position + 40] ^= 4;
+        for (std::size_t i = hurt + 1; i < hurt + 12; ++i) {
+            const auto read = filled.partition.read({filled.starts[i].offset, kFar, 300, true});
+            REQUIRE_FALSE(read->corruption);
+            CHECK(read->first_offset == filled.starts[i].offset);
+        }
+    }
+}
+
 TEST_CASE("a reader that begins behind any flipped bit of a header finds its batch") {
     for (std::size_t bit = 0; bit < 8 * record::kBatchHeaderSize; ++bit) {
         CAPTURE(bit);

@@ -127,7 +127,9 @@ TEST_CASE("statements that ignore their timeouts end no other session") {
     });
     const std::unique_ptr<Session> other = node.open();
     std::vector<std::unique_ptr<Session>> stuck;
+    bool is_postgres = false;
     SUBCASE("statement_timeout") {
+        is_postgres = true;
         for (int i = 0; i < 40; ++i) stuck.push_back(node.open());
         for (const auto& session : stuck) node.ports().spawn.spawn(node.advance(session.get()));
         node.cluster.world.run_for(seconds(1));
@@ -146,6 +148,7 @@ TEST_CASE("statements that ignore their timeouts end no other session") {
     node.run(other->close());
     node.cluster.world.run_for(seconds(1));
     CHECK(node.engine->is_dead);
+    if (is_postgres) CHECK(has(node.answer, "a statement of User:ann could not be cancelled"));
     for (const auto& session : stuck) node.run(session->close());
 }
 
