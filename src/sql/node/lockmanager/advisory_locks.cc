@@ -153,9 +153,11 @@ port::Task<void> AdvisoryLocks::run_rounds() {
         co_await run_round();
         const std::vector<contract::Lock> lost = votes_.take_lost(clock.now());
         std::vector<locking::Process> losers;
-        for (const auto& [lock, process, waits_since_ms] : table_.list(SIZE_MAX)) {
-            if (waits_since_ms == 0 && std::ranges::binary_search(lost, lock))
-                losers.push_back(process);
+        if (!lost.empty()) {
+            for (const auto& [lock, process, waits_since_ms] : table_.list(SIZE_MAX)) {
+                if (waits_since_ms == 0 && std::ranges::binary_search(lost, lock))
+                    losers.push_back(process);
+            }
         }
         rounds_ended_ = rounds_begun_;
         rounds_changed_.notify_all();
