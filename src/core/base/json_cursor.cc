@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/parse_number.h"
+#include "base/split.h"
 #include "base/utf8.h"
 
 namespace dlog {
@@ -69,9 +70,7 @@ std::string_view take_json_value(std::string_view& text) {
     while (!text.empty() && (is_space(text[0]) || text[0] == ',' || text[0] == ':'))
         text.remove_prefix(1);
     if (text.starts_with(']') || text.starts_with('}')) return {};
-    const std::string_view value = text.substr(0, json_value_size(text));
-    text.remove_prefix(value.size());
-    return value;
+    return take_front(text, json_value_size(text));
 }
 
 }  // namespace

@@ -13,8 +13,8 @@ namespace {
 std::string type_check(std::string_view column, const std::string& type) {
     const std::string found = "typeof(v." + sql_identifier(column) + ")";
     return "CASE WHEN lower(" + found + ") <> lower(typeof(CAST(NULL AS " + type + "))) THEN " +
-           in_quotes(sql_identifier(column) + " is ", '\'') + " || " + found + " || " +
-           in_quotes(", not " + type, '\'') + " END";
+           sql_string(sql_identifier(column) + " is ") + " || " + found + " || " +
+           sql_string(", not " + type) + " END";
 }
 
 /// Builds the query for one old entity, with one join per distinct reference path.

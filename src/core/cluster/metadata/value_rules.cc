@@ -16,6 +16,10 @@ namespace {
 
 constexpr std::string_view kValidation = "schema.validation";
 
+std::string_view rule_input(const ConfigMap& topic, std::string_view name) {
+    return trim(value_or_empty(topic, name));
+}
+
 }  // namespace
 
 bool is_validated(const ConfigMap& topic) {
@@ -45,17 +49,16 @@ std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
 
 std::vector<schema::Column> rule_columns_of(const ConfigMap& topic) {
     if (model_of(topic) == "document") return {};
-    return schema::without_generated(
-        schema::parse_columns(trim(value_or_empty(topic, schema::kSetting)))
-            .value_or(std::vector<schema::Column>()));
+    return schema::without_generated(schema::parse_columns(rule_input(topic, schema::kSetting))
+                                         .value_or(std::vector<schema::Column>()));
 }
 
 std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic) {
-    const std::string_view rule = trim(value_or_empty(topic, kRuleSetting));
+    const std::string_view rule = rule_input(topic, kRuleSetting);
     if (rule.empty() && !is_validated(topic)) return nullptr;
     auto rules = std::make_shared<const rules::TopicRules>(
         rule, rule_columns_of(topic), is_validated(topic),
-        schema::parse_constraints(trim(value_or_empty(topic, schema::kConstraintsSetting)))
+        schema::parse_constraints(rule_input(topic, schema::kConstraintsSetting))
             .value_or(std::vector<schema::Constraint>()));
     return rules->is_empty() ? nullptr : rules;
 }

@@ -35,10 +35,9 @@ using port::Task;
 
 namespace {
 
-constexpr std::string_view kAudit = kAuditTopicName;
-
 bool reads_audit(const Request& request) {
-    return web::may(request.core(), request.caller, Operation::kRead, ResourceType::kTopic, kAudit);
+    return web::may(request.core(), request.caller, Operation::kRead, ResourceType::kTopic,
+                    kAuditTopicName);
 }
 
 bool describes_cluster(const Request& request) {
@@ -73,8 +72,8 @@ Task<client::Result<Changes>> read_changes(const Request* request, OffsetRange r
         return true;
     };
     RecordSearch search(request->context.turns,
-                        access::charged_user(request->caller.principal.name), std::string(kAudit),
-                        {range});
+                        access::charged_user(request->caller.principal.name),
+                        std::string(kAuditTopicName), {range});
     while (!search.is_done()) DLOG_CO_TRY(co_await search.step(request->cluster, &visit));
     co_return changes;
 }
@@ -83,14 +82,15 @@ Task<RouteResult<Access>> access_at(const Request* request) {
     // Take the snapshot first. Undoing a change that is newer than the snapshot has no effect.
     const node::MetadataPtr view = request->core().view;
     Access access(view->state());
-    if (!request->at || view->find(kAudit) == nullptr) co_return access;
+    if (!request->at || view->find(kAuditTopicName) == nullptr) co_return access;
     if (!reads_audit(*request)) {
         co_return unexpected(web::json_rejection(
             403, "Access history is derived from the audit log, which only super users can read.",
             "They are listed in the setting super.users."));
     }
     client::Cluster& cluster = request->cluster;
-    const auto topic = co_await cluster.topic(std::string(kAudit), false, request->deadline);
+    const auto topic =
+        co_await cluster.topic(std::string(kAuditTopicName), false, request->deadline);
     if (!topic) co_return unexpected(web::rejection_of(topic.error()));
     const auto earlier = co_await ranges_of(cluster, *topic, request->at, request->deadline);
     const auto all = co_await ranges_of(cluster, *topic, std::nullopt, request->deadline);
@@ -201,7 +201,7 @@ Task<Response> get_user(const Request* request) {
     co_return web::json_response(
         json_object({{"user", principal.is_anonymous() ? "null" : json_string(principal.name)},
                      {"ways", json_array(ways, json_string)},
-                     {"has_audit", json_bool(core.view->find(kAudit) != nullptr)},
+                     {"has_audit", json_bool(core.view->find(kAuditTopicName) != nullptr)},
                      {"reads_audit", json_bool(reads_audit(*request))}}));
 }
 

@@ -61,9 +61,9 @@ std::optional<duckdb::Value> option(const Options& options, const char* name) {
 /// Returns SQL for the RDF triples that the query reads: the table's current rows, or its rows at
 /// time `at`. With `valid_at`, only triples that were valid at that time are read.
 std::string quads_of(const std::string& table, const Options& options) {
-    std::string quads = in_quotes(table, '"');
+    std::string quads = sql_identifier(table);
     const auto time_of = [](const duckdb::Value& value) {
-        return in_quotes(value.ToString(), '\'') + "::TIMESTAMPTZ";
+        return sql_string(value.ToString()) + "::TIMESTAMPTZ";
     };
     if (const auto at = option(options, "at")) quads += " AT (TIMESTAMP => " + time_of(*at) + ")";
     if (const auto at = option(options, "valid_at")) {
@@ -166,7 +166,7 @@ class SparqlUpdate : public contract::Statement {
     }
 
     std::vector<std::string> translate() const {
-        const std::string table = in_quotes(table_, '"');
+        const std::string table = sql_identifier(table_);
         auto statements = sparql::to_sql(update_, {.quads = table, .now = now_term()}, table);
         if (!statements) reject_text(statements.error(), text_);
         return *std::move(statements);

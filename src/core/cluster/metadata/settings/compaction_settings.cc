@@ -18,17 +18,18 @@ using Kind = CompactionStrategy::Kind;
 
 constexpr std::size_t kSourceBytesMax = 255;
 
+std::string_view setting_of(const ConfigMap& topic, std::string_view name) {
+    return trim(value_or_empty(topic, name));
+}
+
 std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy& strategy) {
-    if (trim(value_or_empty(topic, kStrategyHeaderSetting)).empty() ==
-        (strategy.kind == Kind::kHeader)) {
+    if (setting_of(topic, kStrategyHeaderSetting).empty() == (strategy.kind == Kind::kHeader)) {
         return "compaction.strategy=header and compaction.strategy.header must be set together.";
     }
-    if (!trim(value_or_empty(topic, kStrategyFieldSetting)).empty() &&
-        strategy.kind != Kind::kValue) {
+    if (!setting_of(topic, kStrategyFieldSetting).empty() && strategy.kind != Kind::kValue) {
         return "compaction.strategy.field needs compaction.strategy=value.";
     }
-    if (trim(value_or_empty(topic, kStrategyRuleSetting)).empty() ==
-        (strategy.kind == Kind::kRule)) {
+    if (setting_of(topic, kStrategyRuleSetting).empty() == (strategy.kind == Kind::kRule)) {
         return "compaction.strategy=rule and compaction.strategy.rule must be set together.";
     }
     if (!strategy.is_ranked()) return {};
@@ -54,8 +55,8 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
     }
     const std::string_view model = model_of(topic);
     if (model == "facts" || model == "graph" ||
-        !trim(value_or_empty(topic, schema::kLiveQuerySetting)).empty() ||
-        !trim(value_or_empty(topic, schema::kSequenceSetting)).empty()) {
+        !setting_of(topic, schema::kLiveQuerySetting).empty() ||
+        !setting_of(topic, schema::kSequenceSetting).empty()) {
         return "compaction.strategy must be offset for RDF topics, graphs, live views and "
                "sequences.";
     }
@@ -63,10 +64,9 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
 }
 
 CompactionStrategy uncompiled_strategy(const ConfigMap& topic) {
-    return parse_strategy(trim(value_or_empty(topic, kStrategySetting)),
-                          trim(value_or_empty(topic, kStrategyHeaderSetting)),
-                          trim(value_or_empty(topic, kStrategyFieldSetting)),
-                          trim(value_or_empty(topic, kStrategyRuleSetting)))
+    return parse_strategy(
+               setting_of(topic, kStrategySetting), setting_of(topic, kStrategyHeaderSetting),
+               setting_of(topic, kStrategyFieldSetting), setting_of(topic, kStrategyRuleSetting))
         .value_or(CompactionStrategy());
 }
 

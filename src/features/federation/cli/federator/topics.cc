@@ -16,7 +16,6 @@ namespace dlog::federator {
 
 namespace {
 
-using client::refused;
 using protocol::ErrorCode;
 using Configs = std::vector<std::pair<std::string, std::string>>;
 

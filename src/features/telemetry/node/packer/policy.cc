@@ -20,6 +20,10 @@
 namespace dlog::packer {
 namespace {
 
+std::string_view own_setting(const node::TopicView& topic, std::string_view name) {
+    return value_or_empty(topic.topic->configs, name);
+}
+
 std::string plain_type(std::string_view type) {
     const std::string lower = lower_ascii(type);
     if (lower == "varchar") return "text";
@@ -29,8 +33,7 @@ std::string plain_type(std::string_view type) {
 
 /// PromQL reads a record through the topic's columns, but a packed sample directly.
 std::string column_obstacle(const node::TopicView& topic) {
-    const auto present =
-        schema::parse_columns(value_or_empty(topic.topic->configs, schema::kSetting));
+    const auto present = schema::parse_columns(own_setting(topic, schema::kSetting));
     for (const auto& [name, value] : telemetry::settings_of(telemetry::Table::kMetrics)) {
         if (name != schema::kSetting) continue;
         const std::vector<schema::Column> all = *schema::parse_columns(value);
@@ -60,8 +63,7 @@ std::string setting_obstacle(const node::MetadataSnapshot& view, const node::Top
          "its message.timestamp.type is not CreateTime"},
         {metadata::tiering_of(topic.topic->configs, view.broker_effective()).is_enabled,
          "it uses tiered storage"},
-        {!value_or_empty(topic.topic->configs, "view").empty() ||
-             !value_or_empty(topic.topic->configs, "live.query").empty(),
+        {!own_setting(topic, "view").empty() || !own_setting(topic, "live.query").empty(),
          "it is a view"}};
     const auto* const found = std::ranges::find_if(obstacles, [](auto one) { return one.first; });
     return found == std::end(obstacles) ? column_obstacle(topic) : std::string(found->second);
@@ -72,8 +74,7 @@ std::string setting_obstacle(const node::MetadataSnapshot& view, const node::Top
 std::optional<Duration> pack_age_of(const node::TopicView& topic) {
     // A duration counts nanoseconds.
     constexpr std::int64_t kAgeMsMax = std::int64_t{1} << 42;
-    const auto ms = parse_as<std::int64_t>(
-        trim(value_or_empty(topic.topic->configs, schema::kPackAfterSetting)));
+    const auto ms = parse_as<std::int64_t>(trim(own_setting(topic, schema::kPackAfterSetting)));
     if (!ms || *ms < 0 || topic.config.is_copy) return std::nullopt;
     return milliseconds(std::min(*ms, kAgeMsMax));
 }
@@ -84,7 +85,7 @@ std::string source_id_of(const node::TopicView& topic) {
 }
 
 std::string packed_id_of(const node::TopicView& topic) {
-    return std::string(value_or_empty(topic.topic->configs, schema::kPackSourceSetting));
+    return std::string(own_setting(topic, schema::kPackSourceSetting));
 }
 
 std::vector<client::SettingChange> missing_settings(const node::TopicView& topic,
@@ -107,11 +108,11 @@ std::vector<client::SettingChange> missing_settings(const node::TopicView& topic
         {"write.caching", "false"}};
     // The packs are the only copy of old samples. Their protection is released separately.
     for (const char* const name : {"legal.hold", "retention.lock.until"}) {
-        const std::string value(trim(value_or_empty(topic.topic->configs, name)));
+        const std::string value(trim(own_setting(topic, name)));
         if (!value.empty()) wanted.push_back({name, value});
     }
     std::erase_if(wanted, [&](const client::SettingChange& one) {
-        return packs != nullptr && value_or_empty(packs->topic->configs, one.name) == one.value;
+        return packs != nullptr && own_setting(*packs, one.name) == one.value;
     });
     return wanted;
 }
@@ -121,8 +122,7 @@ std::string obstacle_of(const node::MetadataSnapshot& view, const node::TopicVie
     if (std::string obstacle = setting_obstacle(view, topic); !obstacle.empty()) return obstacle;
     for (const auto& [id, other] : view.topics()) {
         if (!other->is_hidden() && other->tenant.empty() &&
-            schema::has_input(value_or_empty(other->topic->configs, schema::kLiveInputsSetting),
-                              topic.topic->name))
+            schema::has_input(own_setting(*other, schema::kLiveInputsSetting), topic.topic->name))
             return "the live query " + other->topic->name + " reads it";
     }
     const std::string name(schema::kPackTopic);

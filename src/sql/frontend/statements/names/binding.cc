@@ -240,7 +240,7 @@ class Binder {
         DLOG_TRY_ASSIGN(const std::string bound,
                         bind_nested(query, find_references(query), scope, depth_ + 1));
         if (bound == query) return std::nullopt;
-        return ' ' + in_quotes(bound, '\'');
+        return ' ' + sql_string(bound);
     }
 
     Result<std::optional<std::string>> replacement(const Reference& reference,
@@ -257,8 +257,8 @@ class Binder {
             return alias_of(*table, reference.parts[reference.parts.size() - 2],
                             reference.parts.back());
         if (!name) return std::nullopt;
-        if (form == Form::kLiteral) return in_quotes(sql_identifier(topic_of(*name)), '\'');
-        if (form == Form::kRawLiteral) return in_quotes(topic_of(*name), '\'');
+        if (form == Form::kLiteral) return sql_string(sql_identifier(topic_of(*name)));
+        if (form == Form::kRawLiteral) return sql_string(topic_of(*name));
         if (form == Form::kSetSchema) return "RENAME TO " + sql_identifier(topic_of(*name));
         if (reference.role == Role::kSibling) return sql_identifier(topic_of(*name));
         return name_text(reference, *name);
@@ -317,7 +317,7 @@ std::string unbind(std::string_view sql, const HasNamespace& exists, bool qualif
         std::string written =
             schema::quoted_name(name.schema) + '.' + schema::quoted_name(name.object);
         if (reference.form == Form::kRawLiteral) written = topic_of({"", name.schema, name.object});
-        if (reference.form >= Form::kLiteral) written = in_quotes(written, '\'');
+        if (reference.form >= Form::kLiteral) written = sql_string(written);
         text.append(sql.substr(copied, reference.begin - copied)).append(written);
         copied = reference.end;
     }
