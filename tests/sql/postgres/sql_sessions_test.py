@@ -238,6 +238,9 @@ def test_a_notification_batch_that_decompresses_to_more_than_2_mib_is_skipped(gu
     listener.execute("LISTEN bulk")
     settings = {"compression.type": "gzip", "linger.ms": 60_000, "batch.size": 8 << 20, "message.max.bytes": 8 << 20}
     producer = confluent_kafka.Producer({"bootstrap.servers": guarded.node.bootstrap, **settings})
+    # Until the producer knows the partition, a flush can send each record in a batch of its own.
+    producer.produce("__notifications", key="padding", value="", partition=0)
+    assert producer.flush(PATIENCE_S) == 0
     # The padding is for another channel, but shares its batch with the notification.
     for payload, padding_bytes in (("skipped", 3 << 20), ("delivered", 1 << 20)):
         producer.produce("__notifications", key="bulk", value=payload, partition=0)
