@@ -30,7 +30,7 @@ std::string cancelled(std::string_view statement) {
 TEST_CASE("functions that take long can be cancelled") {
     const std::string document = "'<a>' || repeat('<b><c/></b>', 200000) || '</a>'";
     for (const std::string path :
-         {"count(//*[count(//*) > 0])", "//b[//zzz]", "//*/following::*", "//b[. = //b]"})
+         {"count(//*[count(//*) > 0])", "//b[//zzz]", "//b[string(/) = 1]", "//b[. = //b]"})
         CHECK_MESSAGE(cancelled("SELECT xpath(" + document + ", '" + path + "')") == "57014", path);
     CHECK(cancelled("SELECT len(list_filter(range(3000000), x -> len(list_filter(range(1000), "
                     "y -> y > x)) > 0))") == "57014");

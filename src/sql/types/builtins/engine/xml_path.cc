@@ -1,119 +1,179 @@
 #include "builtins/engine/xml_path.h"
 
-#include <ranges>
-#include <set>
-#include <utility>
-#include <vector>
+#include <algorithm>
+#include <cstdlib>
+#include <cstring>
+#include <mutex>
+#include <new>
+#include <optional>
+
+#include <libxml/parser.h>
+#include <libxml/parserInternals.h>
 
 #include "base/sqlstate.h"
-#include "builtins/engine/xpath_parser.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Preserves the document as written, including whitespace between elements.
-constexpr unsigned kParsing =
-    pugi::parse_default | pugi::parse_ws_pcdata | pugi::parse_comments | pugi::parse_pi;
+/// Enough to visit each node many times, yet only a fraction of a second: DuckDB's optimizer
+/// evaluates calls with constant arguments several times.
+constexpr std::size_t kXPathStepsLeast = 2'000'000;
+constexpr std::size_t kXPathStepsPerByte = 10;
 
-class TextWriter : public pugi::xml_writer {
+/// Collects libxml2's first error on this thread while it exists, and lets a cancel end `evaluate`.
+class XmlCall {
   public:
-    explicit TextWriter(std::string& text) : text_(text) {}
-    void write(const void* data, std::size_t size) override {
-        text_.append(static_cast<const char*>(data), size);
+    struct Failure {
+        std::string message;
+        std::size_t at = 0;  ///< The byte offset in the path or the document.
+    };
+
+    XmlCall() {
+        static std::once_flag once;
+        std::call_once(once, [] {
+            xmlMemSetup(std::free, allocate, std::realloc, strdup);
+            xmlInitParser();
+        });
+        xmlSetStructuredErrorFunc(this, note_error);
+        // Some errors are also reported as plain text, by default on stderr.
+        xmlSetGenericErrorFunc(nullptr, ignore);
+        current = this;
     }
+    XmlCall(const XmlCall&) = delete;
+    XmlCall& operator=(const XmlCall&) = delete;
+    ~XmlCall() {
+        xmlSetStructuredErrorFunc(nullptr, nullptr);
+        current = nullptr;
+    }
+
+    xmlXPathObject* evaluate(xmlXPathCompExpr& path, xmlXPathContext& evaluation,
+                             const duckdb::ClientContext& statement) {
+        evaluation_ = &evaluation;
+        statement_ = &statement;
+        xmlXPathObject* const found = xmlXPathCompiledEval(&path, &evaluation);
+        evaluation_ = nullptr;
+        return found;
+    }
+
+    std::optional<Failure> failure;
 
   private:
-    std::string& text_;
+    /// libxml2 has no callback for progress, but nearly every step allocates. A cancel lowers the
+    /// step limit, because libxml2 handles that more reliably than a failed allocation.
+    static void* allocate(std::size_t bytes) {
+        if (current != nullptr && current->evaluation_ != nullptr &&
+            current->statement_->IsInterrupted())
+            current->evaluation_->opLimit = 1;
+        return std::malloc(bytes);
+    }
+    static void note_error(void* call, xmlError* error) {
+        auto& first = static_cast<XmlCall*>(call)->failure;
+        if (first || error->level < XML_ERR_ERROR) return;
+        const std::string_view message = error->message != nullptr ? error->message : "";
+        const long at = error->domain == XML_FROM_PARSER
+                            ? xmlByteConsumed(static_cast<xmlParserCtxt*>(error->ctxt))
+                            : error->int1;
+        first = Failure{std::string(message.substr(0, message.find('\n'))),
+                        static_cast<std::size_t>(std::max(at, 0L))};
+    }
+    static void ignore(void* /*context*/, const char* /*format*/, ...) {}
+
+    static inline thread_local XmlCall* current = nullptr;
+    xmlXPathContext* evaluation_ = nullptr;
+    const duckdb::ClientContext* statement_ = nullptr;
 };
 
-/// The names of the declarations that an element and its descendants use: `xmlns`, `xmlns:n`.
-std::set<std::string> used_declarations(const pugi::xml_node& element) {
-    std::set<std::string> used;
-    const auto add = [&](std::string_view name) {
-        const std::size_t colon = name.find(':');
-        used.insert(colon == std::string_view::npos
-                        ? "xmlns"
-                        : "xmlns:" + std::string(name.substr(0, colon)));
-    };
-    const auto visit = [&](const pugi::xml_node& node) {
-        if (node.type() == pugi::node_element) add(node.name());
-        for (const pugi::xml_attribute& attribute : node.attributes())
-            if (std::string_view(attribute.name()).contains(':')) add(attribute.name());
-        return false;
-    };
-    visit(element);
-    element.find_node(visit);
-    return used;
+template <class T>
+XmlOwner<T> own_xml(T* object, void (*free)(T*)) {
+    if (object == nullptr) throw std::bad_alloc();
+    return {object, free};
 }
 
-/// Returns the ancestors' namespace declarations that an element needs when serialized alone.
-std::vector<pugi::xml_attribute> inherited_declarations(const pugi::xml_node& element,
-                                                        xpath::Steps& steps) {
-    if (!steps.may_have_namespaces()) return {};
-    std::set<std::string> missing = used_declarations(element);
-    std::vector<pugi::xml_attribute> inherited;
-    for (pugi::xml_node at = element; at && !missing.empty(); at = at.parent()) {
-        steps.count();
-        for (const pugi::xml_attribute& attribute : at.attributes()) {
-            steps.count();
-            if (missing.erase(attribute.name()) > 0 && at != element && *attribute.value() != '\0')
-                inherited.push_back(attribute);
-        }
-    }
-    return inherited;
+std::string take_xml_string(xmlChar* text) {
+    return reinterpret_cast<const char*>(
+        own_xml<xmlChar>(text, [](xmlChar* owned) { xmlFree(owned); }).get());
 }
 
-std::string node_text(const pugi::xpath_node& found, xpath::Steps& steps) {
-    if (found.attribute()) return found.attribute().value();
-    pugi::xml_node node = found.node();
-    if (node.type() != pugi::node_element && node.type() != pugi::node_document)
-        return node.value();
-    pugi::xml_document copy;
-    if (const auto inherited = inherited_declarations(node, steps); !inherited.empty()) {
-        node = copy.append_copy(node);
-        for (const pugi::xml_attribute& declaration : std::views::reverse(inherited))
-            node.prepend_copy(declaration);
-    }
-    std::string text;
-    TextWriter writer(text);
-    node.print(writer, "", pugi::format_raw | pugi::format_no_declaration, pugi::encoding_utf8);
-    return text;
+XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
+    if (xml.size() > XmlPathFinder::kDocumentBytesMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "the document has more than " + std::to_string(XmlPathFinder::kDocumentBytesMax) +
+                  " bytes, the limit for xpath()");
+    XmlCall call;
+    const auto parser = own_xml(xmlNewParserCtxt(), xmlFreeParserCtxt);
+    // References to a large entity would multiply a document's size.
+    parser->sax->entityDecl = [](void* context, const xmlChar*, int, const xmlChar*, const xmlChar*,
+                                 xmlChar*) { xmlStopParser(static_cast<xmlParserCtxt*>(context)); };
+    XmlOwner<xmlDoc> document(
+        xmlCtxtReadMemory(parser.get(), xml.data(), static_cast<int>(xml.size()), nullptr, "UTF-8",
+                          XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_COMPACT),
+        xmlFreeDoc);
+    if (document && !call.failure && parser->errNo != XML_ERR_USER_STOP) return document;
+    if (!call.failure) reject("xpath() does not support documents that declare entities");
+    raise_parse_error({.sqlstate = sqlstate::kInvalidXmlDocument,
+                       .message = "the document is not valid XML: " + call.failure->message,
+                       .hint = "Use TRY(xpath(...)) to get NULL for such documents."},
+                      xml, call.failure->at);
+}
+
+/// A copy has the ancestors' namespace declarations that the element needs when it stands alone.
+std::string serialize_xml(xmlNode& element) {
+    const auto copy = own_xml(xmlDocCopyNode(&element, element.doc, 1), xmlFreeNode);
+    const auto buffer = own_xml(xmlBufferCreate(), xmlBufferFree);
+    if (xmlNodeDump(buffer.get(), element.doc, copy.get(), 0, 0) < 0) throw std::bad_alloc();
+    return reinterpret_cast<const char*>(xmlBufferContent(buffer.get()));
 }
 
 }  // namespace
 
-xpath::Expression XmlPathFinder::parse(std::string_view path) {
-    auto expression = xpath::parse(path);
-    if (!expression)
-        raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
-                           .message = "invalid XPath: " + expression.error().message},
-                          path, expression.error().at);
-    return *std::move(expression);
+XmlOwner<xmlXPathCompExpr> XmlPathFinder::parse(std::string_view path) {
+    XmlCall call;
+    const auto compilation = own_xml(xmlXPathNewContext(nullptr), xmlXPathFreeContext);
+    compilation->flags = XML_XPATH_CHECKNS | XML_XPATH_NOVAR;
+    const std::string terminated(path);
+    XmlOwner<xmlXPathCompExpr> compiled(
+        xmlXPathCtxtCompile(compilation.get(),
+                            reinterpret_cast<const xmlChar*>(terminated.c_str())),
+        xmlXPathFreeCompExpr);
+    if (compiled && !call.failure && !path.contains('\0')) return compiled;
+    const auto failure = call.failure.value_or(XmlCall::Failure{.message = "Invalid expression"});
+    raise_parse_error(
+        {.sqlstate = sqlstate::kSyntaxError, .message = "invalid XPath: " + failure.message}, path,
+        failure.at);
 }
 
 std::size_t XmlPathFinder::find(std::string_view xml) {
-    if (xml.size() > kDocumentBytesMax)
-        raise(sqlstate::kProgramLimitExceeded, "the document has more than " +
-                                                   std::to_string(kDocumentBytesMax) +
-                                                   " bytes, the limit for xpath()");
-    const auto read = document_.load_buffer(xml.data(), xml.size(), kParsing, pugi::encoding_utf8);
-    if (!read)
-        raise_parse_error(
-            {.sqlstate = sqlstate::kInvalidXmlDocument,
-             .message = std::string("the document is not valid XML: ") + read.description(),
-             .hint = "Use TRY(xpath(...)) to get NULL for such documents."},
-            xml, static_cast<std::size_t>(read.offset));
-    evaluator_.begin(xml);
-    found_ = evaluator_.evaluate(path_, {.node = xpath::Node(document_)});
-    const auto* const nodes = std::get_if<xpath::Nodes>(&found_);
-    return nodes == nullptr ? 1 : nodes->size();
+    found_.reset();
+    document_.reset();
+    document_ = parse_xml_document(xml);
+    xmlXPathOrderDocElems(document_.get());
+
+    XmlCall call;
+    const auto evaluation = own_xml(xmlXPathNewContext(document_.get()), xmlXPathFreeContext);
+    evaluation->node = reinterpret_cast<xmlNode*>(document_.get());
+    evaluation->contextSize = evaluation->proximityPosition = 1;
+    const std::size_t steps_max = kXPathStepsLeast + kXPathStepsPerByte * xml.size();
+    evaluation->opLimit = steps_max;
+    found_.reset(call.evaluate(*path_, *evaluation, context_));
+    if (context_.IsInterrupted()) throw duckdb::InterruptException();
+    if (evaluation->opCount >= steps_max)
+        raise(sqlstate::kProgramLimitExceeded, "the XPath expression needs more than " +
+                                                   std::to_string(steps_max) +
+                                                   " steps for one document");
+    if (!found_ || call.failure)
+        raise(sqlstate::kSyntaxError,
+              "invalid XPath: " + (call.failure ? call.failure->message : "Invalid expression"));
+    if (found_->type != XPATH_NODESET) return 1;
+    return static_cast<std::size_t>(xmlXPathNodeSetGetLength(found_->nodesetval));
 }
 
-std::string XmlPathFinder::text(std::size_t index) {
-    const auto* const nodes = std::get_if<xpath::Nodes>(&found_);
-    return nodes == nullptr ? evaluator_.text_of(found_)
-                            : node_text(nodes->at(index), evaluator_.steps());
+std::string XmlPathFinder::text(std::size_t index) const {
+    if (found_->type != XPATH_NODESET) return take_xml_string(xmlXPathCastToString(found_.get()));
+    xmlNode* node = found_->nodesetval->nodeTab[index];
+    if (node->type == XML_DOCUMENT_NODE) node = xmlDocGetRootElement(document_.get());
+    return node->type == XML_ELEMENT_NODE ? serialize_xml(*node)
+                                          : take_xml_string(xmlXPathCastNodeToString(node));
 }
 
 }  // namespace dlog::duck

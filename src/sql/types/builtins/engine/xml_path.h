@@ -1,42 +1,46 @@
-/// Evaluates an XPath 1.0 expression against an XML document.
+/// Evaluates an XPath 1.0 expression against an XML document with libxml2, as PostgreSQL does.
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <string>
 #include <string_view>
 
-#include <pugixml.hpp>
+#include <libxml/xpath.h>
 
-#include "builtins/engine/xpath_evaluator.h"
-#include "builtins/engine/xpath_tree.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Not thread-safe. The DTD is ignored, so nothing is fetched and custom entities are not expanded.
-/// Namespaces are not resolved: a prefix is treated as part of the name.
+/// Owns an object that libxml2 has allocated.
+template <class T>
+using XmlOwner = std::unique_ptr<T, void (*)(T*)>;
+
+/// Not thread-safe. Nothing is fetched, and a document that declares entities is rejected.
 class XmlPathFinder {
   public:
-    /// A parsed document takes about ten times its size in memory.
+    /// A parsed document takes up to 35 times its size in memory.
     static constexpr std::size_t kDocumentBytesMax = std::size_t{16} << 20;
 
-    /// Evaluation throws DuckDB's InterruptException if the statement is cancelled.
-    explicit XmlPathFinder(duckdb::ClientContext& context) : evaluator_(context) {}
+    explicit XmlPathFinder(duckdb::ClientContext& context) : context_(context) {}
 
-    /// Throws if the path is not valid XPath.
-    static xpath::Expression parse(std::string_view path);
+    /// Throws 42601 if the path is not valid XPath, or has a variable or a prefix other than `xml`.
+    static XmlOwner<xmlXPathCompExpr> parse(std::string_view path);
 
     void set_path(std::string_view path) { path_ = parse(path); }
     /// Returns the number of results, which is 1 for an expression that is not a node-set. Throws
-    /// if the document is not valid XML.
+    /// 2200M for invalid XML, 54000 for too many steps, and DuckDB's InterruptException after a
+    /// cancel. libxml2 first finishes its current step, such as the merge of two node-sets.
     std::size_t find(std::string_view xml);
     /// Returns a result, in document order: an element as XML, any other node as its text.
-    [[nodiscard]] std::string text(std::size_t index);
+    [[nodiscard]] std::string text(std::size_t index) const;
 
   private:
-    pugi::xml_document document_;
-    xpath::Evaluator evaluator_;
-    xpath::Expression path_;
-    xpath::Value found_;
+    duckdb::ClientContext& context_;
+    XmlOwner<xmlXPathCompExpr> path_{nullptr, xmlXPathFreeCompExpr};
+    XmlOwner<xmlDoc> document_{nullptr, xmlFreeDoc};
+    /// Points into `document_`.
+    XmlOwner<xmlXPathObject> found_{nullptr, xmlXPathFreeObject};
 };
 
 }  // namespace dlog::duck
