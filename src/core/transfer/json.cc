@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_cursor.h"
 #include "base/text.h"
 #include "crypto/digest/base64.h"
 #include "metadata/copy_origin.h"
@@ -20,7 +21,7 @@ namespace {
 constexpr std::int64_t kStateVersion = 1;
 constexpr std::size_t kJsonBytesMax = 64 << 20;
 /// Deeper than any document that this file writes.
-constexpr int kDepthMax = 16;
+constexpr std::size_t kDepthMax = 16;
 /// More partitions than any cluster allows for one topic.
 constexpr std::int64_t kPartitionsMax = 1'000'000;
 
@@ -101,13 +102,9 @@ json tenant_json(const std::pair<const std::string, Settings>& one) {
 class JsonReader {
   public:
     explicit JsonReader(std::string_view text) {
-        bool is_too_deep = false;
-        const auto limit = [&](int depth, json::parse_event_t, json&) {
-            is_too_deep = is_too_deep || depth > kDepthMax;
-            return !is_too_deep;
-        };
-        if (text.size() <= kJsonBytesMax) root_ = json::parse(text, limit, false);
-        if (is_too_deep || !root_.is_object()) fault_ = "it is not a JSON object";
+        if (text.size() <= kJsonBytesMax && json_depth(text) <= kDepthMax)
+            root_ = json::parse(text, nullptr, /*allow_exceptions=*/false);
+        if (!root_.is_object()) fault_ = "it is not a JSON object";
     }
 
     [[nodiscard]] const json& root() const { return root_; }
