@@ -7,8 +7,10 @@
 #include <new>
 #include <optional>
 
+#include <libxml/SAX2.h>
 #include <libxml/parser.h>
 #include <libxml/parserInternals.h>
+#include <libxml/xpathInternals.h>
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
@@ -20,6 +22,26 @@ namespace {
 /// evaluates calls with constant arguments several times.
 constexpr std::size_t kXPathStepsLeast = 2'000'000;
 constexpr std::size_t kXPathStepsPerByte = 10;
+/// One step can copy a long string, such as a namespace's URI. Such copies count as further steps.
+constexpr std::size_t kXPathCopyBytesLeast = 256;
+constexpr std::size_t kXPathCopyBytesPerStep = 16;
+
+void count_xpath_copy(xmlXPathContext& evaluation, std::size_t bytes) {
+    if (bytes >= kXPathCopyBytesLeast) evaluation.opCount += bytes / kXPathCopyBytesPerStep;
+}
+
+/// libxml2's concat() takes quadratic time in a single step, and each argument can be the whole
+/// document. This one checks the step limit after each argument.
+void concat_within_limit(xmlXPathParserContext* call, int arguments) {
+    xmlXPathContext& evaluation = *call->context;
+    do {
+        xmlXPathConcatFunction(call, std::min(arguments, 2));
+        if (call->error != XPATH_EXPRESSION_OK) return;
+        count_xpath_copy(evaluation, static_cast<std::size_t>(xmlStrlen(call->value->stringval)));
+        if (evaluation.opCount >= evaluation.opLimit)
+            return xmlXPathErr(call, XPATH_OP_LIMIT_EXCEEDED);
+    } while (--arguments >= 2);
+}
 
 /// Collects libxml2's first error on this thread while it exists, and lets a cancel end `evaluate`.
 class XmlCall {
@@ -62,9 +84,10 @@ class XmlCall {
     /// libxml2 has no callback for progress, but nearly every step allocates. A cancel lowers the
     /// step limit, because libxml2 handles that more reliably than a failed allocation.
     static void* allocate(std::size_t bytes) {
-        if (current != nullptr && current->evaluation_ != nullptr &&
-            current->statement_->IsInterrupted())
-            current->evaluation_->opLimit = 1;
+        if (current != nullptr && current->evaluation_ != nullptr) {
+            count_xpath_copy(*current->evaluation_, bytes);
+            if (current->statement_->IsInterrupted()) current->evaluation_->opLimit = 1;
+        }
         return std::malloc(bytes);
     }
     static void note_error(void* call, xmlError* error) {
@@ -105,12 +128,20 @@ XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
     // References to a large entity would multiply a document's size.
     parser->sax->entityDecl = [](void* context, const xmlChar*, int, const xmlChar*, const xmlChar*,
                                  xmlChar*) { xmlStopParser(static_cast<xmlParserCtxt*>(context)); };
+    // So would a default for `xmlns`, which every element receives a copy of.
+    parser->sax->attributeDecl = [](void* context, const xmlChar* element, const xmlChar* name,
+                                    int type, int presence, const xmlChar* default_value,
+                                    xmlEnumeration* values) {
+        xmlSAX2AttributeDecl(context, element, name, type, presence, default_value, values);
+        if (default_value != nullptr) xmlStopParser(static_cast<xmlParserCtxt*>(context));
+    };
     XmlOwner<xmlDoc> document(
         xmlCtxtReadMemory(parser.get(), xml.data(), static_cast<int>(xml.size()), nullptr, "UTF-8",
                           XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_COMPACT),
         xmlFreeDoc);
     if (document && !call.failure && parser->errNo != XML_ERR_USER_STOP) return document;
-    if (!call.failure) reject("xpath() does not support documents that declare entities");
+    if (!call.failure)
+        reject("xpath() does not support documents that declare entities or attribute defaults");
     raise_parse_error({.sqlstate = sqlstate::kInvalidXmlDocument,
                        .message = "the document is not valid XML: " + call.failure->message,
                        .hint = "Use TRY(xpath(...)) to get NULL for such documents."},
@@ -153,6 +184,10 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
     const auto evaluation = own_xml(xmlXPathNewContext(document_.get()), xmlXPathFreeContext);
     evaluation->node = reinterpret_cast<xmlNode*>(document_.get());
     evaluation->contextSize = evaluation->proximityPosition = 1;
+    const auto* const concat = reinterpret_cast<const xmlChar*>("concat");
+    xmlXPathRegisterFunc(evaluation.get(), concat, nullptr);
+    if (xmlXPathRegisterFunc(evaluation.get(), concat, concat_within_limit) != 0)
+        throw std::bad_alloc();
     const std::size_t steps_max = kXPathStepsLeast + kXPathStepsPerByte * xml.size();
     evaluation->opLimit = steps_max;
     found_.reset(call.evaluate(*path_, *evaluation, context_));

@@ -16,7 +16,7 @@ namespace dlog::duck {
 template <class T>
 using XmlOwner = std::unique_ptr<T, void (*)(T*)>;
 
-/// Not thread-safe. Nothing is fetched, and a document that declares entities is rejected.
+/// Not thread-safe. Nothing is fetched, and a DTD cannot declare entities or attribute defaults.
 class XmlPathFinder {
   public:
     /// A parsed document takes up to 35 times its size in memory.
