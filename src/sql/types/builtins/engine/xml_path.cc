@@ -1,6 +1,8 @@
 #include "builtins/engine/xml_path.h"
 
 #include <algorithm>
+#include <cmath>
+#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <mutex>
@@ -204,6 +206,10 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
 }
 
 std::string XmlPathFinder::text(std::size_t index) const {
+    // libxml2 would write an integer of more than 32 bits with an exponent, and round it.
+    const double value = found_->floatval;
+    if (found_->type == XPATH_NUMBER && std::abs(value) <= 0x1p53 && std::trunc(value) == value)
+        return std::to_string(static_cast<std::int64_t>(value));
     if (found_->type != XPATH_NODESET) return take_xml_string(xmlXPathCastToString(found_.get()));
     xmlNode* node = found_->nodesetval->nodeTab[index];
     if (node->type == XML_DOCUMENT_NODE) node = xmlDocGetRootElement(document_.get());
