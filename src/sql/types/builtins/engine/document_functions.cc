@@ -84,7 +84,8 @@ class XmlPaths : public duckdb::FunctionLocalState {
     std::size_t find(std::string_view xml, std::string_view path, std::size_t /*most*/) {
         // PostgreSQL's xpath() takes the path first, so accept both argument orders.
         if (is_xml(path)) std::swap(xml, path);
-        if (!has_path_ || path != path_text_) {
+        // If neither argument is XML, the order is unknown, and `find` rejects the document.
+        if (is_xml(xml) && (!has_path_ || path != path_text_)) {
             has_path_ = false;
             finder_.set_path(path);
             path_text_ = path;
@@ -98,6 +99,8 @@ class XmlPaths : public duckdb::FunctionLocalState {
   private:
     /// An XPath expression never starts with '<'.
     static bool is_xml(std::string_view text) {
+        constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+        if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
         const std::size_t first = text.find_first_not_of(" \t\r\n");
         return first != std::string_view::npos && text[first] == '<';
     }

@@ -8,10 +8,14 @@
 #include <mutex>
 #include <new>
 #include <optional>
+#include <span>
+
+#include <malloc.h>
 
 #include <libxml/SAX2.h>
 #include <libxml/parser.h>
 #include <libxml/parserInternals.h>
+#include <libxml/xmlsave.h>
 #include <libxml/xpathInternals.h>
 
 #include "base/sqlstate.h"
@@ -27,6 +31,14 @@ constexpr std::size_t kXPathStepsPerByte = 10;
 /// One step can copy a long string, such as a namespace's URI. Such copies count as further steps.
 constexpr std::size_t kXPathCopyBytesLeast = 256;
 constexpr std::size_t kXPathCopyBytesPerStep = 16;
+constexpr std::size_t kXPathComparisonsPerStep = 64;
+constexpr std::size_t kXPathBytesMax = 16 << 10;
+/// The memory of one evaluation, without that of the document.
+constexpr std::int64_t kXPathMemoryBytesMax = 256 << 20;
+/// libxml2 does not handle the failure of every small allocation.
+constexpr std::size_t kXPathFailingBytesLeast = 64 << 10;
+/// Serializing an element compares its namespace's URI once for each descendant and attribute.
+constexpr int kXmlNamespaceBytesMax = 2048;
 
 void count_xpath_copy(xmlXPathContext& evaluation, std::size_t bytes) {
     if (bytes >= kXPathCopyBytesLeast) evaluation.opCount += bytes / kXPathCopyBytesPerStep;
@@ -45,7 +57,37 @@ void concat_within_limit(xmlXPathParserContext* call, int arguments) {
     } while (--arguments >= 2);
 }
 
-/// Collects libxml2's first error on this thread while it exists, and lets a cancel end `evaluate`.
+/// libxml2's string searches compare each byte of the first argument with each of the second, in a
+/// single step. This counts those comparisons before it calls `Search`.
+template <xmlXPathFunction Search>
+void search_within_limit(xmlXPathParserContext* call, int arguments) {
+    if (arguments < 2 || call->valueNr < arguments) return Search(call, arguments);
+    std::size_t comparisons = 1;
+    for (auto*& argument : std::span(call->valueTab + call->valueNr - arguments, 2)) {
+        argument = xmlXPathConvertString(argument);
+        comparisons *= argument ? static_cast<std::size_t>(xmlStrlen(argument->stringval)) : 0;
+    }
+    call->value = call->valueTab[call->valueNr - 1];
+    xmlXPathContext& evaluation = *call->context;
+    evaluation.opCount += comparisons / kXPathComparisonsPerStep;
+    if (evaluation.opCount >= evaluation.opLimit) return xmlXPathErr(call, XPATH_OP_LIMIT_EXCEEDED);
+    Search(call, arguments);
+}
+
+void limit_string_functions(xmlXPathContext& evaluation) {
+    const auto replace = [&](const char* text, xmlXPathFunction function) {
+        const auto* const name = reinterpret_cast<const xmlChar*>(text);
+        xmlXPathRegisterFunc(&evaluation, name, nullptr);
+        if (xmlXPathRegisterFunc(&evaluation, name, function) != 0) throw std::bad_alloc();
+    };
+    replace("concat", concat_within_limit);
+    replace("contains", search_within_limit<xmlXPathContainsFunction>);
+    replace("substring-after", search_within_limit<xmlXPathSubstringAfterFunction>);
+    replace("substring-before", search_within_limit<xmlXPathSubstringBeforeFunction>);
+    replace("translate", search_within_limit<xmlXPathTranslateFunction>);
+}
+
+/// Collects libxml2's first error on this thread while it exists, and limits `evaluate`.
 class XmlCall {
   public:
     struct Failure {
@@ -56,7 +98,7 @@ class XmlCall {
     XmlCall() {
         static std::once_flag once;
         std::call_once(once, [] {
-            xmlMemSetup(std::free, allocate, std::realloc, strdup);
+            xmlMemSetup(release, allocate, reallocate, strdup);
             xmlInitParser();
         });
         xmlSetStructuredErrorFunc(this, note_error);
@@ -81,16 +123,34 @@ class XmlCall {
     }
 
     std::optional<Failure> failure;
+    bool lacks_memory = false;
 
   private:
-    /// libxml2 has no callback for progress, but nearly every step allocates. A cancel lowers the
-    /// step limit, because libxml2 handles that more reliably than a failed allocation.
-    static void* allocate(std::size_t bytes) {
-        if (current != nullptr && current->evaluation_ != nullptr) {
-            count_xpath_copy(*current->evaluation_, bytes);
-            if (current->statement_->IsInterrupted()) current->evaluation_->opLimit = 1;
+    /// libxml2 has no callback for progress, but nearly every step allocates. To stop it, this
+    /// lowers the step limit, and fails the large allocations that remain in the current step.
+    static void* reallocate(void* block, std::size_t bytes) {
+        if (current == nullptr || current->evaluation_ == nullptr)
+            return std::realloc(block, bytes);
+        const std::size_t old_bytes = malloc_usable_size(block);
+        const std::size_t growth = bytes - std::min(bytes, old_bytes);
+        count_xpath_copy(*current->evaluation_, growth);
+        current->lacks_memory |=
+            current->used_bytes_ + static_cast<std::int64_t>(growth) > kXPathMemoryBytesMax;
+        if (current->lacks_memory || current->statement_->IsInterrupted()) {
+            current->evaluation_->opLimit = 1;
+            if (growth >= kXPathFailingBytesLeast) return nullptr;
         }
-        return std::malloc(bytes);
+        void* const moved = std::realloc(block, bytes);
+        if (moved != nullptr)
+            current->used_bytes_ +=
+                static_cast<std::int64_t>(malloc_usable_size(moved) - old_bytes);
+        return moved;
+    }
+    static void* allocate(std::size_t bytes) { return reallocate(nullptr, bytes); }
+    static void release(void* block) {
+        if (current != nullptr && current->evaluation_ != nullptr)
+            current->used_bytes_ -= static_cast<std::int64_t>(malloc_usable_size(block));
+        std::free(block);
     }
     static void note_error(void* call, xmlError* error) {
         auto& first = static_cast<XmlCall*>(call)->failure;
@@ -107,6 +167,7 @@ class XmlCall {
     static inline thread_local XmlCall* current = nullptr;
     xmlXPathContext* evaluation_ = nullptr;
     const duckdb::ClientContext* statement_ = nullptr;
+    std::int64_t used_bytes_ = 0;
 };
 
 template <class T>
@@ -120,6 +181,35 @@ std::string take_xml_string(xmlChar* text) {
         own_xml<xmlChar>(text, [](xmlChar* owned) { xmlFree(owned); }).get());
 }
 
+/// Stops the parser. `problem` completes the sentence "xpath() does not support".
+void reject_xml(void* context, const char* problem) {
+    auto* const parser = static_cast<xmlParserCtxt*>(context);
+    *static_cast<const char**>(parser->_private) = problem;
+    xmlStopParser(parser);
+}
+
+/// Rejects the parts of XML with which a small document can take much memory or time.
+void restrict_xml(xmlSAXHandler& handler) {
+    handler.entityDecl = [](void* context, const xmlChar*, int, const xmlChar*, const xmlChar*,
+                            xmlChar*) { reject_xml(context, "documents that declare entities"); };
+    // Every element would receive a copy of a default for `xmlns`.
+    handler.attributeDecl = [](void* context, const xmlChar* element, const xmlChar* name, int type,
+                               int presence, const xmlChar* default_value, xmlEnumeration* values) {
+        xmlSAX2AttributeDecl(context, element, name, type, presence, default_value, values);
+        if (default_value != nullptr) reject_xml(context, "attribute defaults");
+    };
+    handler.startElementNs = [](void* context, const xmlChar* name, const xmlChar* prefix,
+                                const xmlChar* uri, int count, const xmlChar** namespaces,
+                                auto... attributes) {
+        xmlSAX2StartElementNs(context, name, prefix, uri, count, namespaces, attributes...);
+        // `namespaces` has a prefix and a URI for each declaration.
+        for (int i = 0; i < count; ++i) {
+            if (xmlStrlen(namespaces[2 * i + 1]) > kXmlNamespaceBytesMax)
+                return reject_xml(context, "a namespace URI of more than 2 KiB");
+        }
+    };
+}
+
 XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
     if (xml.size() > XmlPathFinder::kDocumentBytesMax)
         raise(sqlstate::kProgramLimitExceeded,
@@ -127,53 +217,68 @@ XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
                   " bytes, the limit for xpath()");
     XmlCall call;
     const auto parser = own_xml(xmlNewParserCtxt(), xmlFreeParserCtxt);
-    // References to a large entity would multiply a document's size.
-    parser->sax->entityDecl = [](void* context, const xmlChar*, int, const xmlChar*, const xmlChar*,
-                                 xmlChar*) { xmlStopParser(static_cast<xmlParserCtxt*>(context)); };
-    // So would a default for `xmlns`, which every element receives a copy of.
-    parser->sax->attributeDecl = [](void* context, const xmlChar* element, const xmlChar* name,
-                                    int type, int presence, const xmlChar* default_value,
-                                    xmlEnumeration* values) {
-        xmlSAX2AttributeDecl(context, element, name, type, presence, default_value, values);
-        if (default_value != nullptr) xmlStopParser(static_cast<xmlParserCtxt*>(context));
+    const char* unsupported = nullptr;
+    parser->_private = static_cast<void*>(&unsupported);
+    restrict_xml(*parser->sax);
+    // Given the whole text at once, the parser can fail after its first 10 MB.
+    std::string_view unread = xml;
+    const auto read = [](void* context, char* to, int bytes) {
+        auto& rest = *static_cast<std::string_view*>(context);
+        const std::size_t count = rest.copy(to, static_cast<std::size_t>(bytes));
+        rest.remove_prefix(count);
+        return static_cast<int>(count);
     };
     XmlOwner<xmlDoc> document(
-        xmlCtxtReadMemory(parser.get(), xml.data(), static_cast<int>(xml.size()), nullptr, "UTF-8",
-                          XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_COMPACT),
+        xmlCtxtReadIO(parser.get(), read, nullptr, &unread, nullptr, "UTF-8",
+                      XML_PARSE_NONET | XML_PARSE_IGNORE_ENC | XML_PARSE_COMPACT),
         xmlFreeDoc);
-    if (document && !call.failure && parser->errNo != XML_ERR_USER_STOP) return document;
-    if (!call.failure)
-        reject("xpath() does not support documents that declare entities or attribute defaults");
+    if (unsupported != nullptr) reject(std::string("xpath() does not support ") + unsupported);
+    // libxml2 takes a zero byte after the root element for the document's end.
+    if (document && !call.failure && !xml.contains('\0')) return document;
+    if (!document && !call.failure) throw std::bad_alloc();
+    const auto failure = call.failure.value_or(XmlCall::Failure{"a zero byte", xml.find('\0')});
     raise_parse_error({.sqlstate = sqlstate::kInvalidXmlDocument,
-                       .message = "the document is not valid XML: " + call.failure->message,
+                       .message = "the document is not valid XML: " + failure.message,
                        .hint = "Use TRY(xpath(...)) to get NULL for such documents."},
-                      xml, call.failure->at);
+                      xml, failure.at);
 }
 
-/// A copy has the ancestors' namespace declarations that the element needs when it stands alone.
-std::string serialize_xml(xmlNode& element) {
-    const auto copy = own_xml(xmlDocCopyNode(&element, element.doc, 1), xmlFreeNode);
+/// A copy has the ancestors' namespace declarations that the node needs when it stands alone.
+std::string serialize_xml(xmlNode& node) {
+    const auto copy = own_xml(xmlDocCopyNode(&node, node.doc, 1), xmlFreeNode);
     const auto buffer = own_xml(xmlBufferCreate(), xmlBufferFree);
-    if (xmlNodeDump(buffer.get(), element.doc, copy.get(), 0, 0) < 0) throw std::bad_alloc();
+    xmlBufferSetAllocationScheme(buffer.get(), XML_BUFFER_ALLOC_DOUBLEIT);
+    // xmlNodeDump would add attributes to a document that has XHTML's DOCTYPE.
+    xmlSaveCtxt* const writer = xmlSaveToBuffer(buffer.get(), "UTF-8", XML_SAVE_NO_XHTML);
+    if (writer == nullptr) throw std::bad_alloc();
+    xmlSaveTree(writer, copy.get());
+    if (xmlSaveClose(writer) < 0) throw std::bad_alloc();
     return reinterpret_cast<const char*>(xmlBufferContent(buffer.get()));
 }
 
-}  // namespace
-
-XmlOwner<xmlXPathCompExpr> XmlPathFinder::parse(std::string_view path) {
+XmlOwner<xmlXPathCompExpr> compile_xpath(const std::string& path) {
     XmlCall call;
     const auto compilation = own_xml(xmlXPathNewContext(nullptr), xmlXPathFreeContext);
     compilation->flags = XML_XPATH_CHECKNS | XML_XPATH_NOVAR;
-    const std::string terminated(path);
     XmlOwner<xmlXPathCompExpr> compiled(
-        xmlXPathCtxtCompile(compilation.get(),
-                            reinterpret_cast<const xmlChar*>(terminated.c_str())),
+        xmlXPathCtxtCompile(compilation.get(), reinterpret_cast<const xmlChar*>(path.c_str())),
         xmlXPathFreeCompExpr);
     if (compiled && !call.failure && !path.contains('\0')) return compiled;
     const auto failure = call.failure.value_or(XmlCall::Failure{.message = "Invalid expression"});
     raise_parse_error(
         {.sqlstate = sqlstate::kSyntaxError, .message = "invalid XPath: " + failure.message}, path,
         failure.at);
+}
+
+}  // namespace
+
+XmlOwner<xmlXPathCompExpr> XmlPathFinder::parse(std::string_view path) {
+    if (path.size() > kXPathBytesMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "the XPath expression has more than " + std::to_string(kXPathBytesMax) + " bytes");
+    compile_xpath(std::string(path));
+    // A path without parentheses may go to libxml2's pattern matcher, which counts too few steps.
+    return compile_xpath('(' + std::string(path) + ')');
 }
 
 std::size_t XmlPathFinder::find(std::string_view xml) {
@@ -186,14 +291,15 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
     const auto evaluation = own_xml(xmlXPathNewContext(document_.get()), xmlXPathFreeContext);
     evaluation->node = reinterpret_cast<xmlNode*>(document_.get());
     evaluation->contextSize = evaluation->proximityPosition = 1;
-    const auto* const concat = reinterpret_cast<const xmlChar*>("concat");
-    xmlXPathRegisterFunc(evaluation.get(), concat, nullptr);
-    if (xmlXPathRegisterFunc(evaluation.get(), concat, concat_within_limit) != 0)
-        throw std::bad_alloc();
+    limit_string_functions(*evaluation);
     const std::size_t steps_max = kXPathStepsLeast + kXPathStepsPerByte * xml.size();
     evaluation->opLimit = steps_max;
     found_.reset(call.evaluate(*path_, *evaluation, context_));
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
+    if (call.lacks_memory)
+        raise(sqlstate::kProgramLimitExceeded, "the XPath expression needs more than " +
+                                                   std::to_string(kXPathMemoryBytesMax >> 20) +
+                                                   " MiB of memory for one document");
     if (evaluation->opCount >= steps_max)
         raise(sqlstate::kProgramLimitExceeded, "the XPath expression needs more than " +
                                                    std::to_string(steps_max) +
@@ -213,8 +319,9 @@ std::string XmlPathFinder::text(std::size_t index) const {
     if (found_->type != XPATH_NODESET) return take_xml_string(xmlXPathCastToString(found_.get()));
     xmlNode* node = found_->nodesetval->nodeTab[index];
     if (node->type == XML_DOCUMENT_NODE) node = xmlDocGetRootElement(document_.get());
-    return node->type == XML_ELEMENT_NODE ? serialize_xml(*node)
-                                          : take_xml_string(xmlXPathCastNodeToString(node));
+    const bool is_markup = node->type == XML_ELEMENT_NODE || node->type == XML_COMMENT_NODE ||
+                           node->type == XML_PI_NODE;
+    return is_markup ? serialize_xml(*node) : take_xml_string(xmlXPathCastNodeToString(node));
 }
 
 }  // namespace dlog::duck

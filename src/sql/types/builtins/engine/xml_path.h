@@ -24,15 +24,18 @@ class XmlPathFinder {
 
     explicit XmlPathFinder(duckdb::ClientContext& context) : context_(context) {}
 
-    /// Throws 42601 if the path is not valid XPath, or has a variable or a prefix other than `xml`.
+    /// Throws 42601 if the path is not valid XPath, or has a variable or a prefix other than `xml`,
+    /// and 54000 if it exceeds 16 KiB.
     static XmlOwner<xmlXPathCompExpr> parse(std::string_view path);
 
     void set_path(std::string_view path) { path_ = parse(path); }
     /// Returns the number of results, which is 1 for an expression that is not a node-set. Throws
-    /// 2200M for invalid XML, 54000 for too many steps, and DuckDB's InterruptException after a
-    /// cancel. libxml2 first finishes its current step, such as the merge of two node-sets.
+    /// 2200M for invalid XML, 54000 for too many steps or too much memory, and DuckDB's
+    /// InterruptException after a cancel. libxml2 first finishes its current step, such as the
+    /// merge of two node-sets.
     std::size_t find(std::string_view xml);
-    /// Returns a result, in document order: an element as XML, any other node as its text.
+    /// Returns a result, in document order: an element, a comment or a processing instruction as
+    /// XML, any other node as its text.
     [[nodiscard]] std::string text(std::size_t index) const;
 
   private:
