@@ -99,8 +99,7 @@ class XmlPaths : public duckdb::FunctionLocalState {
   private:
     /// An XPath expression never starts with '<'.
     static bool is_xml(std::string_view text) {
-        constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-        if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+        text = without_byte_order_mark(text);
         const std::size_t first = text.find_first_not_of(" \t\r\n");
         return first != std::string_view::npos && text[first] == '<';
     }

@@ -215,6 +215,7 @@ XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
         raise(sqlstate::kProgramLimitExceeded,
               "the document has more than " + std::to_string(XmlPathFinder::kDocumentBytesMax) +
                   " bytes, the limit for xpath()");
+    xml = without_byte_order_mark(xml);  // libxml2 skips it only if it detects the encoding.
     XmlCall call;
     const auto parser = own_xml(xmlNewParserCtxt(), xmlFreeParserCtxt);
     const char* unsupported = nullptr;

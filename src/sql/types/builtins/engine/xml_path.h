@@ -16,6 +16,11 @@ namespace dlog::duck {
 template <class T>
 using XmlOwner = std::unique_ptr<T, void (*)(T*)>;
 
+inline std::string_view without_byte_order_mark(std::string_view xml) {
+    constexpr std::string_view kMark = "\xEF\xBB\xBF";
+    return xml.starts_with(kMark) ? xml.substr(kMark.size()) : xml;
+}
+
 /// Not thread-safe. Nothing is fetched, and a DTD cannot declare entities or attribute defaults.
 class XmlPathFinder {
   public:
