@@ -10,6 +10,17 @@
 
 namespace dlog::cli {
 
+inline void check_option_definitions(const Command& command) {
+    std::set<std::string> names;
+    std::set<char> letters;
+    for (const Option& option : command.options) {
+        CAPTURE(option.name);
+        CHECK(!option.documentation.empty());
+        CHECK(names.insert(option.name).second);
+        CHECK((option.letter == 0 || letters.insert(option.letter).second));
+    }
+}
+
 /// `is_assembled` says that the commands have their implied options already.
 inline void check_definitions(const CommandSet& set, bool is_assembled = false) {
     for (Command command : set.commands) {
@@ -22,14 +33,7 @@ inline void check_definitions(const CommandSet& set, bool is_assembled = false) 
         if (!is_assembled) add_implied_options(command);
         command.options.insert(command.options.end(), common_options().begin(),
                                common_options().end());
-        std::set<std::string> names;
-        std::set<char> letters;
-        for (const Option& option : command.options) {
-            CAPTURE(option.name);
-            CHECK(!option.documentation.empty());
-            CHECK(names.insert(option.name).second);
-            CHECK((option.letter == 0 || letters.insert(option.letter).second));
-        }
+        check_option_definitions(command);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/log.h"
 #include "guard/listen.h"
 #include "kafka/gateway.h"
 #include "node/cross_core.h"
