@@ -9,6 +9,7 @@ namespace dlog::cli {
 
 namespace {
 
+// NOLINTNEXTLINE(readability-function-size): a table without logic.
 std::vector<Command> graph_commands() {
     return {
         {.name = "cypher",
@@ -90,7 +91,6 @@ std::vector<Command> graph_commands() {
 
 }  // namespace
 
-// NOLINTNEXTLINE(readability-function-size): a table without logic.
 }  // namespace dlog::cli
 
 namespace dlog::graphs {
