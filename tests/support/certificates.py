@@ -16,7 +16,8 @@ class Authority:
         folder.mkdir(parents=True, exist_ok=True)
         self.folder, self.certificate, self.key = folder, folder / f"{name}.crt", folder / f"{name}.key"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", 2,
-                "-subj", f"/CN={name}", "-keyout", self.key, "-out", self.certificate)
+                "-subj", f"/CN={name}", "-addext", "keyUsage=keyCertSign,cRLSign", "-keyout", self.key,
+                "-out", self.certificate)
 
     def settings(self, name: str, host: str = "IP:127.0.0.1") -> dict[str, str]:
         """Those of a node that it signs a certificate for."""

@@ -1,5 +1,6 @@
 """Bad input, security and failures: each has its documented error, and no call hangs."""
 
+import ctypes
 import dataclasses
 import os
 import select
@@ -140,7 +141,8 @@ def test_a_crash_makes_commits_unknown_and_reads_unavailable(own_node):
             transaction.execute("INSERT INTO t VALUES (2)")
             client.execute("SELECT 'this leaves an idle connection in the pool'")
             # The engine holds the sockets, so it must be gone too.
-            (engine,) = map(os.pidfd_open, children_of(own_node.process.pid))
+            (pid,) = children_of(own_node.process.pid)
+            engine = ctypes.CDLL(None).pidfd_open(pid, 0)  # Portable builds of Python lack os.pidfd_open.
             own_node.process.kill()
             own_node.process.wait()
             assert select.select([engine], [], [], PATIENCE_S)[0]

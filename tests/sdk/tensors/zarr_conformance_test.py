@@ -28,6 +28,7 @@ class TestStore(StoreTests):
     buffer_cls = cpu.Buffer
     # These skip themselves for a store without zarr's optional synchronous methods.
     test_get_sync = test_get_sync_missing = test_set_sync = test_delete_sync = test_delete_sync_missing = None
+    test_sync_async_set_get_parity = test_delete_sync_visible_to_async_get = test_get_sync_byte_range_parity = None
 
     @pytest.fixture(params=["local", pytest.param("shared", marks=pytest.mark.full)])
     def store_kwargs(self, request, empty):

@@ -5,7 +5,7 @@ import contextlib
 import time
 from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple
 
 from confluent_kafka import (
     ConsumerGroupTopicPartitions,
@@ -27,7 +27,6 @@ from .errors import AlreadyExistsError, NotFoundError, PermissionDeniedError, Re
 
 Start = Literal["beginning", "end"] | datetime
 Setting = str | int | float | bool
-T = TypeVar("T")
 
 
 class Partition(NamedTuple):
@@ -67,7 +66,7 @@ class Admin(Resource):
     def _release(self) -> None:
         self._handle = None
 
-    def _retry(self, attempt: Callable[[], T], timeout: float) -> T:
+    def _retry[T](self, attempt: Callable[[], T], timeout: float) -> T:
         deadline = time.monotonic() + timeout
         while True:
             try:

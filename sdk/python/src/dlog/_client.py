@@ -63,7 +63,7 @@ def connect(
     query_timeout: float = 600,
     record_time: bool = False,
     settings: Mapping[str, Any] | None = None,
-) -> "Client":
+) -> Client:
     """Connects to a cluster and authenticates. The PostgreSQL and HTTP listeners are discovered on first use.
 
     Args:
@@ -303,7 +303,7 @@ class Client(Resource):
 
     def dataset(
         self, name: str, *, bucket: str | None = None, create: bool = True, chunk_bytes_max: int = 128 << 20
-    ) -> "Dataset":
+    ) -> Dataset:
         """Opens a dataset of versioned Zarr arrays. It needs the extra `tensors`.
 
         Args:
@@ -318,7 +318,7 @@ class Client(Resource):
 
     # Actors
 
-    def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> "ActorRef":
+    def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> ActorRef:
         """Returns a reference to the actor with this key, which always exists. It sends no request.
 
         With `max_lag`, sending waits while the actor's shard is that many offsets behind the end of its mailbox.
@@ -330,7 +330,7 @@ class Client(Resource):
 
     def host(
         self,
-        actor: "type[Actor]",
+        actor: type[Actor],
         name: str,
         *,
         partitions: int | None = None,
@@ -339,7 +339,7 @@ class Client(Resource):
         concurrency: int = 32,
         actors_max: int = 10_000,
         idle_timeout: float = 60,
-    ) -> "Host":
+    ) -> Host:
         """Runs actors in background threads until the host or the client is closed. It creates what is missing.
 
         Args:
@@ -387,7 +387,7 @@ class Client(Resource):
     def query_sql(self, query: str, parameters: Parameters = None) -> Result:
         """Runs a read-only query and streams its result as Arrow. Placeholders are `%s` or `%(name)s`."""
 
-        def batches() -> Generator[pa.RecordBatch, None, None]:
+        def batches() -> Generator[pa.RecordBatch]:
             with self._readers.borrow() as session:
                 yield from session.read_arrow(query, parameters)
 
@@ -444,7 +444,7 @@ class Client(Resource):
         """
         return Subscription(self, self._config, query, parameters, resume)
 
-    def scan(self, topic: str, *, at: datetime | None = None, metadata: bool = False) -> "polars.LazyFrame":
+    def scan(self, topic: str, *, at: datetime | None = None, metadata: bool = False) -> polars.LazyFrame:
         """Returns a Polars LazyFrame whose column selection, filters and limit run on the node.
 
         `metadata` adds the columns _partition, _offset, _timestamp and _key.

@@ -137,7 +137,7 @@ class Config:
     record_time: bool = False
     known: Known = field(default_factory=Known, init=False, repr=False, compare=False)
 
-    def within(self, timeout: float) -> "Config":
+    def within(self, timeout: float) -> Config:
         """Returns a copy that waits at most `timeout` seconds, but at least one, and shares the known listeners."""
         shorter = copy.copy(self)
         object.__setattr__(shorter, "timeout", min(self.timeout, max(1, timeout)))

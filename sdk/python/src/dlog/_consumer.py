@@ -5,7 +5,7 @@ import concurrent.futures
 import contextlib
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import confluent_kafka
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
@@ -17,7 +17,7 @@ from ._resource import Resource, Stream
 from .errors import Error, UnavailableError, UsageError
 
 # Wrapping each message in a class of our own would cost more CPU than consuming it.
-Record: TypeAlias = confluent_kafka.Message
+Record = confluent_kafka.Message
 
 
 def _offsets(records: Iterable[Any]) -> dict[tuple[str, int], list[int]]:

@@ -21,7 +21,7 @@ _POLL_MIN_S, _POLL_MAX_S = 0.004, 0.25
 _VALID_SHARE = 15 / 16
 
 
-def _call(client: "Client", query: str, *parameters: object) -> list[Any]:
+def _call(client: Client, query: str, *parameters: object) -> list[Any]:
     with client._sessions.borrow() as session:
         return [row[0] for row in session.look_up(query, *parameters)]
 
@@ -36,7 +36,7 @@ def _check_count(count: int) -> None:
         raise errors.RequestError(f"a range must have 1 to {_RANGE_MAX} values, not {count}", "22003")
 
 
-def snowflake_ids(client: "Client", count: int) -> list[int]:
+def snowflake_ids(client: Client, count: int) -> list[int]:
     _check_count(count)
     (first,) = _call(client, "SELECT snowflake_range($1::BIGINT)", count)
     # The sequence number carries into the milliseconds, past the generator id.
@@ -47,7 +47,7 @@ def snowflake_ids(client: "Client", count: int) -> list[int]:
     return ids
 
 
-def timestamps(client: "Client", count: int, after: int) -> range:
+def timestamps(client: Client, count: int, after: int) -> range:
     _check_count(count)
     (first,) = _call(client, "SELECT hybrid_timestamp_range($1::BIGINT, $2::BIGINT)", count, after)
     return range(first, first + 1024 * count, 1024)
@@ -59,7 +59,7 @@ class Counter:
     Its values never repeat, but have gaps, and increase only among the clients of one node.
     """
 
-    def __init__(self, client: "Client", name: str) -> None:
+    def __init__(self, client: Client, name: str) -> None:
         self._client = client
         self._name = _in_public(name)
 
@@ -91,7 +91,7 @@ class Lease:
 class Leases:
     """The leases, locks and elections of one table, which the first grant creates. It is thread-safe."""
 
-    def __init__(self, client: "Client", table: str) -> None:
+    def __init__(self, client: Client, table: str) -> None:
         self._client = client
         self._table = table
 
@@ -142,11 +142,11 @@ class Leases:
                 return Lease(*row)
         return None
 
-    def lock(self, name: str, *, ttl: float = 15, value: str = "", wait: float = float("inf")) -> "Lock":
+    def lock(self, name: str, *, ttl: float = 15, value: str = "", wait: float = float("inf")) -> Lock:
         """Waits for a lease, and renews it until the result is closed. It has the errors of `acquire`."""
         return Lock(self, *self._acquire(name, ttl, value, None, wait), ttl)
 
-    def campaign(self, election: str, value: str, *, ttl: float = 15) -> "Lock":
+    def campaign(self, election: str, value: str, *, ttl: float = 15) -> Lock:
         """Blocks until this candidate is the election's leader, and publishes `value`."""
         return self.lock(election, ttl=ttl, value=value)
 

@@ -2,7 +2,6 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from confluent_kafka import KafkaError
 from confluent_kafka.admin import AdminClient, ConfigResource, ResourceType
@@ -10,8 +9,6 @@ from confluent_kafka.admin import AdminClient, ConfigResource, ResourceType
 from . import errors
 from ._config import Address, Config, parse_addresses
 from ._kafka import translate, translating
-
-T = TypeVar("T")
 
 _RESOURCE = "dlog:listeners"
 # A refresh delays the report of a failure, which must stay prompt while the whole cluster is down.
@@ -75,12 +72,12 @@ def check_cluster(config: Config, listener: str, address: Address, cluster_id: s
         )
 
 
-def using(config: Config, listener: str, attempt: Callable[[list[Address]], T]) -> T:
+def using[T](config: Config, listener: str, attempt: Callable[[list[Address]], T]) -> T:
     """Repeats a failed `attempt` once if the cluster now has other addresses."""
     known = addresses(config, listener)
     try:
         return attempt(known)
-    except (errors.UnavailableError, errors.NotFoundError):  # A new node may have the only replica.
+    except errors.UnavailableError, errors.NotFoundError:  # A new node may have the only replica.
         if config.listeners[listener]:
             raise
         try:

@@ -117,7 +117,7 @@ def _merge_statement(table: str, changes: list[FactChange]) -> str:
 class Facts:
     """A table of facts. `Client.query_sparql` queries the same data."""
 
-    def __init__(self, client: "Client", name: str) -> None:
+    def __init__(self, client: Client, name: str) -> None:
         self.name = name
         self._client = client
         self._table = identifier(name)

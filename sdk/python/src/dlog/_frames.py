@@ -8,7 +8,7 @@ import sys
 from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, time
 from numbers import Number
-from typing import TYPE_CHECKING, Any, Protocol, TypeAlias
+from typing import TYPE_CHECKING, Any, Protocol
 
 import pyarrow as pa
 
@@ -23,8 +23,8 @@ class ArrowStream(Protocol):
     def __arrow_c_stream__(self, requested_schema: Any = None) -> object: ...
 
 
-Frame: TypeAlias = "ArrowStream | polars.LazyFrame | Sequence[Mapping[str, Any]]"
-Columns: TypeAlias = str | Sequence[str] | None
+type Frame = ArrowStream | polars.LazyFrame | Sequence[Mapping[str, Any]]
+type Columns = str | Sequence[str] | None
 
 _BATCH_ROWS = 1 << 14
 _BATCH_BYTES = 4 << 20
@@ -99,7 +99,7 @@ def _from_pandas(frame: Any) -> pa.Table:
     return pa.Table.from_pandas(frame, preserve_index=False)
 
 
-def _from_polars(frame: "polars.DataFrame | polars.LazyFrame") -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
+def _from_polars(frame: polars.DataFrame | polars.LazyFrame) -> tuple[pa.Schema, Iterable[pa.RecordBatch]]:
     import polars
 
     schema = frame.collect_schema()
@@ -185,7 +185,7 @@ def _split(batch: pa.RecordBatch) -> Iterator[pa.RecordBatch]:
         yield from _split(batch.slice(len(batch) // 2))
 
 
-def encode(frame: Frame) -> Generator[bytes, None, None]:
+def encode(frame: Frame) -> Generator[bytes]:
     """Checks the frame's schema immediately. The result yields a few megabytes at a time, and never an empty chunk."""
     with _converting("the frame"):
         source, batches = _open(frame)
@@ -195,7 +195,7 @@ def encode(frame: Frame) -> Generator[bytes, None, None]:
         pa.schema(_plain_field(field, field.name, decode) for field in source) for decode in (False, True)
     )
 
-    def chunks() -> Generator[bytes, None, None]:
+    def chunks() -> Generator[bytes]:
         sink = io.BytesIO()
         with pa.ipc.new_stream(sink, schema) as writer:
             for batch in batches:

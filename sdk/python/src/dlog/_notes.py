@@ -50,7 +50,7 @@ class PublicKey:
     raw: bytes
 
     @classmethod
-    def parse(cls, text: str) -> "PublicKey":
+    def parse(cls, text: str) -> PublicKey:
         name, key_id, encoded = fields(rf"({_NAME})\+([0-9a-f]{{8}})\+(.+)", text, "key: expected NAME+ID+KEY")
         data = parse_base64(encoded, 33)
         key = cls(name, data[0], data[1:])
@@ -64,7 +64,7 @@ class PublicKey:
     def __str__(self) -> str:
         return f"{self.name}+{self.id.hex()}+{base64.b64encode(bytes([self.kind]) + self.raw).decode()}"
 
-    def scoped_to(self, origin: str) -> "PublicKey | None":
+    def scoped_to(self, origin: str) -> PublicKey | None:
         """A cluster's key signs for each log below its name, under the name of that log."""
         return replace(self, name=origin) if f"{origin}/".startswith(f"{self.name}/") else None
 
@@ -75,7 +75,7 @@ class Note:
     signatures: list[tuple[str, bytes]]
 
     @classmethod
-    def parse(cls, note: str) -> "Note":
+    def parse(cls, note: str) -> Note:
         require(len(note.encode()) <= _NOTE_BYTES_MAX, "a signed note exceeds 1 MiB")
         require(not re.search(r"[\x00-\x09\x0b-\x1f]", note), "a signed note contains control characters")
         text, separator, block = note.rpartition("\n\n")

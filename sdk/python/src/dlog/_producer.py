@@ -137,7 +137,7 @@ class Producer(Poolable):
                 if topic in self._plain:
                     self._handle.produce(topic, value, key)
                     return
-            except (TypeError, ValueError, BufferError, KafkaException):
+            except TypeError, ValueError, BufferError, KafkaException:
                 pass  # Nothing was queued. The general path encodes, waits or reports.
         while not self.try_send(topic, value, key, headers, partition, timestamp):
             self.kafka.poll(_FULL_QUEUE_PAUSE_S)
@@ -173,7 +173,7 @@ class Producer(Poolable):
             with translating(f"write to {topic!r}"):
                 handle.poll(0)
             return len(handle) < queued and self.try_send(topic, value, key, headers, partition, timestamp)
-        except (TypeError, ValueError, OverflowError, KafkaException):
+        except TypeError, ValueError, OverflowError, KafkaException:
             with translating(f"write to {topic!r}"):
                 handle.poll(0)
             # An earlier failure explains why a transactional producer rejects further records.
@@ -380,7 +380,7 @@ class TransactionalProducer(Producer):
                 # has just shown that this producer still owns the ID.
                 self._open()
             self._reports.take_failure()
-        except (KafkaException, errors.Error):
+        except KafkaException, errors.Error:
             self.close()  # The node aborts the transaction when it times out.
 
     def _release(self) -> None:

@@ -22,7 +22,7 @@ class _Range(NamedTuple):
     is_open: bool
     barrier: float  # Infinite until the partition is sealed.
 
-    def overlaps(self, other: "_Range") -> bool:
+    def overlaps(self, other: _Range) -> bool:
         return self.first <= other.last and other.first <= self.last
 
 

@@ -9,11 +9,9 @@ import time
 import weakref
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
-from typing import Generic, Self, TypeVar
+from typing import Self
 
 from .errors import Error, ForkError, UsageError
-
-T = TypeVar("T")
 
 # Blocking calls wake up at this interval to notice Ctrl-C, or a close() from another thread.
 WAKE_INTERVAL_S = 0.1
@@ -23,7 +21,7 @@ _IDLE_MAX = 8
 class Resource:
     """A context manager that is also closed when its parent is."""
 
-    def __init__(self, parent: "Resource | None") -> None:
+    def __init__(self, parent: Resource | None) -> None:
         self._closed = False
         self._forked = False
         self._parent = parent
@@ -104,10 +102,7 @@ class Poolable(Resource):
         return not self._closed
 
 
-Member = TypeVar("Member", bound=Poolable)
-
-
-class Pool(Generic[Member]):
+class Pool[Member: Poolable]:
     """Lends each member to one caller at a time. It grows on demand, so borrowing cannot deadlock."""
 
     def __init__(self, owner: Resource, create: Callable[[], Member]) -> None:
@@ -141,7 +136,7 @@ class Pool(Generic[Member]):
                 member.close()
 
 
-class Stream(Resource, ABC, Generic[T]):
+class Stream[T](Resource, ABC):
     """An endless sequence. Iteration blocks for the next item, and ends when any thread closes the stream."""
 
     def __init__(self, parent: Resource) -> None:

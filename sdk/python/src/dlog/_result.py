@@ -44,7 +44,7 @@ def _to_array(values: list[Any], oid: int) -> pa.Array:
     return pa.array([None if value is None else json.dumps(value, ensure_ascii=False, default=str) for value in values])
 
 
-def polars_frame(data: "pa.Table | pa.RecordBatch") -> "polars.DataFrame":
+def polars_frame(data: pa.Table | pa.RecordBatch) -> polars.DataFrame:
     """Converts intervals, which Polars does not have, to durations."""
     import polars
 
@@ -69,7 +69,7 @@ class Result(Resource):
     rowcount: int | None = None
     """The number of rows that `execute` changed or returned, if the node reports it."""
 
-    def __init__(self, source: Generator[pa.RecordBatch, None, None]) -> None:
+    def __init__(self, source: Generator[pa.RecordBatch]) -> None:
         super().__init__(None)
         self._source = source
         self._buffer: collections.deque[pa.RecordBatch] = collections.deque()
@@ -89,7 +89,7 @@ class Result(Resource):
         self._head = pa.Table.from_batches(self._buffer).slice(0, _PREVIEW_ROWS)
 
     @classmethod
-    def _from_cursor(cls, cursor: psycopg.Cursor[Any]) -> "Result":
+    def _from_cursor(cls, cursor: psycopg.Cursor[Any]) -> Result:
         columns = cursor.description or []
         tuples = cursor.fetchall() if columns else []
         arrays = [_to_array([row[index] for row in tuples], column.type_code) for index, column in enumerate(columns)]
@@ -140,11 +140,11 @@ class Result(Resource):
             self._total = len(self._table)
         return self._table
 
-    def to_polars(self) -> "polars.DataFrame":
+    def to_polars(self) -> polars.DataFrame:
         """Returns all rows as a Polars DataFrame."""
         return polars_frame(self.to_arrow())
 
-    def to_pandas(self) -> "pandas.DataFrame":
+    def to_pandas(self) -> pandas.DataFrame:
         """Returns all rows as a pandas DataFrame with Arrow dtypes, so integers with NULLs stay exact."""
         import pandas
 
@@ -173,7 +173,7 @@ class Result(Resource):
         def cell(value: pa.Scalar) -> str:
             try:
                 text = str(value) if value.is_valid else "NULL"
-            except (OverflowError, ValueError):  # Python has no date for 'infinity'.
+            except OverflowError, ValueError:  # Python has no date for 'infinity'.
                 text = "<out of range>"
             return text if len(text) <= _PREVIEW_WIDTH else text[: _PREVIEW_WIDTH - 1] + "…"
 
@@ -188,7 +188,7 @@ class Result(Resource):
         rows, summary = self._preview()
         lines = [self.columns, *rows] if self.columns else []
         widths = [max(map(len, column)) for column in zip(*lines, strict=True)]
-        return "\n".join([*("  ".join(map(str.ljust, line, widths)).rstrip() for line in lines), summary])
+        return "\n".join([*("  ".join(map(str.ljust, line, widths, strict=True)).rstrip() for line in lines), summary])
 
     def _repr_html_(self) -> str:
         def line(tag: str, cells: list[str]) -> str:

@@ -69,7 +69,7 @@ class Layouts:
                 return (self._look_up(topic, self._timeout / 4) is None) != (self.ranged[topic] is None)
         return False
 
-    def route(self, record: "Outgoing") -> int:
+    def route(self, record: Outgoing) -> int:
         """Returns the record's partition, or -1 if librdkafka chooses it."""
         if record.partition is not None:
             return record.partition

@@ -107,14 +107,14 @@ def _conjuncts(node: Any, types: Mapping[str, str]) -> list[str]:
             return _conjuncts(left, types) + _conjuncts(right, types)
     try:
         return [_exact(node, types)]
-    except (_UnsupportedError, KeyError, ValueError, OverflowError, pl.exceptions.PolarsError):
+    except _UnsupportedError, KeyError, ValueError, OverflowError, pl.exceptions.PolarsError:
         return []
 
 
 def _where(predicate: pl.Expr, types: Mapping[str, str]) -> str:
     try:
         conditions = _conjuncts(json.loads(predicate.meta.serialize(format="json")), types)
-    except (pl.exceptions.PolarsError, RecursionError):
+    except pl.exceptions.PolarsError, RecursionError:
         return ""
     return " WHERE " + " AND ".join(conditions) if conditions else ""
 

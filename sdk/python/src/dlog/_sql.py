@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 import pyarrow as pa
@@ -28,7 +28,6 @@ from ._resource import Poolable, Resource
 from ._result import Result
 
 Parameters = Sequence[Any] | Mapping[str, Any] | None
-T = TypeVar("T")
 
 # The asyncio client sets this event when the calling task is cancelled.
 cancellation: contextvars.ContextVar[threading.Event | None] = contextvars.ContextVar("cancellation", default=None)
@@ -91,16 +90,17 @@ def translate(error: psycopg.Error, *, commits: bool = False) -> errors.Error:
     return kind(message, state)
 
 
-Connection = TypeVar("Connection", bound=psycopg.Connection[Any])
-
-
-def open_connection(kind: type[Connection], config: Config, **options: Any) -> Connection:
+def open_connection[Connection: psycopg.Connection[Any]](
+    kind: type[Connection], config: Config, **options: Any
+) -> Connection:
     if config.record_time:
         options["options"] = f"{options.get('options') or ''} -c time_travel_by=record_time"
     return _discovery.using(config, "postgres", lambda addresses: _open_any(kind, config, addresses, options))
 
 
-def _open_any(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
+def _open_any[Connection: psycopg.Connection[Any]](
+    kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]
+) -> Connection:
     connection = _connect(kind, config, addresses, options)
     reached = Address(connection.info.host, connection.info.port)
     try:
@@ -114,7 +114,9 @@ def _open_any(kind: type[Connection], config: Config, addresses: list[Address], 
     return connection
 
 
-def _connect(kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]) -> Connection:
+def _connect[Connection: psycopg.Connection[Any]](
+    kind: type[Connection], config: Config, addresses: list[Address], options: dict[str, Any]
+) -> Connection:
     try:
         return kind.connect(autocommit=True, prepare_threshold=None, **config.libpq(addresses), **options)
     except psycopg.Error as error:
@@ -133,14 +135,14 @@ class _GuardedConnection(psycopg.Connection[Any]):
     timeout = float("inf")
     interrupted = False
 
-    def wait(self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
+    def wait[T](self, gen: PQGen[T], *args: Any, **kwargs: Any) -> T:
         try:
             return super().wait(self._guard(gen), *args, **kwargs)
         except TimeoutError as error:
             self.close()  # The node cancels the statement when its client disconnects.
             raise psycopg.OperationalError(str(error)) from None
 
-    def _guard(self, operation: PQGen[T]) -> PQGen[T]:
+    def _guard[T](self, operation: PQGen[T]) -> PQGen[T]:
         deadline = time.monotonic() + self.timeout
         cancelled = cancellation.get()
         try:
@@ -273,7 +275,7 @@ class Session(Poolable):
         with self.using(timeout=self._config.timeout):
             return psycopg.RawCursor(self.connection).execute(_without_nul(query), parameters).fetchall()
 
-    def read_arrow(self, query: str, parameters: Parameters) -> Generator[pa.RecordBatch, None, None]:
+    def read_arrow(self, query: str, parameters: Parameters) -> Generator[pa.RecordBatch]:
         """Yields an empty batch that carries the schema, and then the result."""
         with contextlib.ExitStack() as stack:
             with self.using():
@@ -333,7 +335,7 @@ class Session(Poolable):
         return cursor.rowcount
 
     @contextlib.contextmanager
-    def transaction(self) -> Iterator["SqlTransaction"]:
+    def transaction(self) -> Iterator[SqlTransaction]:
         with self.using(timeout=self._config.timeout):
             self.connection.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")
         transaction = SqlTransaction(self)

@@ -61,7 +61,7 @@ class Entry:
 class Table:
     """A key-value view of a compacted topic. Values are dictionaries if it has columns, and strings otherwise."""
 
-    def __init__(self, client: "Client", name: str) -> None:
+    def __init__(self, client: Client, name: str) -> None:
         try:
             settings = client.admin.settings(name)
         except PermissionDeniedError as error:
@@ -212,7 +212,7 @@ class Table:
                 f"key {key!r} of {self.name!r} is not at version {version}; read it again", error.code
             ) from error
 
-    def watch(self, key: Key) -> "Watch":
+    def watch(self, key: Key) -> Watch:
         """Yields the key's current entry, and then each committed change as it was written."""
         text = encode_key(key)
         # The offsets are read before the value, so that no change falls between them.

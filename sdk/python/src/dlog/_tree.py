@@ -89,7 +89,7 @@ def marker_leaves(fetch: Callable[[str], bytes], start: int, end: int) -> Iterat
 def _root(hashes: list[bytes]) -> bytes:
     while len(hashes) > 1:
         odd = hashes[-1:] if len(hashes) % 2 else []
-        hashes = [*map(hash_node, hashes[::2], hashes[1::2]), *odd]
+        hashes = [*map(hash_node, hashes[::2], hashes[1::2], strict=False), *odd]
     return hashes[0]
 
 

@@ -12,7 +12,7 @@ import itertools
 import threading
 import time
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator
-from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar
+from typing import Any, Concatenate, Self
 
 import pyarrow as pa
 
@@ -39,17 +39,11 @@ __all__ = [
     "connect",
 ]
 
-P = ParamSpec("P")
-S = TypeVar("S")
-T = TypeVar("T")
-W = TypeVar("W")
-Sync_co = TypeVar("Sync_co", covariant=True)
-Resource_co = TypeVar("Resource_co", bound=_resource.Resource, covariant=True)
 
 _POLL_INTERVAL_S = 0.01
 
 
-async def _run(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
+async def _run[**P, T](function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
     cancelled = threading.Event()
 
     def call() -> T:
@@ -63,14 +57,14 @@ async def _run(function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -
         raise
 
 
-async def _iterate(items: Iterator[T], step: int) -> AsyncIterator[T]:
+async def _iterate[T](items: Iterator[T], step: int) -> AsyncIterator[T]:
     while chunk := await _run(lambda: list(itertools.islice(items, step))):
         for item in chunk:
             yield item
 
 
 @contextlib.asynccontextmanager
-async def _entered(manager: contextlib.AbstractContextManager[T]) -> AsyncIterator[T]:
+async def _entered[T](manager: contextlib.AbstractContextManager[T]) -> AsyncIterator[T]:
     # Every entry needs its exit, even if the task is cancelled while a thread is still entering.
     entering = asyncio.ensure_future(_run(manager.__enter__))
     try:
@@ -83,12 +77,12 @@ async def _entered(manager: contextlib.AbstractContextManager[T]) -> AsyncIterat
     await asyncio.shield(_run(manager.__exit__, None, None, None))
 
 
-class _Wrapper(Generic[Sync_co]):
-    def __init__(self, sync: Sync_co) -> None:
+class _Wrapper[Sync]:
+    def __init__(self, sync: Sync) -> None:
         self._sync = sync
 
     @property
-    def sync(self) -> Sync_co:
+    def sync(self) -> Sync:
         """The blocking object."""
         return self._sync
 
@@ -96,7 +90,7 @@ class _Wrapper(Generic[Sync_co]):
         return repr(self._sync)
 
 
-def _wrapped(
+def _wrapped[S, **P, T, W](
     method: Callable[Concatenate[S, P], T], wrap: Callable[[T], W]
 ) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, W]]:
     @functools.wraps(method)
@@ -106,11 +100,13 @@ def _wrapped(
     return call
 
 
-def _threaded(method: Callable[Concatenate[S, P], T]) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, T]]:
+def _threaded[S, **P, T](
+    method: Callable[Concatenate[S, P], T],
+) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, T]]:
     return _wrapped(method, lambda result: result)
 
 
-def _iterated(
+def _iterated[S, **P, T](
     method: Callable[Concatenate[S, P], Iterator[T]], step: int = 1000
 ) -> Callable[Concatenate[_Wrapper[S], P], AsyncIterator[T]]:
     @functools.wraps(method)
@@ -120,7 +116,7 @@ def _iterated(
     return call
 
 
-def _until_accepted(
+def _until_accepted[S, **P](
     method: Callable[Concatenate[S, P], bool],
 ) -> Callable[Concatenate[_Wrapper[S], P], Coroutine[Any, Any, None]]:
     async def call(self: _Wrapper[S], /, *args: P.args, **kwargs: P.kwargs) -> None:
@@ -135,7 +131,7 @@ def _until_accepted(
     return call
 
 
-class _Closing(_Wrapper[Resource_co]):
+class _Closing[Resource: _resource.Resource](_Wrapper[Resource]):
     async def close(self) -> None:
         """Releases the connections."""
         await asyncio.shield(_run(self.sync.close))
@@ -148,7 +144,7 @@ class _Closing(_Wrapper[Resource_co]):
         await asyncio.shield(_run(self.sync.__exit__, kind, error, traceback))
 
 
-class Stream(_Closing[_resource.Stream[T]]):
+class Stream[T](_Closing[_resource.Stream[T]]):
     """An endless sequence for `async for`, which ends when the stream is closed."""
 
     async def poll(self, timeout: float = 1.0, limit: int = 1000) -> list[T]:
@@ -261,7 +257,7 @@ class Result(_Closing[dlog.Result]):
         return self.sync._repr_html_()
 
 
-def _blocking(frame: "_frames.Frame | Result") -> _frames.Frame:
+def _blocking(frame: _frames.Frame | Result) -> _frames.Frame:
     return frame.sync if isinstance(frame, Result) else frame
 
 
@@ -271,7 +267,7 @@ class SqlTransaction(_Closing[dlog.SqlTransaction]):
     execute = _wrapped(dlog.SqlTransaction.execute, Result)
     query_sql = _wrapped(dlog.SqlTransaction.query_sql, Result)
 
-    async def write(self, topic: str, frame: "_frames.Frame | Result", *, key: _frames.Columns = None) -> int:
+    async def write(self, topic: str, frame: _frames.Frame | Result, *, key: _frames.Columns = None) -> int:
         return await _run(self.sync.write, topic, _blocking(frame), key=key)
 
 
@@ -390,7 +386,7 @@ class Client(_Closing[dlog.Client]):
     write_with_proof = _threaded(dlog.Client.write_with_proof)
     notarize = _threaded(dlog.Client.notarize)
 
-    async def write(self, topic: str, frame: "_frames.Frame | Result", *, key: _frames.Columns = None) -> int:
+    async def write(self, topic: str, frame: _frames.Frame | Result, *, key: _frames.Columns = None) -> int:
         return await _run(self.sync.write, topic, _blocking(frame), key=key)
 
     def actor(self, type: str, key: str, *, max_lag: int | None = None, reply_to: str | None = None) -> ActorRef:
@@ -411,7 +407,7 @@ class Client(_Closing[dlog.Client]):
             yield SqlTransaction(transaction)
 
 
-def _connector(function: Callable[P, dlog.Client]) -> Callable[P, Coroutine[Any, Any, Client]]:
+def _connector[**P](function: Callable[P, dlog.Client]) -> Callable[P, Coroutine[Any, Any, Client]]:
     @functools.wraps(function)
     async def call(*args: P.args, **kwargs: P.kwargs) -> Client:
         return Client(await _run(function, *args, **kwargs))

@@ -27,7 +27,7 @@ _DEFAULTS = {
 }
 
 
-def _destroy(process: "subprocess.Popen[bytes]", directory: Path, owner: int) -> None:
+def _destroy(process: subprocess.Popen[bytes], directory: Path, owner: int) -> None:
     if os.getpid() == owner:
         process.kill()
         process.wait()

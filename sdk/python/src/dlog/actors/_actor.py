@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta
 from decimal import Decimal
-from typing import Any, ClassVar, Literal, NamedTuple, TypeVar, dataclass_transform
+from typing import Any, ClassVar, Literal, NamedTuple, dataclass_transform
 from uuid import UUID
 
 from .._encoding import Key, Value, encode_value, from_milliseconds, key_bytes, to_json, to_milliseconds
@@ -18,7 +18,6 @@ from ..errors import UsageError
 from . import _format
 from ._format import Message, RejectedError, check_name, converter, encode_actor_key, encode_message
 
-Method = TypeVar("Method", bound=Callable[..., Any])
 HeaderList = list[tuple[str, bytes | None]]
 
 _COLUMN_TYPES = {
@@ -159,7 +158,7 @@ class Context:
         self._is_deleted = True
 
 
-def handler(method: Method) -> Method:
+def handler[Method: Callable[..., Any]](method: Method) -> Method:
     """Marks a method `(self, message: T)` as the handler of the dataclass T. Its result is the reply to `ask`.
 
     It may raise RejectedError. Any other exception fails the attempt. It can run more than once for one message, but

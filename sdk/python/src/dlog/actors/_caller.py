@@ -49,7 +49,7 @@ class _Request:
 class Caller(Resource):
     """The mailbox's lag and one reader of the replies, which a client's references to an actor type share."""
 
-    def __init__(self, client: "Client", name: str, reply_to: str) -> None:
+    def __init__(self, client: Client, name: str, reply_to: str) -> None:
         self._shards = count_shards(client, name)
         super().__init__(client)
         self._client = client
@@ -166,7 +166,7 @@ def _resolve(future: Future[Any], value: bytes | None) -> None:
             return
         code, message = reply["error"]["code"], reply["error"]["message"]
         future.set_exception((RejectedError if code == "rejected" else ActorError)(message, code))
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         future.set_exception(errors.OutcomeUnknownError(f"the reply is malformed: {value!r:.200}"))
 
 
@@ -177,7 +177,7 @@ class ActorRef:
     if the lag does not fall in that time.
     """
 
-    def __init__(self, client: "Client", type: str, key: str, max_lag: int | None, reply_to: str | None) -> None:
+    def __init__(self, client: Client, type: str, key: str, max_lag: int | None, reply_to: str | None) -> None:
         if max_lag is not None and max_lag < 1:
             raise errors.UsageError(f"max_lag must be at least 1, not {max_lag}")
         self.type = check_name(type)

@@ -172,7 +172,7 @@ class Runner:
     """Runs one shard until it is stopped, and starts it again after each failure."""
 
     def __init__(
-        self, client: "Client", settings: Settings, behavior: Behavior, concurrency: int, owner: Resource
+        self, client: Client, settings: Settings, behavior: Behavior, concurrency: int, owner: Resource
     ) -> None:
         """`client` is the host's own, and `owner` is the application's."""
         self.next_offset: int | None = None
@@ -389,7 +389,7 @@ class Runner:
             if (error := each.error()) is None:
                 try:
                     headers = each.headers() or []
-                except (UnicodeError, SystemError):
+                except UnicodeError, SystemError:
                     headers = None
                 parts = each.offset(), each.key(), each.value(), headers
                 envelopes.append(open_record(self._settings, *parts, self._is_usable))

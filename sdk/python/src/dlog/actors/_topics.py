@@ -34,20 +34,20 @@ _SHARD_COLUMNS = (
 )
 
 
-def describe(client: "Client", topic: str) -> tuple[int, str]:
+def describe(client: Client, topic: str) -> tuple[int, str]:
     """Returns the number of partitions and "CLUSTER_ID/TOPIC_ID"."""
     admin = client.admin
     (found,) = admin._request(f"describe topic {topic!r}", admin.kafka.describe_topics, TopicCollection([topic]))
     return len(found.partitions), f"{client._config.known.cluster_id}/{found.topic_id}"
 
 
-def identify(client: "Client", name: str) -> tuple[int, str]:
+def identify(client: Client, name: str) -> tuple[int, str]:
     """Returns the number of the mailbox's partitions, and the value of mailbox_id."""
     found = [describe(client, name + suffix) for suffix in ("", "_state", "_shards")]
     return found[0][0], " ".join(identity for _, identity in found)
 
 
-def count_shards(client: "Client", name: str) -> int:
+def count_shards(client: Client, name: str) -> int:
     """Raises NotFoundError unless the mailbox and both tables exist. A caller needs no privilege on the tables."""
     try:
         shards = describe(client, name)[0]
@@ -60,7 +60,7 @@ def count_shards(client: "Client", name: str) -> int:
     return shards
 
 
-def may_write(client: "Client", topic: str) -> bool:
+def may_write(client: Client, topic: str) -> bool:
     """Raises NotFoundError if the topic does not exist."""
     admin, action, topics = client.admin, f"describe topic {topic!r}", TopicCollection([topic])
     try:
@@ -70,7 +70,7 @@ def may_write(client: "Client", topic: str) -> bool:
     return AclOperation.WRITE in (found.authorized_operations or ())
 
 
-def check_recipient(client: "Client", name: str) -> None:
+def check_recipient(client: Client, name: str) -> None:
     """Raises NotFoundError unless the topic is a mailbox, and PermissionDeniedError unless a host may send to it.
 
     An address may be forged, and must not make a host write to any other topic.
@@ -83,7 +83,7 @@ def check_recipient(client: "Client", name: str) -> None:
         raise errors.NotFoundError(f"{name!r} is not an actor type: its schema lacks the column {_MAILBOX_MARK}")
 
 
-def check_settings(client: "Client", name: str, suffixes: Iterable[str] = ("", "_state", ".replies", ".dead")) -> None:
+def check_settings(client: Client, name: str, suffixes: Iterable[str] = ("", "_state", ".replies", ".dead")) -> None:
     """Raises UsageError if the settings of one of the type's topics do not suit actors."""
     for topic in (name + suffix for suffix in suffixes):
         settings = client.admin.settings(topic)
@@ -100,20 +100,20 @@ def check_settings(client: "Client", name: str, suffixes: Iterable[str] = ("", "
             )
 
 
-def _change(client: "Client", statement: str) -> None:
+def _change(client: Client, statement: str) -> None:
     """Runs idempotent DDL, which conflicts with that of other hosts and with their open transactions."""
     deadline = time.monotonic() + client._config.timeout
     while True:
         try:
             client.execute(statement)
             return
-        except (errors.ConflictError, errors.AlreadyExistsError, errors.OutcomeUnknownError):
+        except errors.ConflictError, errors.AlreadyExistsError, errors.OutcomeUnknownError:
             if time.monotonic() > deadline:
                 raise
             time.sleep(0.1)
 
 
-def _await_partitions(client: "Client", topic: str) -> int:
+def _await_partitions(client: Client, topic: str) -> int:
     """A new topic may reach the other nodes a moment later."""
     deadline = time.monotonic() + client._config.timeout
     while time.monotonic() < deadline:
@@ -123,7 +123,7 @@ def _await_partitions(client: "Client", topic: str) -> int:
     return describe(client, topic)[0]
 
 
-def create_type(client: "Client", name: str, partitions: int | None = None) -> int:
+def create_type(client: Client, name: str, partitions: int | None = None) -> int:
     """Creates the missing topics of an actor type, so that it can receive messages before it has a host.
 
     Returns the number of shards, which is `partitions`, or else that of the existing mailbox, or else 8. It cannot be
@@ -164,7 +164,7 @@ def create_type(client: "Client", name: str, partitions: int | None = None) -> i
     return shards
 
 
-def check_columns(client: "Client", name: str, columns: Mapping[str, str]) -> list[str]:
+def check_columns(client: Client, name: str, columns: Mapping[str, str]) -> list[str]:
     """Returns the fields that have no column. Raises UsageError if a column does not fit its field."""
     table = identifier(f"{name}_state")
     schema = client.admin.settings(f"{name}_state").get("schema") or ""
@@ -191,7 +191,7 @@ def check_columns(client: "Client", name: str, columns: Mapping[str, str]) -> li
     return [column for column in columns if column not in present]
 
 
-def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None:
+def add_columns(client: Client, name: str, columns: Mapping[str, str]) -> None:
     table = identifier(f"{name}_state")
     if missing := check_columns(client, name, columns):
         schema = client.admin.settings(f"{name}_state").get("schema") or ""
@@ -201,7 +201,7 @@ def add_columns(client: "Client", name: str, columns: Mapping[str, str]) -> None
         _change(client, f"ALTER TABLE {table} {additions}")
 
 
-def mailbox_lag(client: "Client", name: str) -> dict[int, int]:
+def mailbox_lag(client: Client, name: str) -> dict[int, int]:
     """Maps each shard to the number of mailbox offsets that it has not passed.
 
     Transaction markers count until the shard passes them, within about a second. Messages in the queue of a slow or

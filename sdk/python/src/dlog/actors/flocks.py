@@ -244,7 +244,7 @@ class Flock:
 
         return self._client.host(Lease, self.name, **options)
 
-    def join(self, member: str, data: Any = None, *, lease: float = 10, timeout: float | None = None) -> "Member":
+    def join(self, member: str, data: Any = None, *, lease: float = 10, timeout: float | None = None) -> Member:
         """Joins with a lease of `lease` seconds, which a thread renews. `data` is any JSON value of up to 16 KiB.
 
         If another session holds the name, such as that of a crashed predecessor, it waits for that lease to end.
@@ -300,7 +300,7 @@ class Member(Resource):
             sent_at = _clock()
             try:
                 self._actor.ask(Renew(self.session), timeout=self._lease_s / 2)
-            except (RejectedError, UsageError):
+            except RejectedError, UsageError:
                 self._ended.set()
             except Error as error:
                 logger.warning("cannot renew the lease of %s: %s", self.name, error)

@@ -7,7 +7,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Future
-from typing import Any, Generic, Literal, Protocol, TypeVar
+from typing import Any, Literal, Protocol
 
 from .._client import Client
 from .._consumer import Consumer, Record
@@ -16,10 +16,6 @@ from .._resource import WAKE_INTERVAL_S
 from ..errors import ConflictError, UsageError
 from ._format import Message, check_name, encode_actor_key, encode_message, logger
 from ._topics import mailbox_lag
-
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-T_contra = TypeVar("T_contra", contravariant=True)
 
 _BATCH_MAX = 500
 _PREFETCH_KIB = 4096
@@ -40,22 +36,22 @@ class Subscription(Protocol):
         """Marks `items` and all earlier ones as processed. This is an addition to the specification."""
 
 
-class Subscriber(Protocol[T_contra]):
+class Subscriber[T](Protocol):
     """Receives `on_subscribe`, the items that it has requested, and at most one final signal, one call at a time."""
 
     def on_subscribe(self, subscription: Subscription) -> None: ...
-    def on_next(self, item: T_contra) -> None: ...
+    def on_next(self, item: T) -> None: ...
     def on_error(self, error: Exception) -> None: ...
     def on_complete(self) -> None: ...
 
 
-class Publisher(Protocol[T_co]):
+class Publisher[T](Protocol):
     """A source of items. Each subscription has its own thread, which makes all calls to the subscriber."""
 
-    def subscribe(self, subscriber: Subscriber[T_co]) -> None: ...
+    def subscribe(self, subscriber: Subscriber[T]) -> None: ...
 
 
-class _Emitter(ABC, Generic[T]):
+class _Emitter[T](ABC):
     """A subscription. Signals come only from its thread, so they are serial (§1.3) and never recursive (§3.3)."""
 
     def __init__(self) -> None:
@@ -126,7 +122,7 @@ class _Emitter(ABC, Generic[T]):
                     subscriber.on_next(item)
 
 
-class _IterableEmitter(_Emitter[T]):
+class _IterableEmitter[T](_Emitter[T]):
     def __init__(self, items: Iterable[T]) -> None:
         super().__init__()
         self._items = itertools.chain(items)  # A failure of iter() must reach on_error, so it is deferred.
@@ -136,7 +132,7 @@ class _IterableEmitter(_Emitter[T]):
         return (list(itertools.islice(self._items, 1)) or None) if limit else []
 
 
-class IterablePublisher(Generic[T]):
+class IterablePublisher[T]:
     """Publishes an iterable, such as `client.consume(topic)` or a query's rows, and advances it only on demand."""
 
     def __init__(self, items: Iterable[T]) -> None:
@@ -218,7 +214,7 @@ class TopicPublisher:
         _TopicEmitter(self._connect).start(subscriber)
 
 
-class _Sink(ABC, Generic[T]):
+class _Sink[T](ABC):
     """A subscriber that writes in batches. Its thread requests more items only when earlier ones are durable."""
 
     def __init__(self, client: Client, window: int) -> None:
@@ -319,7 +315,7 @@ class _Sink(ABC, Generic[T]):
         return self.wait()
 
 
-class TopicSubscriber(_Sink[T]):
+class TopicSubscriber[T](_Sink[T]):
     """Writes each item to an existing topic as the record `(key, value)` that `convert` returns, in order.
 
     At most `window` items are requested and not yet acknowledged by the node. A failure cancels the subscription,
@@ -337,7 +333,7 @@ class TopicSubscriber(_Sink[T]):
         self._producer.send(self._topic, value, key)
 
 
-class MailboxSubscriber(_Sink[T]):
+class MailboxSubscriber[T](_Sink[T]):
     """Sends each item to an actor of `type`, as the `(key, message)` that `convert` returns, in order.
 
     It requests only as many items as keep the lag of each shard within `max_lag`, apart from what other senders add.

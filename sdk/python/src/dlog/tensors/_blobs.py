@@ -6,7 +6,7 @@ import copy
 import itertools
 import re
 from collections.abc import Callable, Iterator, Sequence
-from typing import Protocol, TypeVar
+from typing import Protocol
 from urllib.parse import urlsplit
 
 import pyarrow as pa
@@ -17,9 +17,6 @@ from .._sql import identifier, literal
 from ..errors import AlreadyExistsError, PermissionDeniedError, UnavailableError, UsageError
 from ._connection import MESSAGE_BYTES_MAX, Connection, Fetcher
 from ._format import PIECE_BYTES, Pointer, split
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 _BUCKET_THREADS = 16
 _MARKER = "dataset"
@@ -137,7 +134,7 @@ class BucketBlobs:
             kind = PermissionDeniedError if is_denied else UnavailableError
             raise kind(f"cannot access {self._root!r} in the bucket: {error}") from error
 
-    def _each(self, function: Callable[[T], R], items: Sequence[T]) -> list[R]:
+    def _each[T, R](self, function: Callable[[T], R], items: Sequence[T]) -> list[R]:
         with self._translating(), concurrent.futures.ThreadPoolExecutor(_BUCKET_THREADS) as threads:
             return list(threads.map(function, items))
 

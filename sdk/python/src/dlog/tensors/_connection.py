@@ -167,12 +167,12 @@ class Connection:
         _by_identity[_identity(self._public_config)] = self
 
     @staticmethod
-    def of(client: Client) -> "Connection":
+    def of(client: Client) -> Connection:
         if client._datasets is None:
             client._datasets = Connection(client)
         return client._datasets
 
-    def current(self) -> "Connection":
+    def current(self) -> Connection:
         """Returns this connection, or its replacement after a fork."""
         return _reconnect(self.client._config) if self.client._forked else self
 

@@ -72,7 +72,7 @@ class _Arrays:
         document = current_document(self._view, path)
         try:
             return Tensor(zarr.open_array(self.store, path=path, mode=mode), self._view, document)
-        except (FileNotFoundError, zarr.errors.NodeTypeValidationError, zarr.errors.ContainsGroupError):
+        except FileNotFoundError, zarr.errors.NodeTypeValidationError, zarr.errors.ContainsGroupError:
             hint = f"it is a group, and arrays({name!r}) lists its arrays" if name in self else "arrays() lists them"
             dataset = f"version {self._view.version} of dataset {self._view.storage.manifest.name!r}"
             raise NotFoundError(f"{dataset} has no array {name!r}; {hint}") from None

@@ -10,7 +10,7 @@ import struct
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeAlias
+from typing import Any
 
 import numpy as np
 import safetensors
@@ -25,10 +25,10 @@ from ._dataset import Dataset, Snapshot, Transaction, draft_of, node_path
 from ._format import content_digest, is_metadata, piece_hash, split
 from ._tensor import EXTENDED_DTYPES, Tensor
 
-Progress: TypeAlias = Callable[[int, int], object] | None
+type Progress = Callable[[int, int], object] | None
 """Called with the work done and the total: bytes of arrays, or the number of keys for Zarr version 3."""
-FilePath: TypeAlias = str | os.PathLike[str]
-ZarrSource: TypeAlias = FilePath | zarr.abc.store.Store
+type FilePath = str | os.PathLike[str]
+type ZarrSource = FilePath | zarr.abc.store.Store
 
 _CONCURRENT_KEYS = 10
 _SAFETENSORS_DTYPES: dict[str, np.dtype[Any]] = {

@@ -102,7 +102,7 @@ def _layout(document: bytes) -> str:
         fields = json.loads(document)
         attributes = fields.get("attributes") or {}
         fields["attributes"] = {name: value for name, value in attributes.items() if name in _ENCODING_ATTRIBUTES}
-    except (ValueError, AttributeError, RecursionError):
+    except ValueError, AttributeError, RecursionError:
         return piece_hash(document)
     return _GROUP if fields.get("node_type") == "group" else piece_hash(json.dumps(fields, sort_keys=True).encode())
 
@@ -160,7 +160,7 @@ class Pointer:
                 and (blob_base(blob) is not None if inline is None else len(inline) == size and blob is None)
             ):
                 return cls(size, hashes, inline, blob, offsets, fields.get("layout"))
-        except (ValueError, KeyError, TypeError, AttributeError, RecursionError):
+        except ValueError, KeyError, TypeError, AttributeError, RecursionError:
             pass
         raise VerificationError(f"the manifest entry of {key!r} is corrupt; write the key again, or delete it")
 
@@ -206,7 +206,7 @@ class Head:
                 raise UsageError(f"dataset {dataset!r} has format {fields['format']}; upgrade the dlog package")
             if re.fullmatch("[0-9a-f]{32}", fields["id"]):
                 return cls(fields["id"], bool(fields["in_bucket"]), int(fields["horizon"]))
-        except (ValueError, KeyError, TypeError, RecursionError):
+        except ValueError, KeyError, TypeError, RecursionError:
             pass
         raise VerificationError(f"the head row of dataset {dataset!r} is corrupt")
 

@@ -1,13 +1,13 @@
 """Hands decoded arrays to other frameworks through DLPack. Each framework is imported on first use."""
 
-from typing import Any, Literal, TypeAlias, get_args
+from typing import Any, Literal, get_args
 
 import numpy as np
 
 from ..errors import UsageError
 from ._tensor import EXTENDED_DTYPES, Array, Selection, Tensor, as_array
 
-Framework: TypeAlias = Literal["numpy", "torch", "jax", "tensorflow", "onnxruntime"]
+type Framework = Literal["numpy", "torch", "jax", "tensorflow", "onnxruntime"]
 
 
 def _bits(array: Array) -> Array:
@@ -64,8 +64,8 @@ def read(
         device: A device in the framework's own notation. The framework allocates there and copies.
         pin_memory: Decodes into page-locked memory from PyTorch's allocator.
     """
-    if framework not in get_args(Framework):
-        raise UsageError(f"unknown framework {framework!r}: expected one of {get_args(Framework)}")
+    if framework not in get_args(Framework.__value__):
+        raise UsageError(f"unknown framework {framework!r}: expected one of {get_args(Framework.__value__)}")
     if pin_memory and framework != "torch":
         raise UsageError('pin_memory needs the framework "torch"')
     if framework == "numpy" and device in (None, "cpu"):

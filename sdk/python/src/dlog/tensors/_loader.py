@@ -10,7 +10,7 @@ The seed, the epoch and the step therefore determine every later batch.
 import json
 import math
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, Protocol, TypeAlias
+from typing import Any, Protocol
 
 import numpy as np
 import pyarrow as pa
@@ -22,7 +22,7 @@ from ._dataset import Dataset
 from ._format import piece_hash
 from ._tensor import Array
 
-Batch: TypeAlias = dict[str, Array]
+type Batch = dict[str, Array]
 
 _BLOCKS_MAX = 1 << 24
 

@@ -18,7 +18,7 @@ import json
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from confluent_kafka import TopicCollection
 from psycopg.pq import TransactionStatus
@@ -41,7 +41,6 @@ from ._format import (
     lost_update,
 )
 
-T = TypeVar("T")
 Row = tuple[str, int, str | None, bool]
 
 _BATCH_ROWS = 1000
@@ -75,7 +74,7 @@ class _RejectedError(Exception):
     """Carries a final error through the retry loop."""
 
 
-def _batches(items: Sequence[T]) -> Iterator[Sequence[T]]:
+def _batches[T](items: Sequence[T]) -> Iterator[Sequence[T]]:
     return (items[start : start + _BATCH_ROWS] for start in range(0, len(items), _BATCH_ROWS))
 
 
@@ -320,7 +319,7 @@ class Manifest:
 
     # Writes
 
-    def _locked(self, query: str, change: Callable[[Session, Head, list[Any]], T]) -> T:
+    def _locked[T](self, query: str, change: Callable[[Session, Head, list[Any]], T]) -> T:
         """Locks the head row, and calls `change` with the rows of `query`. Retries until the client's timeout.
 
         `change` ends the transaction with `_finish`. It must recognize the effect of an earlier attempt whose

@@ -5,7 +5,7 @@ import builtins
 import functools
 import inspect
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import zarr.abc.store
 from zarr.abc.store import ByteRequest, OffsetByteRequest, RangeByteRequest, SuffixByteRequest
@@ -16,14 +16,11 @@ from ..errors import UsageError, VerificationError
 from ._format import Pointer, is_metadata, key_problem
 from ._view import Draft, View
 
-Q = TypeVar("Q")
-R = TypeVar("R")
-
 _BATCH_MAX = 256
 _PATH_METHODS = (StorePath.get.__code__, StorePath.set.__code__, StorePath.delete.__code__)
 
 
-class _Batcher(Generic[Q, R]):
+class _Batcher[Q, R]:
     """Runs concurrent requests as one blocking call, in a thread.
 
     zarr requests each chunk separately. The requests that arrive during one call share the next, and so share one
@@ -136,7 +133,7 @@ class Store(zarr.abc.store.Store):
         kind = "transaction at" if self._view.writer else "version"
         return f"<dlog.tensors.Store {self._view.storage.manifest.name!r}, {kind} {self._view.version}>"
 
-    def with_read_only(self, read_only: bool = False) -> "Store":
+    def with_read_only(self, read_only: bool = False) -> Store:
         return Store(self._view, read_only)
 
     async def get(self, key: str, prototype: BufferPrototype, byte_range: ByteRequest | None = None) -> Buffer | None:

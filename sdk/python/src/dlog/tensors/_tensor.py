@@ -6,7 +6,7 @@ import math
 import numbers
 import posixpath
 from collections.abc import Iterator, MutableMapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import ml_dtypes
 import numpy as np
@@ -19,8 +19,8 @@ from ..errors import NotFoundError, UsageError
 from ._format import Pointer
 from ._view import Draft, View
 
-Array: TypeAlias = npt.NDArray[Any]
-Selection: TypeAlias = Any
+type Array = npt.NDArray[Any]
+type Selection = Any
 """An integer, a slice, `...`, or a tuple of these. One axis can instead have a list of integers or booleans."""
 
 CHUNK_BYTES = 1 << 20
@@ -95,7 +95,7 @@ def current_document(view: View, path: str) -> Pointer | None:
 class Tensor:
     """An array in a snapshot or a transaction. `zarr` is the underlying `zarr.Array`, which checks less."""
 
-    def __init__(self, array: "zarr.Array[Any]", view: View, document: Pointer | None) -> None:
+    def __init__(self, array: zarr.Array[Any], view: View, document: Pointer | None) -> None:
         self.zarr = array
         self._view = view
         # It is read before the array is opened. A change in between would otherwise leave the old shape for good.

@@ -165,7 +165,7 @@ class DLogSource(DataSource):
         )
 
     @staticmethod
-    def from_proto(data_source: Any) -> "DLogSource":
+    def from_proto(data_source: Any) -> DLogSource:
         return DLogSource(**json.loads(data_source.custom_options.configuration), **_common_fields(data_source))
 
     def get_table_query_string(self) -> str:

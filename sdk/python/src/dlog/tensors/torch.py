@@ -322,7 +322,7 @@ class RendezvousStore(torch.distributed.Store):
     deleteKey = delete_key  # noqa: N815
     getNumKeys = num_keys  # noqa: N815
 
-    def clone(self) -> "RendezvousStore":
+    def clone(self) -> RendezvousStore:
         return self
 
     def clear(self) -> None:
