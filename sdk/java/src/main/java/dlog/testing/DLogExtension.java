@@ -8,18 +8,11 @@ import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
 /**
- * A JUnit 5 extension that supplies parameters of the types {@link DLogClient} and {@link TestNode}. Use it with
+ * A JUnit 6 extension that supplies parameters of the types {@link DLogClient} and {@link TestNode}. Use it with
  * {@code @ExtendWith(DLogExtension.class)}. Each test gets an empty node, unless a constructor or a BeforeAll method
  * has requested one, which the tests of its class then share.
  */
 public final class DLogExtension implements ParameterResolver {
-    // JUnit before 5.13 does not close a plain AutoCloseable.
-    @SuppressWarnings("deprecation")
-    private record Held(AutoCloseable value) implements AutoCloseable, ExtensionContext.Store.CloseableResource {
-        @Override
-        public void close() throws Exception { value.close(); }
-    }
-
     private final Map<String, String> settings;
     private final UnaryOperator<DLogClient.Builder> configure;
 
@@ -42,9 +35,8 @@ public final class DLogExtension implements ParameterResolver {
     public Object resolveParameter(ParameterContext parameter, ExtensionContext context) {
         // The store closes its values in reverse order, so the client can flush before the node stops.
         var store = context.getStore(ExtensionContext.Namespace.create(this));
-        var node = (TestNode) store.getOrComputeIfAbsent("node", key -> new Held(TestNode.start(settings)), Held.class)
-                .value;
-        return parameter.getParameter().getType() == TestNode.class ? node : store.getOrComputeIfAbsent("client",
-                key -> new Held(configure.apply(node.client()).connect()), Held.class).value;
+        var node = store.computeIfAbsent("node", _ -> TestNode.start(settings), TestNode.class);
+        if (parameter.getParameter().getType() == TestNode.class) return node;
+        return store.computeIfAbsent("client", _ -> configure.apply(node.client()).connect(), DLogClient.class);
     }
 }
