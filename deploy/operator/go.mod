@@ -1,11 +1,11 @@
 module dlog/operator
 
-go 1.26.0
+go 1.27.0
 
 require (
 	dlog/helm v0.0.0
 	github.com/Masterminds/sprig/v3 v3.3.0
-	github.com/go-logr/logr v1.4.3
+	github.com/go-logr/logr v1.4.4
 	k8s.io/api v0.37.0
 	k8s.io/apimachinery v0.37.0
 	k8s.io/client-go v0.37.0

@@ -1,6 +1,6 @@
 module peers
 
-go 1.25
+go 1.27.0
 
 require (
 	github.com/codenotary/immudb v1.10.0

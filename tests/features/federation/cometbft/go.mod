@@ -1,6 +1,6 @@
 module dlog/tests/cometbft
 
-go 1.24
+go 1.27.0
 
 tool github.com/cometbft/cometbft/cmd/cometbft
 

@@ -1,6 +1,6 @@
 module dlog/tlog
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/transparency-dev/formats v0.1.2-0.20261013130728-340a9e55b2b7

@@ -1,6 +1,6 @@
 module dlog/tests/frameworks
 
-go 1.26.0
+go 1.27.0
 
 require (
 	gorm.io/driver/postgres v1.6.3
