@@ -1,7 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dlog VERSION 0.1.0 LANGUAGES C CXX ASM)
 
+include(cmake/toolchain.cmake)
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
@@ -34,7 +38,7 @@ if(DLOG_SANITIZE)
 endif()
 
 enable_testing()
-find_package(Python3 3.9 REQUIRED COMPONENTS Interpreter)
+find_package(Python3 3.14 REQUIRED COMPONENTS Interpreter)
 set(DLOG_GENERATED ${CMAKE_BINARY_DIR}/generated)
 include(GNUInstallDirs)
 include(cmake/modules.cmake)

@@ -251,4 +251,5 @@ nav:
           - decisions/0085-damaged-replicas.md
           - decisions/0086-health-and-metadata-leases.md
           - decisions/0087-core-and-features.md
+          - decisions/0088-toolchain.md
   - FAQ: faq.md

@@ -18,7 +18,7 @@ function(dlog_check_overrides program)
 endfunction()
 
 function(dlog_use_duckdb target)
-    # With libstdc++ 12, DuckDB's headers compile as C++23 only if its unique_ptr is not constexpr.
+    # DuckDB's headers compile as C++23 only if libstdc++'s unique_ptr is not constexpr.
     target_compile_definitions(${target} PRIVATE _GLIBCXX23_CONSTEXPR=)
     target_include_directories(${target} SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
     dlog_precompile(${target} DUCKDB ${DLOG_DIR_duck}/duckdb.h)

@@ -8,6 +8,3 @@ dlog_component(dlog-dht federation/cli/dht/dht_main.cc dlog_federation dlog_subp
     LibtorrentRasterbar::torrent-rasterbar)
 target_sources(dlog-dht PRIVATE cli/dht/messages.cc)
 target_compile_options(dlog-dht PRIVATE $<$<CONFIG:Release>:-Oz>)
-set_target_properties(dlog-dht PROPERTIES
-    BUILD_WITH_INSTALL_RPATH ON
-    INSTALL_RPATH ${DLOG_OPENSSL_RPATH})

@@ -14,7 +14,7 @@ add_custom_target(unit_tests)
 add_library(dlog_doctest_main OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/src/core/base/doctest_main.cc)
 target_compile_features(dlog_doctest_main PRIVATE cxx_std_23)
 target_include_directories(dlog_doctest_main PRIVATE ${CMAKE_SOURCE_DIR}/src/core)
-target_compile_options(dlog_doctest_main PRIVATE -O0 -g0)
+target_compile_options(dlog_doctest_main PRIVATE -O0 -g0 -Wno-cpp)
 
 # Precompiled headers halve the time of a clean build. `./dev check` finds the missing includes that they hide. Modules
 # that use a node's cores precompile one more header.
@@ -48,6 +48,7 @@ function(dlog_compile_as target kind header_set)
         target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O0>)
         set_target_properties(${target} PROPERTIES DLOG_IS_TEST ON)
         list(APPEND headers <doctest/doctest.h>)
+        target_compile_options(${target} PRIVATE -Wno-cpp) # doctest includes <ciso646>, which is deprecated
     else()
         # glibc checks lengths only in optimised code.
         target_compile_definitions(${target} PRIVATE $<$<CONFIG:Release>:_FORTIFY_SOURCE=3>)
@@ -101,6 +102,7 @@ endfunction()
 function(dlog_component name)
     dlog_program(${name} ${ARGN})
     add_dependencies(components ${name})
+    set_target_properties(${name} PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;${DLOG_LIBRARY_RPATH}")
     install(TARGETS ${name} COMPONENT program RUNTIME DESTINATION lib/dlog)
 endfunction()
 

@@ -8,6 +8,7 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 source "$root/tools/progress.sh"
 source "$root/tools/machine.sh"
+export PATH=$root/.cache/toolchain/bin:$PATH
 preset=${1:?usage: build.sh PRESET [TARGET...]}
 shift
 dir=${DLOG_BUILD:-$root/build}/$preset

@@ -27,6 +27,7 @@ words=()
 for word in "$@"; do
     case $word in
         -emit-pch) unset "words[-1]" ;; # and the -Xclang before it
+        -c) words+=(-E -P) ;;
         *.pch) sum=$word.sum words+=(/dev/stdout) ;;
         *.pch.d) words+=(/dev/null) ;;
         *) words+=("$word") ;;
@@ -35,5 +36,5 @@ done
 # The new header must never be paired with a stale or partially written checksum.
 rm -f "$sum"
 compile "$@"
-"${words[@]}" -E -P | sed "s#$root/##g" | sha256sum >"$sum.new"
+"${words[@]}" | sed "s#$root/##g" | sha256sum >"$sum.new"
 mv "$sum.new" "$sum"

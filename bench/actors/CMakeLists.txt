@@ -1,5 +1,5 @@
 # Built by ./run in this directory, against the installed client.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dlog_actor_bench LANGUAGES CXX)
 
 find_package(dlog REQUIRED)

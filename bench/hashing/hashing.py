@@ -78,7 +78,7 @@ def build_crates() -> pathlib.Path | None:
     command = ["cargo", "build", "--release", "--quiet"]
     if shutil.which("cargo") and subprocess.run(command, cwd=copy, env=os.environ | settings).returncode == 0:
         return target / "release/hashing_crates"
-    print("ptr_hash and fmph are left out: no cargo on PATH could build them. Rust 1.95 can; Debian 12's is too old.")
+    print("ptr_hash and fmph are left out: no cargo on PATH could build them. They need Rust 1.100.")
     return None
 
 

@@ -1,6 +1,7 @@
 """Answers queries, one a line, over Parquet files: file_queries.py DuckDB|Spark FILE..."""
 
 import json
+import os
 import sys
 
 PAGES = "SELECT '/pages/' || i AS page, 'part ' || (i % 10) AS part FROM range(1000) AS r(i)"
@@ -17,6 +18,7 @@ def open_duckdb(files: list[str]):
 def open_spark(files: list[str]):
     from pyspark.sql import SparkSession
 
+    os.environ["JAVA_HOME"] = "/usr/lib/jvm/java-17-openjdk-amd64"  # Spark 4.1 does not run on Java 25.
     settings = {"spark.ui.enabled": "false", "spark.sql.shuffle.partitions": "2"}
     spark = SparkSession.builder.master("local[2]").config(map=settings).getOrCreate()
     spark.read.parquet(*files).createTempView("events")

@@ -1,6 +1,6 @@
 # Built against an installed DLog:
 #   cmake -S examples/cpp -B build/example -DCMAKE_PREFIX_PATH=PREFIX && cmake --build build/example
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dlog_client_example LANGUAGES CXX)
 
 find_package(dlog REQUIRED)

@@ -2,7 +2,6 @@
 
 import fcntl
 import hashlib
-import os
 import pathlib
 import shutil
 import subprocess
@@ -18,8 +17,7 @@ TIMEOUT_S = 1200
 
 
 def environment(**variables: object) -> dict[str, str]:
-    # The set-up installs Go in .venv if the system's is missing or too old.
-    own = {"PATH": f"{ROOT}/.venv/bin:{os.environ['PATH']}", "DLOG_PROGRAM": BINARY, "LC_ALL": "C.UTF-8", **variables}
+    own = {"DLOG_PROGRAM": BINARY, "LC_ALL": "C.UTF-8", **variables}
     return node_environment() | {name: str(value) for name, value in own.items()}
 
 

@@ -301,7 +301,7 @@ def tidy_tree(tree, monkeypatch):
 def compiled(tree, name, text):
     """A tree with one file and the compile database that a build would leave."""
     write(tree, name, text)
-    command = f"clang++-19 -std=c++23 -I{tree}/src -I{tree}/src/core -c {tree / name}"
+    command = f"clang++-22 -std=c++23 -I{tree}/src -I{tree}/src/core -c {tree / name}"
     entry = f'[{{"directory": "{tree}", "file": "{tree / name}", "command": "{command}"}}]'
     write(tree, "build/release/compile_commands.json", entry)
 

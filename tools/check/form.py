@@ -9,7 +9,7 @@ import tree
 def check(root: pathlib.Path) -> list[str]:
     files = [str(f) for f in tree.files(root, ".cc", ".h", ".c")]
     halves = [files[0::2], files[1::2]]
-    command = ["clang-format-19", "--dry-run", "-Werror", "--ferror-limit=1"]
+    command = ["clang-format-22", "--dry-run", "-Werror", "--ferror-limit=1"]
     running = [
         subprocess.Popen(command + half, cwd=root, stderr=subprocess.PIPE, text=True) for half in halves if half
     ]

@@ -12,7 +12,7 @@ PROGRAM = "int duckdb::Planner::Plan(int) { return 0; }\nint main() { return duc
 
 def build(directory, parameter="int", library_flags=(), program_flags=()):
     def compile_to(name: str, source: str, *flags):
-        command = ["clang++-19", "-fuse-ld=lld", "-o", directory / name, *flags, "-x", "c++", "-"]
+        command = ["g++", "-o", directory / name, *flags, "-x", "c++", "-"]
         subprocess.run(command, input=source, text=True, check=True)
         return directory / name
 

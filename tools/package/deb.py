@@ -1,4 +1,4 @@
-"""The package for Debian 12, in the format of deb(5). It uses the system's libraries, except for OpenSSL."""
+"""The package for Debian 12, in the format of deb(5). It uses the system's libraries, with a few exceptions."""
 
 import email.utils
 import hashlib

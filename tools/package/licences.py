@@ -17,6 +17,10 @@ You may use DLog under the MIT License, which follows, or under the Apache Licen
 The other sections list the licences of third-party software in this package. Parts from
 Debian 12 are unchanged, and `apt-get source NAME=VERSION` fetches their source there.
 """
+GCC_RUNTIME = f"""Copyright (C) Free Software Foundation, Inc.
+License: {COMMON}/GPL-3, with the GCC Runtime Library Exception 3.1
+(https://www.gnu.org/licenses/gcc-exception-3.1.html). The source is at https://gcc.gnu.org.
+"""
 
 
 def compiled_in(release: Release) -> list[DebianPackage]:
@@ -66,6 +70,7 @@ def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> s
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
     sections["USearch"] = (ROOT / ".cache/usearch/LICENSE").read_text()
     sections["OpenSSL 3.5"] = (OPENSSL / "LICENSE.txt").read_text()
+    sections["GCC 16's libstdc++ and libgcc"] = GCC_RUNTIME
     sections["Wasmtime"] = (ROOT / ".cache/wasmtime/LICENSE").read_text()
     sections["tantivy and its dependencies"] = (ROOT / ".cache/fulltext/LICENSES").read_text()
     sections["dlog-tunnel and its Go modules"] = release.tunnel.with_suffix(".copyright").read_text()

@@ -17,7 +17,8 @@ LOADER = "ld-linux-x86-64.so.2"
 DUCKDB = "libduckdb.so"
 WASMTIME = "libwasmtime-51.so"
 FULLTEXT = "libdlog_fulltext.so"
-ARROW = ("libarrow.so.2600", "libarrow_s3.so.2600")
+ARROW = ("libarrow.so.2700", "libarrow_azure.so.2700", "libarrow_gcs.so.2700", "libarrow_s3.so.2700")
+GCC_RUNTIME = ("libgcc_s.so.1", "libstdc++.so.6")
 OPENSSL = ROOT / ".cache/openssl"
 # The programs that `dlog` starts.
 CHILDREN = ("dlog-dht", "dlog-engine", "dlog-federation", "dlog-functions", "dlog-mirror", "dlog-objects",
@@ -83,11 +84,14 @@ class Release:
         self.tunnel = build / "dlog-tunnel"  # static, and already stripped
         if not self.tunnel.exists():
             raise PackageError(f"{build} has no dlog-tunnel: run tools/setup/tunnel.sh {build}")
-        # These replace Debian's OpenSSL 3.0. Their own directory hides them from ldd and dpkg-shlibdeps.
-        self.openssl = [scratch / "openssl" / name for name in ("libssl.so.3", "libcrypto.so.3")]
-        (scratch / "openssl").mkdir()
-        for library in self.openssl:
-            output_of("strip", "--strip-unneeded", "-o", library, OPENSSL / "lib" / library.name)
+        # These replace Debian's older versions. Their own directory hides them from ldd and dpkg-shlibdeps.
+        newer = [OPENSSL / "lib" / name for name in ("libssl.so.3", "libcrypto.so.3")]
+        gcc_libraries = pathlib.Path(output_of("g++", "-print-file-name=libstdc++.so").strip()).resolve().parent
+        newer += [gcc_libraries / name for name in GCC_RUNTIME]
+        self.replacements = [scratch / "replacements" / library.name for library in newer]
+        (scratch / "replacements").mkdir()
+        for library, stripped in zip(newer, self.replacements, strict=True):
+            output_of("strip", "--strip-unneeded", "-o", stripped, library)
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
@@ -112,7 +116,7 @@ class Release:
         if missing := re.findall(r"(\S+) => not found", listed):
             raise PackageError(f"this machine lacks {missing[0]}: build the packages where the program was built")
         paths = map(pathlib.Path, re.findall(r"^\t(?:\S+ => )?(/.*) \(0x", listed, re.MULTILINE))
-        found = {path.name: path for path in sorted(paths) if path.name not in (DUCKDB, *ARROW)}
+        found = {path.name: path for path in sorted(paths) if path.name not in (DUCKDB, *ARROW, *GCC_RUNTIME)}
         assert LOADER in found and "libc.so.6" in found, listed
         return found
 
@@ -124,7 +128,7 @@ class Release:
         files.add("usr/bin/dlog", self.dlog, PROGRAM)
         for program in (*self.children, self.tunnel):
             files.add(f"usr/lib/dlog/{program.name}", program, PROGRAM)
-        for library in (*self.components, self.duckdb, *self.arrow, *self.openssl):
+        for library in (*self.components, self.duckdb, *self.arrow, *self.replacements):
             files.add(f"usr/lib/dlog/{library.name}", library)
 
     def add_help(self, files: Files, share: str) -> None:

@@ -22,9 +22,9 @@ LOCALE = pathlib.Path("/usr/lib/locale/C.utf8/LC_CTYPE")
 
 def launcher(release: Release) -> bytes:
     program = release.scratch / "launcher"
-    options = ["-std=c17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror", "-fstack-protector-strong"]
-    linking = ["-fPIE", "-static-pie", "-fuse-ld=lld", "-s"]
-    output_of("clang-19", *options, *linking, "-o", program, "launcher.c", folder=pathlib.Path(__file__).parent)
+    options = ["-std=c23", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror", "-fstack-protector-strong"]
+    linking = ["-fPIE", "-static-pie", "-s"]
+    output_of("gcc", *options, *linking, "-o", program, "launcher.c", folder=pathlib.Path(__file__).parent)
     return program.read_bytes()
 
 
@@ -41,7 +41,7 @@ def make(release: Release) -> tuple[str, bytes]:
         files.add(f"lib/dlog/bundled/{library.name}", library)
     for library in release.components:
         files.add(f"lib/dlog/{library.name}", library)
-    for name, library in (release.libraries | {each.name: each for each in release.openssl}).items():
+    for name, library in (release.libraries | {each.name: each for each in release.replacements}).items():
         if name == LOADER:
             files.add("lib/dlog/dlog-loader", library, PROGRAM)
         else:

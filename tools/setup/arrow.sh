@@ -6,8 +6,8 @@
 set -euo pipefail
 script=$(realpath "${BASH_SOURCE[0]}")
 target=${1:?usage: arrow.sh DIRECTORY}
-version=26.0.1
-sum=39cb0f2418282c24bea6ceda77b03e5a8f0a5766b63a8bf194d4e2a2c423548c
+version=27.0.0
+sum=074845e705ba9f56a4ddbdd602a4e94ec55bce4c2c1055ac59112dfd43e76927
 
 mkdir -p "$(dirname "$target")"
 exec 9>"$target.lock" # clones may share the cache
@@ -19,17 +19,15 @@ rm -rf "$work" && mkdir "$work" # a killed call may have left it
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-python=python3
-[ -x /usr/bin/python3 ] && python=/usr/bin/python3
-"$python" -m venv venv
-venv/bin/pip --disable-pip-version-check download -q --no-deps --only-binary pyarrow --python-version 3.11 \
+python3 -m venv venv
+venv/bin/pip --disable-pip-version-check download -q --no-deps --only-binary pyarrow --python-version 3.14 \
     pyarrow==$version
-wheel=pyarrow-$version-cp311-cp311-manylinux_2_28_x86_64.whl
+wheel=pyarrow-$version-cp314-cp314-manylinux_2_28_x86_64.whl
 echo "$sum  $wheel" | sha256sum --quiet -c >&2
 
-"$python" -m zipfile --extract "$wheel" .
+python3 -m zipfile --extract "$wheel" .
 mkdir new
-mv pyarrow/include pyarrow/libarrow.so.* pyarrow/libarrow_s3.so.* pyarrow-$version.dist-info/licenses/* new
+mv pyarrow/include pyarrow/libarrow.so.* pyarrow/libarrow_{azure,gcs,s3}.so.* pyarrow-$version.dist-info/licenses/* new
 cp "$script" new
 rm -rf "$target"
 mv new "$target"

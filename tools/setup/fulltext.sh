@@ -12,27 +12,6 @@ flock 9
 stamp=$(cat Cargo.* src/*.rs | sha256sum)
 [ "$(cat "$target/stamp" 2>/dev/null)" = "$stamp" ] && exit 0
 
-# Debian 12 has a recent Rust as cargo-web. It conflicts with the rustc of the tests, so it is only unpacked.
-unpack_rust() { # DIRECTORY
-    local names package
-    names=$(apt-get --simulate --no-install-recommends install cargo-web | awk '$1 == "Inst" { print $2 }')
-    rm -rf "$1.partial" && mkdir "$1.partial"
-    (cd "$1.partial" && apt-get -qq download $names)
-    for package in "$1.partial"/*.deb; do
-        dpkg-deb --extract "$package" "$1.partial"
-        rm "$package"
-    done
-    mv "$1.partial" "$1"
-}
-
-needed=$(sed -n 's/^rust-version = "1\.\([0-9]*\)"/\1/p' Cargo.toml)
-minor=$(cargo --version 2>/dev/null | cut -d. -f2 || true)
-if ((${minor:-0} < needed)); then
-    rust=$target.rust
-    [ -d "$rust" ] || unpack_rust "$rust"
-    export PATH=$rust/usr/bin:$PATH LD_LIBRARY_PATH=$rust/usr/lib/x86_64-linux-gnu:$rust/usr/lib
-    export CARGO_ENCODED_RUSTFLAGS=--sysroot=$rust/usr$'\x1f'-Clinker=clang-19
-fi
 cargo build --release --locked --target-dir "$target.target"
 
 cargo metadata --locked --format-version 1 --filter-platform x86_64-unknown-linux-gnu | python3 -c '

@@ -13,7 +13,7 @@ cd "$work"
 
 read -r file sum < <(grep '^duckdb-' "$setup/duckdb.txt")
 name=${file%.tar.gz}
-/usr/bin/python3 -m venv venv
+python3 -m venv venv
 venv/bin/pip --disable-pip-version-check download -q --no-deps --no-binary duckdb "${name/-/==}"
 echo "$sum  $file" | sha256sum --quiet -c >&2
 

@@ -5,8 +5,8 @@
 set -euo pipefail
 script=$(realpath "${BASH_SOURCE[0]}")
 target=${1:?usage: nanoarrow.sh DIRECTORY}
-version=0.9.0
-sum=1ce15bbed8532839347faa78824c5dbd3769bff60661003e34c6fba5dd881bd3
+version=0.10.0
+sum=70758697b6ca333b3612b6dd3496a9bc7cac1c2bb51530fd8402b60a5960adf1
 
 mkdir -p "$(dirname "$target")"
 exec 9>"$target.lock" # clones may share the cache
@@ -28,9 +28,7 @@ def prepare_metadata_for_build_wheel(directory, config_settings=None):
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: nanoarrow\nVersion: $version\n")
     return info.name
 PYTHON
-python=python3
-[ -x /usr/bin/python3 ] && python=/usr/bin/python3
-"$python" -m venv venv
+python3 -m venv venv
 PYTHONPATH=$PWD venv/bin/pip --disable-pip-version-check download -q --no-deps --no-build-isolation \
     --no-binary nanoarrow nanoarrow==$version
 echo "$sum  nanoarrow-$version.tar.gz" | sha256sum --quiet -c >&2
@@ -40,7 +38,7 @@ mkdir new
 mv nanoarrow-$version/subprojects/arrow-nanoarrow/src/nanoarrow new/nanoarrow
 mv nanoarrow-$version/subprojects/flatcc-* new/flatcc
 
-"$python" - <<'PYTHON'
+python3 - <<'PYTHON'
 import pathlib
 
 def insert_before(path, line, new):
@@ -49,10 +47,9 @@ def insert_before(path, line, new):
     assert text.count(line) == 1, line
     file.write_text(text.replace(line, f"{new}\n{line}"))
 
-# 0.9.0 skips the header of a dictionary's batch, so it takes compressed bytes for values and trusts the buffer count.
-insert_before("nanoarrow/ipc/decoder.c", "  dictionary_decoder_private_data->last_message = record_batch;", """
-  if (record_batch == NULL) return EINVAL;
-  NANOARROW_RETURN_NOT_OK(ArrowIpcDecoderDecodeRecordBatchHeader(&dictionary->decoder, record_batch, error));""")
+# A dictionary's message may lack its batch.
+insert_before("nanoarrow/ipc/decoder.c", "  // Validate the nested batch's node and buffer counts",
+              "  if (record_batch == NULL) return EINVAL;")
 # Some writers align vectors of 64-bit numbers to only 4 bytes, which Arrow's C++ library accepts.
 insert_before("flatcc/src/runtime/verifier.c", "    align = n == 0 ? uoffset_size : align;",
               "    align = uoffset_size;")

@@ -18,10 +18,8 @@ rm -rf "$work" && mkdir "$work" # a killed call may have left it
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-python=python3
-[ -x /usr/bin/python3 ] && python=/usr/bin/python3
-"$python" -m venv venv
-venv/bin/pip --disable-pip-version-check install -q --only-binary :all: py-rattler==0.28.0
+python3 -m venv venv
+venv/bin/pip --disable-pip-version-check install -q --only-binary :all: py-rattler==0.30.2
 venv/bin/python - "$package" "$sum" <<'X'
 import asyncio, os, pathlib, sys
 import rattler

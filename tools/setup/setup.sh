@@ -9,7 +9,7 @@
 # (into .cache/NAME).
 # A stamp in .cache/setup holds a hash of those lists and of the machine's id: while it is unchanged a call costs a few
 # milliseconds.
-# Every level also runs usearch.sh (into .cache/usearch).
+# Every level also runs toolchain.sh (into .cache/toolchain) and usearch.sh (into .cache/usearch).
 # An interrupted call leaves no stamp, and the next one continues with the steps that are not complete.
 # functions adds wasmtime.sh (into .cache/wasmtime) to build, for `./run --with functions`.
 # clouds adds arrow.sh (into .cache/arrow) to build, for `./run --with clouds`.
@@ -25,12 +25,13 @@ setup=$root/tools/setup
 level=${1:?usage: setup.sh build|functions|clouds|dht|fulltext|openssl|package|test|sanitize|full|bench|ml|kubernetes}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
+export PATH=$root/.cache/toolchain/bin:$PATH
 
 die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
 stamp_of() {
     local machine=(/etc/machine-id /etc/hostname)
-    local lists=("$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "$root/console/package-lock.json")
+    local lists=("$setup"/*.sh "$setup"/*.txt "$setup"/*.xml "$root/console/package-lock.json" "$root/.python-version")
     lists+=("$root"/src/sql/storage/search/fulltext/crate/{Cargo.*,src/*.rs})
     { cat "${lists[@]}" "${machine[@]}" 2>/dev/null || true; } | sha256sum
 }
@@ -101,14 +102,14 @@ unpack_packages() { # those of unpacked.txt; installing them would start their s
     cp "$setup/unpacked.txt" "$target/unpacked.txt"
 }
 
-install_wheels() {
-    local python=python3
-    [ -x /usr/bin/python3 ] && python=/usr/bin/python3
-    "$root/.venv/bin/pip" --version &>/dev/null || "$python" -m venv --clear "$root/.venv"
-    pip_install requirements.txt
-    local minor=0
-    command -v go >/dev/null && minor=$(go version | sed -E 's/.*go1\.([0-9]+).*/\1/')
-    ((minor >= 26)) || pip_install go-requirement.txt
+install_tools() { # TOOL...
+    step "installing the toolchain" "$setup/toolchain.sh" "$root/.cache/toolchain" "$@" ||
+        die "could not fetch one of these tools: $*. Install the version that tools/setup/toolchain.sh names."
+}
+
+make_environment() { # DIRECTORY: a virtual environment of the required Python; one of another version is replaced
+    [[ $("$1/bin/pip" --version 2>/dev/null) == *"(python $(<"$root/.python-version"))" ]] ||
+        python3 -m venv --clear "$1"
 }
 
 pip_install() { # FILE: the wheels that it lists
@@ -119,7 +120,7 @@ pip_install() { # FILE: the wheels that it lists
 
 install_apart() { # NAME OPTION...: runs `pip install` in the environment .cache/NAME
     local target=$root/.cache/$1
-    "$target/bin/pip" --version &>/dev/null || "$root/.venv/bin/python" -m venv --clear "$target" || return
+    make_environment "$target" || return
     "$target/bin/pip" install -q --disable-pip-version-check --no-cache-dir "${@:2}"
 }
 
@@ -163,7 +164,7 @@ install_jars() { # copy|unpack NAME...: NAME.pom.xml's dependencies into .cache/
 compile_go() { # DIRECTORY...: fetches and compiles the dependencies of those Go modules, into Go's own caches
     local module
     for module in "$@"; do
-        step "compiling the Go packages of $module" env PATH="$root/.venv/bin:$PATH" \
+        step "compiling the Go packages of $module" \
             go -C "$root/$module" list -buildvcs=false -deps -test -export -f '{{""}}' . ||
             die "Go could not compile the packages of $module/go.mod"
     done
@@ -172,7 +173,7 @@ compile_go() { # DIRECTORY...: fetches and compiles the dependencies of those Go
 install_npm() {
     local packages
     mapfile -t packages < <(grep -v '^#' "$setup/npm.txt")
-    step "installing the packages of npm.txt" env PATH="$root/.venv/bin:$PATH" \
+    step "installing the packages of npm.txt" \
         npm install --silent --ignore-scripts --no-audit --prefix "$root/.cache/npm" "${packages[@]}" ||
         die "npm could not install the packages of tools/setup/npm.txt"
 }
@@ -192,6 +193,7 @@ sanitize | bench) install_apt build dht test "$level" ;;
 full) install_apt build dht package test sanitize full ;;
 *) die "unknown level '$level'" ;;
 esac
+install_tools python gcc cmake node
 step "fetching DuckDB" "$setup/duckdb.sh" "$root/.cache/duckdb" || die "pip or npm could not fetch DuckDB"
 step "fetching nanoarrow" "$setup/nanoarrow.sh" "$root/.cache/nanoarrow" || die "pip could not fetch nanoarrow"
 step "fetching USearch" "$setup/usearch.sh" "$root/.cache/usearch" || die "npm could not fetch USearch"
@@ -205,8 +207,9 @@ if [[ $level =~ openssl|package|test|sanitize|full$|bench|ml|kubernetes ]]; then
     step "fetching OpenSSL" "$setup/openssl.sh" "$root/.cache/openssl" || die "could not fetch OpenSSL from conda-forge"
 fi
 if [[ $level =~ fulltext|package|full|bench ]]; then
+    install_tools rust
     step "building the component fulltext" "$setup/fulltext.sh" "$root/.cache/fulltext" ||
-        die "could not build the component fulltext. If apt's lists are old, run as root: apt-get update"
+        die "could not build the component fulltext"
 fi
 if [[ $level =~ package|full$ ]]; then
     step "fetching DuckDB's licences" "$setup/licences.sh" "$root/.cache/licences" || die "pip could not fetch DuckDB"
@@ -215,7 +218,9 @@ fi
 step "fetching the console's packages" "$setup/console.sh" "$root/.cache/console" "$packages" ||
     die "npm could not install the packages of console/package-lock.json"
 if [ $packages = test ]; then
-    install_wheels
+    install_tools java maven go
+    make_environment "$root/.venv"
+    pip_install requirements.txt
     install_jars copy clients console-tools frameworks broker sdk
     compile_go tests/support/clients/go sdk/go
 fi

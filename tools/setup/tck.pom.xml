@@ -7,6 +7,6 @@
   <packaging>pom</packaging>
   <dependencies>
     <dependency><groupId>org.reactivestreams</groupId><artifactId>reactive-streams-tck-flow</artifactId><version>1.0.4</version></dependency>
-    <dependency><groupId>org.testng</groupId><artifactId>testng</artifactId><version>7.5.1</version></dependency>
+    <dependency><groupId>org.testng</groupId><artifactId>testng</artifactId><version>7.13.0</version></dependency>
   </dependencies>
 </project>

@@ -19,14 +19,12 @@ rm -rf "$work" && mkdir "$work" # a killed call may have left it
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 
-python=python3
-[ -x /usr/bin/python3 ] && python=/usr/bin/python3
-"$python" -m venv venv
+python3 -m venv venv
 venv/bin/pip --disable-pip-version-check download -q --no-deps --only-binary wasmtime wasmtime==$version
 wheel=wasmtime-$version-py3-none-manylinux1_x86_64.whl
 echo "$sum  $wheel" | sha256sum --quiet -c >&2
 
-"$python" -m zipfile --extract "$wheel" .
+python3 -m zipfile --extract "$wheel" .
 mkdir new
 mv wasmtime/linux-x86_64/_libwasmtime.so "new/libwasmtime-${version%%.*}.so"
 mv wasmtime-$version.dist-info/licenses/LICENSE new

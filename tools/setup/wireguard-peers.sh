@@ -4,12 +4,6 @@
 set -euo pipefail
 target=$(realpath -m "${1:?usage: wireguard-peers.sh DIRECTORY}")
 
-# fulltext.sh has unpacked this toolchain if the machine's own is too old.
-rust=$(dirname "$target")/fulltext.rust
-if [ -d "$rust" ]; then
-    export PATH=$rust/usr/bin:$PATH LD_LIBRARY_PATH=$rust/usr/lib/x86_64-linux-gnu:$rust/usr/lib
-    export CARGO_ENCODED_RUSTFLAGS=--sysroot=$rust/usr$'\x1f'-Clinker=clang-19
-fi
-export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 CLANG_PATH=/usr/bin/clang-19
+export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0 CLANG_PATH=/usr/bin/clang-22
 cargo install --debug --locked --root "$target" --target-dir "$target.target" onetun@0.3.10 rosenpass@0.2.3
 rm -rf "$target.target"

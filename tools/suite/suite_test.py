@@ -30,7 +30,7 @@ def test_doctest_cases_are_counted_by_what_ran_now(tmp_path):
         TEST_CASE("has no data" * doctest::skip()) {}
         TEST_CASE("needs a server" * doctest::test_suite("full")) { CHECK(false); }
     """)
-    subprocess.run(["clang++-19", "cases.cc", "-o", "cases"], cwd=tmp_path, check=True)
+    subprocess.run(["g++", "cases.cc", "-o", "cases"], cwd=tmp_path, check=True)
     program, flag = tmp_path / "cases", tmp_path / "flag"
     assert programs.doctest(program, FLAG=str(flag)) == Outcome(1, skips=["cases: has no data"])
     flag.touch()

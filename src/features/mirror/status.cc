@@ -206,8 +206,8 @@ std::vector<std::string> Status::all_problems() const {
 
 std::string divergence_text(const Comparison& comparison, Range copy, Range source) {
     const std::string fact =
-        comparison.difference ? "the source and the mirror differ at offset " +
-                                    std::to_string(comparison.difference->value)
+        comparison.difference   ? "the source and the mirror differ at offset " +
+                                      std::to_string(comparison.difference->value)
         : copy.end > source.end ? "the source ends at offset " + std::to_string(source.end.value) +
                                       " and the mirror at " + std::to_string(copy.end.value)
                                 : "the source no longer has the mirror's last records";

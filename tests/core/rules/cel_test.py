@@ -10,7 +10,6 @@ import os
 import pathlib
 import random
 import re
-import shutil
 import subprocess
 
 import pytest
@@ -72,12 +71,11 @@ def constant(value: dict) -> str:
 
 
 def test_the_conformance_cases_without_protobuf_messages_pass(tmp_path):
-    node = shutil.which("node", path=f"{ROOT / '.venv/bin'}:{os.environ['PATH']}")
-    if not SPECIFICATION.exists() or node is None:
+    if not SPECIFICATION.exists():
         pytest.skip("@bufbuild/cel-spec is missing: run ./dev setup full")
     signed_zero = "(_, value) => Object.is(value, -0) ? '-0.0' : value"
     script = f"import('{SPECIFICATION}').then(module => console.log(JSON.stringify(module.tests, {signed_zero})))"
-    suites = json.loads(subprocess.check_output([node, "-e", script], timeout=PATIENCE_S))["suites"]
+    suites = json.loads(subprocess.check_output(["node", "-e", script], timeout=PATIENCE_S))["suites"]
     cases = []
     for section in (section for suite in suites if suite["name"] in SUITES.split() for section in suite["suites"]):
         for case in (test["original"] for test in section["tests"]):

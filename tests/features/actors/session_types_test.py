@@ -62,7 +62,7 @@ MISTAKES = {
     "no reply": ("ACTOR", "move(reply).send(Ticket{})", "reply", "expected to send Ticket, not to return"),
     "no field": ("ACTOR", "Progress session", "int step", "needs the field `dlog::sessions::Progress session`"),
 }
-COMPILERS = one_by_default("g++", ["g++", "clang++-19"])
+COMPILERS = one_by_default("g++", ["g++", "clang++-22"])
 
 
 def errors(compiler: str, program: str, *sides: str) -> list[str]:

@@ -110,4 +110,4 @@ def test_the_declarations_of_wasmtime_match_its_headers(tmp_path):
     (headers / "wasmtime/conf.h").write_text(template.replace("#cmakedefine", "#define"))
     (tmp_path / "compare.cc").write_text(COMPARISON)
     paths = [f"-I{path}" for path in (ROOT / "src/core", ROOT / "src/core/system", headers)]
-    execute("clang++-19", "-std=c++23", "-fsyntax-only", *paths, "compare.cc", cwd=tmp_path)
+    execute("g++", "-std=c++23", "-fsyntax-only", *paths, "compare.cc", cwd=tmp_path)

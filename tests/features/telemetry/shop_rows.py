@@ -21,7 +21,7 @@ ITEMS = 600
 SCOPE = {"name": "shop", "version": "1.2.3"}
 COMMANDS = {
     "python": lambda: [sys.executable, HERE / "shops/shop.py"],
-    "nodejs": lambda: [pathlib.Path(sys.executable).with_name("node"), HERE / "shops/shop.js"],
+    "nodejs": lambda: ["node", HERE / "shops/shop.js"],
     "go": lambda: telemetry_peers.built("shop-go", "jaeger", "./shop"),
 }
 

@@ -64,7 +64,7 @@ def build(source: pathlib.Path, prefix: pathlib.Path, build_type: str = "None", 
     options = [f"-DCMAKE_PREFIX_PATH={prefix}", f"-DCMAKE_BUILD_TYPE={build_type}", "-DCMAKE_CXX_COMPILER=g++"]
     if build_type == "None":  # For speed. The optimised build has neither, so it finds missing includes.
         options.append(f"-DCMAKE_CXX_FLAGS={precompile_headers(prefix)}")
-        options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-19/bin -Wl,--strip-debug")
+        options.append("-DCMAKE_EXE_LINKER_FLAGS=-fuse-ld=lld -B/usr/lib/llvm-22/bin -Wl,--strip-debug")
     with built_by_one(folder.name):
         if not (folder / "build.ninja").exists():
             run(["cmake", "-S", str(source), "-B", str(folder), "-G", "Ninja", *options])
@@ -80,7 +80,7 @@ def test_optimised_programs_build_and_run(prefix, broker, topic):
     assert client.consume(broker, topic, COUNT) == EXPECTED
 
 
-@pytest.mark.parametrize("compiler", one_by_default("g++", ["g++", "clang++-19"]))
+@pytest.mark.parametrize("compiler", one_by_default("g++", ["g++", "clang++-22"]))
 @pytest.mark.parametrize("header", one_by_default("client.h", HEADERS))
 def test_each_header_compiles_alone_and_without_a_warning(prefix, tmp_path, compiler, header):
     source = tmp_path / "alone.cc"

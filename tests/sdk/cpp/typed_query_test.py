@@ -40,7 +40,7 @@ MISTAKES = {
 }
 
 
-@pytest.fixture(scope="module", params=one_by_default("g++", ["g++", "clang++-19"]))
+@pytest.fixture(scope="module", params=one_by_default("g++", ["g++", "clang++-22"]))
 def compiler(request, tmp_path_factory) -> list[str]:
     """The command of a compiler that has read the headers already."""
     folder = tmp_path_factory.mktemp("headers")

@@ -13,7 +13,6 @@ from postgresql import PostgreSql
 from selection import require_installed
 
 HERE = pathlib.Path(__file__).parent
-NODE_JS = pathlib.Path(sys.executable).with_name("node")
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", CACHE / "jars/sql-frameworks/*"]
 DJANGO = [sys.executable, HERE / "django_site/first_steps.py"]
 
@@ -22,8 +21,8 @@ FRAMEWORKS = {
     "active_record": lambda _: [["ruby", HERE / "active_record.rb"]],
     "django": lambda _: [["env", f"LIBRARY_VERSION={version}", *DJANGO] for version in (1, 2)],
     "sqlalchemy": lambda _: [[sys.executable, HERE / "sqlalchemy_alembic.py"]],
-    "sequelize": lambda _: [[NODE_JS, HERE / "sequelize.js"]],
-    "typeorm": lambda _: [[NODE_JS, HERE / "typeorm.js"]],
+    "sequelize": lambda _: [["node", HERE / "sequelize.js"]],
+    "typeorm": lambda _: [["node", HERE / "typeorm.js"]],
     "gorm": lambda _: [[built_with_go("first-steps-gorm", HERE / "gorm")]],
     "hibernate": lambda address: [[*JAVA, HERE / "HibernateSteps.java", address]],
     "flyway": lambda address: [[*JAVA, HERE / "FlywaySteps.java", address, HERE / "flyway"]],
@@ -59,7 +58,7 @@ def postgresql():
 
 @pytest.mark.parametrize("framework", FRAMEWORKS)
 def test_a_framework_sees_what_it_sees_on_postgresql(framework, postgresql):
-    require_installed("ruby", NODE_JS, CACHE / "jars/sql-frameworks", CACHE / "npm/node_modules")
+    require_installed("ruby", CACHE / "jars/sql-frameworks", CACHE / "npm/node_modules")
     expected = printed_by(framework, postgresql.port, "dlog")
     with Node() as node:
         assert printed_by(framework, node.postgres_port, "dlog") == expected

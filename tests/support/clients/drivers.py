@@ -6,7 +6,6 @@ A record is written as key "k<i>", value "v<i>" to partition 0, and read back as
 import contextlib
 import fcntl
 import pathlib
-import shutil
 import subprocess
 import threading
 import time
@@ -57,9 +56,7 @@ def built_with_go(name: str, folder: pathlib.Path) -> str:
     program = CACHE / name
     with built_by_one(name):
         if not is_newer(program, *folder.iterdir()):
-            fallback = CACHE.parent / ".venv/bin/go"
-            go = str(fallback) if fallback.exists() else shutil.which("go")
-            subprocess.run([go, "build", "-o", str(program), "."], cwd=folder, check=True, timeout=600)
+            subprocess.run(["go", "build", "-o", str(program), "."], cwd=folder, check=True, timeout=600)
     return str(program)
 
 

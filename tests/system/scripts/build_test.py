@@ -12,7 +12,7 @@ from selection import one_by_default
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 CMAKE = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(small CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_EXTENSIONS OFF)

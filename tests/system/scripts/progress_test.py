@@ -75,7 +75,7 @@ def test_a_step_does_not_wait_for_a_service_that_it_has_started(tmp_path):
     ("printed", "seconds", "expected"),
     [
         ("", 0, ""),
-        ("Get:1 clang-19\n", 75, ", 75 s"),
+        ("Get:1 lld-22\n", 75, ", 75 s"),
         ("[0/2] Re-checking globbed directories...\n", 3, ", 3 s"),
         ("[1/835] one.cc\n[2/835] two.cc\n", 5, " 2 of 835"),
         ("[1/835] one.cc\n[200/800] two.cc\na warning\n", 300, " 200 of 800, about 15 minutes left"),

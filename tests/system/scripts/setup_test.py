@@ -48,8 +48,8 @@ def test_no_more_compilers_run_than_fit_in_memory(tmp_path, memory_gb, jobs):
 @pytest.fixture
 def setup_script(tmp_path):
     """A copy of setup.sh that needs one missing package for the build and another for the tests."""
-    for name in ("duckdb.sh", "nanoarrow.sh", "usearch.sh", "wasmtime.sh", "arrow.sh", "openssl.sh", "console.sh"):
-        directory = script(tmp_path / "tools/setup" / name, "").parent
+    for name in ("toolchain", "duckdb", "nanoarrow", "usearch", "wasmtime", "arrow", "openssl", "console"):
+        directory = script(tmp_path / f"tools/setup/{name}.sh", "").parent
     shutil.copy(ROOT / "tools/progress.sh", directory.parent)
     shutil.copy(ROOT / "tools/setup/setup.sh", directory)
     (directory / "apt.txt").write_text("[build]\nno-such-compiler\n[test]\nno-such-client\n")
@@ -76,6 +76,15 @@ def test_an_interrupted_set_up_continues_and_upgrades_headers_before_the_build(s
     codes = [subprocess.run([setup_script, "build"], cwd=tmp_path, env=environment).returncode for _ in range(2)]
     assert codes == [1, 0]
     assert (tmp_path / "installed").read_text().endswith(" install no-such-compiler libc6-dev\n")
+
+
+@pytest.mark.parametrize("version, is_fetched", [("3.25.1", True), ("4.3.9", True), ("4.4.0", False), ("4.10", False)])
+def test_only_a_tool_that_is_too_old_is_fetched(tmp_path, version, is_fetched):
+    script(tmp_path / "bin/cmake", f"echo cmake version {version}")
+    script(tmp_path / "toolchain/rattler/bin/python", "")  # installs nothing
+    environment = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}"}
+    subprocess.run([ROOT / "tools/setup/toolchain.sh", tmp_path / "toolchain", "cmake"], env=environment, check=True)
+    assert (tmp_path / "toolchain/bin/cmake").exists() == is_fetched
 
 
 def test_the_level_fulltext_adds_only_its_library_to_the_build(setup_script, tmp_path):

@@ -54,7 +54,7 @@ def test_the_header_is_plain_c(tmp_path, language):
     source = tmp_path / "program"
     source.write_text('#include <dlog/verify.h>\nint main(void) { return DLOG_PROVEN; }\n')
     subprocess.run(
-        ["clang-19", "-x", language, "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
+        ["gcc", "-x", language, "-Wall", "-Wextra", "-Wpedantic", "-Werror", "-fsyntax-only",
          "-I", ROOT / "sdk/cpp/include", source],
         check=True, timeout=PATIENCE_S,
     )

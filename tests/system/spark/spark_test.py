@@ -50,6 +50,7 @@ def submit(folder: pathlib.Path, *arguments: str) -> str:
             (home / name).symlink_to(pathlib.Path(pyspark.__file__).parent / name)
     jars = ",".join(map(str, JARS.glob("*.jar")))
     environment = {"SPARK_HOME": str(home), "SPARK_LOCAL_IP": "127.0.0.1", "PYSPARK_PYTHON": sys.executable}
+    environment["JAVA_HOME"] = "/usr/lib/jvm/java-17-openjdk-amd64"  # Spark 4.1 does not run on Java 25.
     # The jobs are too short to gain from the optimising compiler, which doubles their CPU time.
     environment |= {"TZ": "UTC", "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
     command = [home / "bin/spark-submit", "--master", "local[2]", "--conf", "spark.ui.enabled=false", "--jars", jars]

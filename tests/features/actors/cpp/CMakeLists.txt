@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dlog_actor_tests LANGUAGES CXX)
 
 find_package(dlog REQUIRED)

@@ -10,9 +10,9 @@ import os
 import sys
 
 from opentelemetry import trace
-from opentelemetry._logs import SeverityNumber
-from opentelemetry.sdk._logs import LoggerProvider
-from opentelemetry.sdk._logs.export import BatchLogRecordProcessor
+from opentelemetry.logs import SeverityNumber
+from opentelemetry.sdk.logs import LoggerProvider
+from opentelemetry.sdk.logs.export import BatchLogRecordProcessor
 from opentelemetry.sdk.metrics import MeterProvider
 from opentelemetry.sdk.metrics.export import PeriodicExportingMetricReader
 from opentelemetry.sdk.metrics.view import ExponentialBucketHistogramAggregation, View
@@ -81,7 +81,7 @@ def send_metrics(inside) -> None:
 
 def send_logs(inside) -> None:
     provider = LoggerProvider()
-    provider.add_log_record_processor(BatchLogRecordProcessor(exporter("_log_exporter", "OTLPLogExporter")))
+    provider.add_log_record_processor(BatchLogRecordProcessor(exporter("log_exporter", "OTLPLogExporter")))
     logger = provider.get_logger("shop", "1.2.3")
     logger.emit(
         timestamp=at(7_000), context=inside, severity_number=SeverityNumber.WARN, severity_text="Warning",

@@ -95,7 +95,9 @@ TEST_CASE("records that cannot be read are refused in words, but their tombstone
     Coordinator coordinator({}, 1);
     const std::string corrupt = std::string("\0\x04", 2) + std::string(8, 'x');
     for (const std::string& key : {
-             std::string(), std::string(1, '\0'), std::string("\xff\xff", 2),
+             std::string(),
+             std::string(1, '\0'),
+             std::string("\xff\xff", 2),
              std::string("\0\2\0\x09g", 5),              // a truncated group id
              std::string("\0\2\0\1g more", 10),          // a group id with trailing bytes
              std::string("\0\2\0\1g", 5),                // a group with a corrupt value

@@ -31,7 +31,7 @@ duckdb::optional_ptr<duckdb::CatalogEntry> find_type_entry(duckdb::ClientContext
                                                            const std::string& name);
 
 /// Returns the log with the uncommitted changes of the session's transaction.
-using LogOfSession = contract::Log& (*)(duckdb::ClientContext& context);
+using LogOfSession = contract::Log& (*)(duckdb::ClientContext & context);
 
 /// Replaces each cast to a domain with a call of `ddl::kDomainFunction`.
 void translate_domain_casts(duckdb::ClientContext& context, LogOfSession log,

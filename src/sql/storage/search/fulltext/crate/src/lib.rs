@@ -20,7 +20,7 @@ use search::Scope;
 use segment::{Builder, Segment};
 
 /// Raise this when a segment's layout or the words of any text change. Indexes are then rebuilt.
-const FORMAT_VERSION: u32 = 1;
+const FORMAT_VERSION: u32 = 2;
 
 enum Error {
     UnknownAnalyzer(String),
