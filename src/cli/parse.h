@@ -1,6 +1,7 @@
 /// Parses a command line into a command and its options, validated against its definition.
 #pragma once
 
+#include <cstdint>
 #include <expected>
 #include <optional>
 #include <span>
