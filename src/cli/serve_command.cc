@@ -58,7 +58,7 @@ int serve(const Invocation& invocation) {
 constexpr std::string_view kMainSettings =
     "config node.id data.dir cores log.level listen advertise postgres http otlp "
     "anonymous.access super.users ssl.keystore.location ssl.key.location encryption.key "
-    "cluster.nodes cluster.listen cluster.secret.file rack tier backup.url sql.memory.bytes "
+    "cluster.nodes cluster.listen cluster.secret.file rack tier.url backup.url sql.memory.bytes "
     "auto.create.topics.enable num.partitions default.replication.factor min.insync.replicas "
     "log.retention.hours";
 

@@ -157,6 +157,7 @@ TEST_CASE("the help of serve fits two screens, and points to the other settings"
     const std::string help = command_help(*parsed({"serve", "--help"}).command);
     CHECK(std::ranges::count(help, '\n') <= 100);
     CHECK(help.contains("--cluster-nodes"));
+    CHECK(help.contains("--tier "));  // Its flag is not named after its key.
     CHECK(help.contains("--help-all"));
 }
 
