@@ -45,8 +45,6 @@ function(dlog_feature_program_ name library)
     dlog_program(dlog-${name} ${name}/cli/${name}_main.cc)
     dlog_link_hot_first(dlog-${name} ${library})
     target_link_libraries(dlog-${name} PRIVATE dlog_node_features) # the module cli needs the node's settings
-    set_target_properties(dlog-${name} PROPERTIES
-        BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;${DLOG_LIBRARY_RPATH}")
     add_dependencies(programs dlog-${name})
     install(TARGETS dlog-${name} COMPONENT program RUNTIME DESTINATION lib/dlog)
 endfunction()

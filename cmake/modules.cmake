@@ -95,14 +95,15 @@ function(dlog_program name main)
     dlog_locate(${main} id file)
     add_executable(${name} ${file})
     target_link_libraries(${name} PRIVATE dlog_options ${ARGN})
-    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+    # Libraries lie beside the program or in ../lib/dlog, both in the build directory and in an installation.
+    set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}
+        BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;$ORIGIN/../lib/dlog")
 endfunction()
 
 # A `dlog_program` that the node or a command starts.
 function(dlog_component name)
     dlog_program(${name} ${ARGN})
     add_dependencies(components ${name})
-    set_target_properties(${name} PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;${DLOG_LIBRARY_RPATH}")
     install(TARGETS ${name} COMPONENT program RUNTIME DESTINATION lib/dlog)
 endfunction()
 

@@ -13,7 +13,6 @@ file(REAL_PATH ${gcc_directory} gcc_directory)
 string(APPEND CMAKE_CXX_FLAGS " --gcc-install-dir=${gcc_directory}")
 
 # Libraries that are newer than Debian's lie in lib/dlog, both beside the build directory and in an installation.
-set(DLOG_LIBRARY_RPATH "$ORIGIN/../lib/dlog")
 cmake_path(SET DLOG_LIBRARY_DIR NORMALIZE ${CMAKE_BINARY_DIR}/../lib/dlog)
 if(IS_SYMLINK ${DLOG_LIBRARY_DIR})
     message(FATAL_ERROR "${DLOG_LIBRARY_DIR} belongs to a build with an older toolchain: delete the directory build")

@@ -26,7 +26,6 @@ endif()
 dlog_program(dlog-engine runner/engine_main.cc)
 dlog_link_hot_first(dlog-engine dlog_runner dlog_engine_features)
 dlog_check_overrides(dlog-engine)
-set_target_properties(dlog-engine PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH "$ORIGIN;${DLOG_LIBRARY_RPATH}")
 
 dlog_program(dlog cli/program/dlog_main.cc)
 dlog_link_hot_first(dlog dlog_cli_program dlog_node_features dlog_feature_commands)
@@ -36,6 +35,5 @@ dlog_embed_commit(dlog)
 # The first ./run starts this program, and compiles the other two while it serves.
 dlog_program(dlog-server cli/server_main.cc)
 dlog_link_hot_first(dlog-server dlog_cli dlog_node_features)
-set_target_properties(dlog dlog-server PROPERTIES BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH ${DLOG_LIBRARY_RPATH})
 
 add_dependencies(programs dlog dlog-engine components)
