@@ -12,6 +12,7 @@ import dataclasses
 import datetime
 import importlib
 import json
+import multiprocessing
 import os
 import pathlib
 import platform
@@ -160,7 +161,7 @@ def main() -> int:
         estimate = "" if options.quick else f", about {workload.minutes} min"
         print(f"[{number}/{len(names)}] {name}{estimate}", flush=True)
         sizes = options.sizes or ([workload.quick_size] if options.quick else workload.sizes)
-        with concurrent.futures.ProcessPoolExecutor(1) as process:
+        with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("fork")) as process:
             outcome = process.submit(measure, name, sizes, options.quick)
             concurrent.futures.wait([outcome])
         if outcome.exception():

@@ -116,7 +116,7 @@ with tempfile.TemporaryDirectory() as scratch, AuthenticatingNode(pathlib.Path(s
     print(f"{TENANTS} active tenants: {proportional_mb(node)} MB\n", flush=True)
     results = {name: {} for name in ATTACKS}
     for _, name in itertools.product(range(ROUNDS), ATTACKS):
-        attacker = multiprocessing.Process(target=run_attack, args=(name, hostile), daemon=True)
+        attacker = multiprocessing.get_context("fork").Process(target=run_attack, args=(name, hostile), daemon=True)
         before = usage_of(node, "hostile")
         attacker.start()
         measure(victims, results[name])
