@@ -8,7 +8,6 @@ import hashlib
 import json
 import os
 import pathlib
-import shutil
 import subprocess
 import urllib.request
 
@@ -32,11 +31,6 @@ def debian(name: str) -> list[str]:
     return ["unshare", "--map-root-user", "--mount", "sh", "-c", script, str(UNPACKED / "usr" / "share"), str(program)]
 
 
-def go() -> str | None:
-    """The Go in .venv, or else that of the system."""
-    return shutil.which("go", path=f"{ROOT}/.venv/bin:{os.environ['PATH']}")
-
-
 def built(name: str, module: str, package: str, *flags: str) -> list[str]:
     """The command of a Go package in a module of tests/features/telemetry. It is rebuilt when its sources change."""
     folder = MODULES / module
@@ -48,7 +42,7 @@ def built(name: str, module: str, package: str, *flags: str) -> list[str]:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (program.exists() and stamp.exists() and stamp.read_text() == digest):
             without_symbols = ["-gcflags=all=-dwarf=false", "-ldflags=-s -w"]
-            command = [go(), "build", "-buildvcs=false", *without_symbols, *flags, "-o", program, package]
+            command = ["go", "build", "-buildvcs=false", *without_symbols, *flags, "-o", program, package]
             subprocess.run(command, cwd=folder, env=os.environ | {"CGO_ENABLED": "0"}, check=True, timeout=2400)
             stamp.write_text(digest)
     return [str(program)]

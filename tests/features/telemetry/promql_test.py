@@ -12,7 +12,6 @@ import pytest
 from node import BINARY, ROOT, Node
 from readers import Client, add_readers, dlog, time_text
 from sql_clients import connect
-from telemetry_peers import go
 
 COLUMNS = "timestamp TIMESTAMPTZ, name TEXT, labels JSON, value DOUBLE, is_stale BOOLEAN, exemplars JSON"
 CREATE = f"CREATE TABLE dlog_metrics ({COLUMNS}) WITH (partitions = 2)"
@@ -235,7 +234,7 @@ def test_the_view_follows_the_log():
 @pytest.mark.full
 def test_the_scripts_of_prometheus_pass():
     """The Go module in tests/features/telemetry/prometheus pins their version and checksum."""
-    download = [go(), "mod", "download", "-json", "github.com/prometheus/prometheus"]
+    download = ["go", "mod", "download", "-json", "github.com/prometheus/prometheus"]
     pinned = ROOT / "tests/features/telemetry/prometheus"
     module = json.loads(subprocess.check_output(download, cwd=pinned, timeout=600))
     scripts = pathlib.Path(module["Dir"]) / "promql/promqltest/testdata"
