@@ -2,7 +2,7 @@
 # toolchain.sh DIRECTORY TOOL...: provides the required versions of python, gcc, cmake, node, java, maven, go and rust.
 #
 # The machine's own tool is used if it is recent enough. Debian 12's are not, so any other is fetched into
-# DIRECTORY/TOOL, and its commands are in DIRECTORY/bin, which ./run, ./test and ./dev put first in PATH.
+# DIRECTORY/TOOL, and its commands are in DIRECTORY/bin, which the other scripts put first in PATH.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 target=$(realpath -m "${1:?usage: toolchain.sh DIRECTORY TOOL...}")
