@@ -9,7 +9,7 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
-# Line tables suffice for sanitizer reports, and compile 10% faster. For a debugger: -DCMAKE_CXX_FLAGS_DEBUG=-g
+# Line tables suffice for sanitizer reports, and compile 10% faster. For a debugger, use -g here.
 set(CMAKE_CXX_FLAGS_DEBUG "-g1")
 # Position-independent code lets the programs and libdlog_verify.so link the same libraries. Hidden visibility keeps
 # calls as direct as in an executable.

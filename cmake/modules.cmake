@@ -39,7 +39,7 @@ function(dlog_precompile target key)
 endfunction()
 
 # dlog_compile_as(TARGET HOT|COLD|TEST STANDARD|NODE) chooses the optimisation level and the precompiled headers.
-#   HOT   -O2
+#   HOT   -O2, and -O1 under the sanitizers, where it compiles 1.7 times as long as -O0 and runs 5 times as fast
 #   COLD  -Oz, which compiles a quarter faster: for code that does not run per record or per row
 #   TEST  -O0 and fewer sanitizers, which halves the compile time; the library under test keeps both
 function(dlog_compile_as target kind header_set)
@@ -53,7 +53,9 @@ function(dlog_compile_as target kind header_set)
         # glibc checks lengths only in optimised code.
         target_compile_definitions(${target} PRIVATE $<$<CONFIG:Release>:_FORTIFY_SOURCE=3>)
     endif()
-    if(kind STREQUAL "COLD")
+    if(kind STREQUAL "HOT")
+        target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-O1>)
+    elseif(kind STREQUAL "COLD")
         target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Oz>)
         set_target_properties(${target} PROPERTIES DLOG_IS_COLD ON)
     endif()
