@@ -23,10 +23,6 @@ function(dlog_use_duckdb target)
     target_include_directories(${target} SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
     dlog_precompile(${target} DUCKDB ${DLOG_DIR_duck}/duckdb.h)
     target_link_libraries(${target} PRIVATE ${DLOG_DUCKDB}/libduckdb.so)
-    if(DLOG_SANITIZE)
-        # DuckDB hides the types that the "vptr" sanitizer needs.
-        target_compile_options(${target} PRIVATE -fno-sanitize=vptr)
-    endif()
 endfunction()
 
 # The further arguments are the paths, below the current directory, at which another translation unit begins.

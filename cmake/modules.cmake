@@ -52,6 +52,10 @@ function(dlog_compile_as target kind header_set)
     else()
         # glibc checks lengths only in optimised code.
         target_compile_definitions(${target} PRIVATE $<$<CONFIG:Release>:_FORTIFY_SOURCE=3>)
+        # Clang 22's "undefined" omits this check. Code that includes DuckDB cannot have it: DuckDB hides its types.
+        if(DLOG_SANITIZE MATCHES undefined)
+            target_compile_options(${target} PRIVATE -fsanitize=vptr)
+        endif()
     endif()
     if(kind STREQUAL "HOT")
         target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-O1>)

@@ -30,7 +30,8 @@ dlog_module(reactor)
 if(DLOG_SANITIZE MATCHES undefined)
     # One test exhausts the file descriptors. UBSan needs some the first time it checks a class, so that check must
     # happen earlier, in the test itself, and not later in the library.
-    set_source_files_properties(system/reactor/net_test.cc PROPERTIES COMPILE_OPTIONS -fsanitize=vptr)
+    set_source_files_properties(system/reactor/net_test.cc PROPERTIES
+        COMPILE_OPTIONS -fsanitize=vptr SKIP_PRECOMPILE_HEADERS ON)
 endif()
 dlog_module(subprocess COLD)
 dlog_module(wasm)
