@@ -34,6 +34,21 @@ TYPED_ROWS = (
     + 14 * ", NULL"
     + ")"
 )
+INFINITIES = ("infinity", "-infinity")
+# The limits of PostgreSQL and of a count of nanoseconds, and the changes of era, calendar, sign and digit count.
+DAYS = ("4713-01-01 {} BC", "0001-12-31 {} BC", "0001-01-01 {}", "1582-10-04 {}", "1582-10-10 {}", "1677-09-21 {}",
+        "1969-12-31 {}", "1970-01-01 {}", "2262-04-12 {}", "9999-12-31 {}", "10000-01-01 {}", "294246-12-31 {}")
+CLOCKS = ("00:00:00", "00:00:00.000001", "12:34:56.5", "23:59:59.999", "23:59:59.999999")
+INSTANTS = (*INFINITIES, *(day.format(clock) for day in DAYS for clock in CLOCKS))
+TIMES = {
+    "date": (*INFINITIES, *(day.format("") for day in DAYS), "5874897-12-31"),
+    "timestamp(3)": INSTANTS,
+    "timestamp": INSTANTS,
+    "timestamptz": INSTANTS,
+    "time(3)": CLOCKS[:-1],  # The mode isostring turns 24:00 into 00:00.
+    "time": CLOCKS,
+    "interval": ("0", "1 year -2 mons 3 days -04:05:06.000007", "-0.5 sec", "-1 year", "100000 years", "99999 hours"),
+}
 
 
 class Site:
@@ -127,9 +142,6 @@ def check_types(site: Site, settings: str, table_settings: str) -> None:
 
 def test_the_table_equals_postgresql_after_kills_of_each_part(site):
     check_types(site, "errors.retry.delay.max.ms=500\nretriable.restart.connector.wait.ms=500", "")
-    site.source("UPDATE typed SET day = 'infinity', us = '-infinity' WHERE id = 2")
-    query = """SELECT day::text, us::text FROM "shop.public.typed" WHERE id = 2"""
-    eventually(lambda: site.target(query), "infinite times", equals=[("infinity", "-infinity")])
     # A worker that has stored no offset would take a new snapshot.
     eventually((site.folder / "connect.offsets").exists, "the worker stores its offsets")
     chance = random.Random(1)
@@ -186,3 +198,30 @@ def test_events_without_schemas_need_only_the_documented_settings(site):
     eventually(
         lambda: "TRUNCATE this table too" in site.log.read_text(errors="replace"), "the connector reports the TRUNCATE"
     )
+
+
+@pytest.mark.parametrize("mode", ["adaptive", "microseconds", "isostring"])
+def test_times_at_their_limits_equal_postgresql(site, mode):
+    """Debezium converts the values of its snapshot and of the WAL with different code, so each arrives both ways."""
+    tables = {f"times{number}": kind for number, kind in enumerate(TIMES)}
+
+    def insert_values() -> None:
+        for table, kind in tables.items():
+            site.source(f"INSERT INTO {table} (v) VALUES " + ", ".join(f"('{value}')" for value in TIMES[kind]))
+
+    def differences() -> list:
+        found = []
+        with site.postgres.connect(options="-c TimeZone=UTC") as connection:
+            for table in tables:
+                sent = {*connection.execute(f"SELECT id, v::text, NULL FROM {table}")}
+                read = {*site.target(f'SELECT id, v::text, _error FROM "shop.public.{table}"')}
+                found += [(tables[table], *row) for row in sorted(sent ^ read, key=repr)]
+        return found
+
+    for table, kind in tables.items():
+        site.source(f"CREATE TABLE {table} (id serial PRIMARY KEY, v {kind})")
+        site.target(f"""CREATE TABLE "shop.public.{table}" (id int PRIMARY KEY, v {kind}) WITH (format = 'debezium')""")
+    insert_values()
+    site.follow_guide(f"time.precision.mode={mode}")
+    insert_values()
+    eventually(differences, "the tables equal their sources", equals=[], interval_s=0.5)

@@ -101,10 +101,18 @@ TEST_CASE("an embedded schema states units and scales") {
     CHECK(converted("TIMESTAMP", "1500", named("Timestamp")) == R"("1970-01-01 00:00:01.5")");
     CHECK(converted("BIGINT", "1500", named("Timestamp")) == "1500");
     CHECK(converted("TIME", "86400000000", named("MicroTime")) == R"("24:00:00")");
-    CHECK(converted("TIMESTAMP", "9223372036825200000", named("MicroTimestamp")) ==
-          R"("infinity")");
     CHECK(converted("NUMERIC(9,0)", R"("1234")", R"("type":"string")") == R"("1234")");
     CHECK(converted("BYTEA", R"("beef")", R"("type":"string")").contains("binary.handling.mode"));
+}
+
+TEST_CASE("Debezium's stand-ins for infinity are recognised as counts and as ISO 8601") {
+    CHECK(converted("DATE", "2146033979") == R"("infinity")");
+    CHECK(converted("DATE", R"("-5877611-06-22Z")") == R"("-infinity")");
+    CHECK(converted("DATE", "2145042905") == R"("5874897-12-31")");
+    CHECK(converted("TIMESTAMP", "9223372036825200000", named("MicroTimestamp")) ==
+          R"("infinity")");
+    CHECK(converted("TIMESTAMP", "-9223372036854775808") == R"("-infinity")");
+    CHECK(converted("TIMESTAMP", R"("+292278994-08-16T23:00:00Z")") == R"("infinity")");
 }
 
 TEST_CASE("without a schema, no unit or scale is guessed") {

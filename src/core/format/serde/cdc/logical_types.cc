@@ -1,6 +1,7 @@
 #include "serde/cdc/logical_types.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/ascii.h"
 #include "base/bytes.h"
@@ -24,11 +25,24 @@ __extension__ using Unscaled = unsigned __int128;
 constexpr std::int64_t kSecondsPerDay = 86'400;
 constexpr int kScaleMax = 1000;
 constexpr int kArrayDepthMax = 6;  // PostgreSQL's limit
-/// Debezium's stand-ins for PostgreSQL's infinite timestamps and dates.
-constexpr std::int64_t kInfiniteTime = 9'223'372'036'825'200'000;
-constexpr std::int64_t kMinusInfiniteTime = -9'223'372'036'832'400'000;
-constexpr std::int64_t kInfiniteDate = -2'147'472'692;
-constexpr std::int64_t kMinusInfiniteDate = -2'147'472'691;
+
+/// The JSON values that Debezium sends for PostgreSQL's `infinity` and `-infinity`.
+struct Infinities {
+    std::string_view positive;
+    std::string_view negative;
+};
+
+/// The values depend on Debezium's version and on `time.precision.mode`.
+constexpr Infinities kInfiniteDates[] = {
+    {"2146033979", "-2147472691"},
+    {"-2147472692", "-2147472691"},  // 3.3
+    {R"("+5877611-06-21Z")", R"("-5877611-06-22Z")"},
+};
+constexpr Infinities kInfiniteTimestamps[] = {
+    {"9223372036825200000", "-9223372036832400000"},  // the JDBC driver's milliseconds
+    {"9223372036854775807", "-9223372036854775808"},  // finer units saturate
+    {R"("+292278994-08-16T23:00:00Z")", R"("-292275055-05-16T23:00:00Z")"},
+};
 
 struct NamedEncoding {
     std::string_view name;
@@ -87,8 +101,6 @@ Result<std::string> text_of_count(std::string_view number, const Encoding& encod
     if (!count || (is_date && (*count < INT32_MIN || *count > INT32_MAX)) ||
         (encoding.kind == Kind::kTime && *count < 0))
         return std::unexpected(std::string(number.substr(0, 30)) + " is not a valid date or time");
-    if (*count == (is_date ? kInfiniteDate : kInfiniteTime)) return "infinity";
-    if (*count == (is_date ? kMinusInfiniteDate : kMinusInfiniteTime)) return "-infinity";
     if (is_date) return date_text(*count);
     if (!encoding.scale)
         return std::unexpected("the unit of " + std::string(number) +
@@ -108,6 +120,20 @@ std::string text_of_iso_time(std::string text, Kind kind) {
     if (text.starts_with('+')) text.erase(0, 1);
     drop_trailing_zeros(text);
     return kind == Kind::kTimestampTz ? text + "+00" : text;
+}
+
+Result<std::string> text_of_time(std::string_view json, const Encoding& encoding) {
+    std::span<const Infinities> infinities;
+    if (encoding.kind == Kind::kDate)
+        infinities = kInfiniteDates;
+    else if (encoding.kind != Kind::kTime)
+        infinities = kInfiniteTimestamps;
+    for (const auto& [positive, negative] : infinities) {
+        if (json == positive) return "infinity";
+        if (json == negative) return "-infinity";
+    }
+    if (json.starts_with('"')) return text_of_iso_time(string_in(json), encoding.kind);
+    return text_of_count(json, encoding);
 }
 
 /// Converts `P1Y2M3DT4H5M6.78S`, and leaves other text unchanged.
@@ -205,8 +231,7 @@ Result<void> append_converted(std::string& to, std::string_view json, const Enco
         return {};
     }
     if (is_temporal(encoding.kind)) {
-        text = is_string ? text_of_iso_time(string_in(json), encoding.kind)
-                         : text_of_count(json, encoding);
+        text = text_of_time(json, encoding);
     } else if (encoding.kind == Kind::kInterval) {
         if (!is_string)
             return std::unexpected(
