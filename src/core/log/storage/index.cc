@@ -161,8 +161,10 @@ void SegmentIndex::prepend(const SegmentIndex& prefix) {
         times.push_back(entry);
         latest_ms = entry.timestamp_ms;
     }
-    // The boundary between the two indexes is also a batch boundary.
-    if (covers_from_.position > 0) {
+    // The batch at the boundary between the two indexes gets an entry, but only once it exists.
+    if (!is_complete() && covers_from_ == covers_to_) {
+        bytes_since_entry_ = UINT32_MAX;
+    } else if (!is_complete()) {
         offsets.push_back({static_cast<std::uint32_t>(covers_from_.offset.since(base_offset_)),
                            static_cast<std::uint32_t>(covers_from_.position)});
     }

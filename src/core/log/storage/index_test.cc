@@ -10,10 +10,9 @@
 namespace dlog::storage {
 namespace {
 
-/// 100 batches of 10 records and 100 bytes from offset 1000 on, an entry every 300 bytes or so.
-SegmentIndex sample_index(int batches = 100) {
-    SegmentIndex index(Offset{1'000});
-    for (int i = 0; i < batches; ++i) {
+/// Adds the batches [first, end). Each has 10 records and 100 bytes, and every third gets an entry.
+void add_sample_batches(SegmentIndex& index, int first, int end) {
+    for (int i = first; i < end; ++i) {
         index.add({.base_offset = Offset{1'000 + i * 10},
                    .next_offset = Offset{1'010 + i * 10},
                    .position = static_cast<std::uint64_t>(i) * 100,
@@ -21,6 +20,11 @@ SegmentIndex sample_index(int batches = 100) {
                    .max_timestamp = Timestamp{5'000 + i / 2}},
                   250);
     }
+}
+
+SegmentIndex sample_index(int batches = 100) {
+    SegmentIndex index(Offset{1'000});
+    add_sample_batches(index, 0, batches);
     return index;
 }
 
@@ -142,14 +146,7 @@ TEST_CASE("an index that began in the middle is completed by the part before") {
                               .size_bytes = 4'000,
                               .max_timestamp = Timestamp{5'019},
                               .max_timestamp_offset = Offset{1'380}});
-    for (int i = 40; i < 100; ++i) {
-        late.add({.base_offset = Offset{1'000 + i * 10},
-                  .next_offset = Offset{1'010 + i * 10},
-                  .position = static_cast<std::uint64_t>(i) * 100,
-                  .size_bytes = 100,
-                  .max_timestamp = Timestamp{5'000 + i / 2}},
-                 250);
-    }
+    add_sample_batches(late, 40, 100);
     CHECK_FALSE(late.is_complete());
     CHECK(late.floor(Offset{1'005}) == IndexEntry{Offset{1'400}, 4'000});
     late.prepend(sample_index(60));  // It may reach further than needed.
@@ -167,6 +164,29 @@ TEST_CASE("an index that began in the middle is completed by the part before") {
     const auto decoded =
         SegmentIndex::decode(late.encode_offsets().view(), late.encode_times().view());
     CHECK(decoded);
+}
+
+TEST_CASE("an index has valid files wherever it began, was completed and was sealed") {
+    for (int began = 1; began < 8; ++began) {
+        for (int completed = began; completed < 8; ++completed) {
+            for (int sealed = completed; sealed < 8; ++sealed) {
+                const int latest = (began - 1) / 2;
+                SegmentIndex index(Segment{.base_offset = Offset{1'000},
+                                           .end_offset = Offset{1'000 + began * 10},
+                                           .size_bytes = static_cast<std::uint64_t>(began) * 100,
+                                           .max_timestamp = Timestamp{5'000 + latest},
+                                           .max_timestamp_offset = Offset{1'000 + latest * 20}});
+                add_sample_batches(index, began, completed);
+                index.prepend(sample_index(began));
+                add_sample_batches(index, completed, sealed);
+                INFO(began, " ", completed, " ", sealed);
+                CHECK(SegmentIndex::decode(index.encode_offsets().view(),
+                                           index.encode_times().view()));
+                const Offset boundary{1'000 + began * 10};
+                if (sealed > began) CHECK(index.floor(boundary).offset == boundary);
+            }
+        }
+    }
 }
 
 TEST_CASE("the batch after damage has an entry") {
