@@ -20,5 +20,7 @@ int main(int argc, char** argv) {
     if (!invocation) return tell(kUsage, dlog::printable(invocation.error().message));
     const Command& serve = table.commands.front();
     if (invocation->kind == Invocation::Kind::kRun) return serve.run(*invocation);
+    if (invocation->kind == Invocation::Kind::kVersion)
+        return tell(kUsage, "dlog-server only runs a node: use dlog --version");
     return write_out(command_help(serve)) ? kOk : kFailed;
 }
