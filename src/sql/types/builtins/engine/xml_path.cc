@@ -1,7 +1,6 @@
 #include "builtins/engine/xml_path.h"
 
 #include <algorithm>
-#include <cmath>
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
@@ -20,6 +19,7 @@
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "pgtypes/numbers.h"
 
 namespace dlog::duck {
 namespace {
@@ -39,6 +39,8 @@ constexpr std::int64_t kXPathMemoryBytesMax = 256 << 20;
 constexpr std::size_t kXPathFailingBytesLeast = 64 << 10;
 /// Serializing an element compares its namespace's URI once for each descendant and attribute.
 constexpr int kXmlNamespaceBytesMax = 2048;
+/// Parsing and copying search all declarations in scope for each element and attribute.
+constexpr int kXmlNamespacesMax = 256;
 
 void count_xpath_copy(xmlXPathContext& evaluation, std::size_t bytes) {
     if (bytes >= kXPathCopyBytesLeast) evaluation.opCount += bytes / kXPathCopyBytesPerStep;
@@ -202,7 +204,9 @@ void restrict_xml(xmlSAXHandler& handler) {
                                 const xmlChar* uri, int count, const xmlChar** namespaces,
                                 auto... attributes) {
         xmlSAX2StartElementNs(context, name, prefix, uri, count, namespaces, attributes...);
-        // `namespaces` has a prefix and a URI for each declaration.
+        // The parser's stack and `namespaces` have a prefix and a URI for each declaration.
+        if (static_cast<xmlParserCtxt*>(context)->nsNr > 2 * kXmlNamespacesMax)
+            return reject_xml(context, "more than 256 namespace declarations in scope");
         for (int i = 0; i < count; ++i) {
             if (xmlStrlen(namespaces[2 * i + 1]) > kXmlNamespaceBytesMax)
                 return reject_xml(context, "a namespace URI of more than 2 KiB");
@@ -222,9 +226,14 @@ XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
     parser->_private = static_cast<void*>(&unsupported);
     restrict_xml(*parser->sax);
     // Given the whole text at once, the parser can fail after its first 10 MB.
-    std::string_view unread = xml;
+    struct Input {
+        std::string_view rest;
+        const XmlCall& call;
+    } unread{xml, call};
     const auto read = [](void* context, char* to, int bytes) {
-        auto& rest = *static_cast<std::string_view*>(context);
+        auto& [rest, reading] = *static_cast<Input*>(context);
+        // After an error the parser would continue, but without the callbacks of `restrict_xml`.
+        if (reading.failure) return 0;
         const std::size_t count = rest.copy(to, static_cast<std::size_t>(bytes));
         rest.remove_prefix(count);
         return static_cast<int>(count);
@@ -244,15 +253,13 @@ XmlOwner<xmlDoc> parse_xml_document(std::string_view xml) {
                       xml, failure.at);
 }
 
-/// A copy has the ancestors' namespace declarations that the node needs when it stands alone.
 std::string serialize_xml(xmlNode& node) {
-    const auto copy = own_xml(xmlDocCopyNode(&node, node.doc, 1), xmlFreeNode);
     const auto buffer = own_xml(xmlBufferCreate(), xmlBufferFree);
     xmlBufferSetAllocationScheme(buffer.get(), XML_BUFFER_ALLOC_DOUBLEIT);
     // xmlNodeDump would add attributes to a document that has XHTML's DOCTYPE.
     xmlSaveCtxt* const writer = xmlSaveToBuffer(buffer.get(), "UTF-8", XML_SAVE_NO_XHTML);
     if (writer == nullptr) throw std::bad_alloc();
-    xmlSaveTree(writer, copy.get());
+    xmlSaveTree(writer, &node);
     if (xmlSaveClose(writer) < 0) throw std::bad_alloc();
     return reinterpret_cast<const char*>(xmlBufferContent(buffer.get()));
 }
@@ -286,6 +293,7 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
     found_.reset();
     document_.reset();
     document_ = parse_xml_document(xml);
+    document_->standalone = -1;  // PostgreSQL omits this part of the XML declaration.
     xmlXPathOrderDocElems(document_.get());
 
     XmlCall call;
@@ -313,16 +321,25 @@ std::size_t XmlPathFinder::find(std::string_view xml) {
 }
 
 std::string XmlPathFinder::text(std::size_t index) const {
-    // libxml2 would write an integer of more than 32 bits with an exponent, and round it.
-    const double value = found_->floatval;
-    if (found_->type == XPATH_NUMBER && std::abs(value) <= 0x1p53 && std::trunc(value) == value)
-        return std::to_string(static_cast<std::int64_t>(value));
+    if (context_.IsInterrupted()) throw duckdb::InterruptException();
+    if (found_->type == XPATH_NUMBER) {
+        // PostgreSQL prints a float8. libxml2 would round it to 15 digits.
+        char digits[pgtypes::kFloatBytesMax];
+        return {digits, pgtypes::print_float(digits, found_->floatval)};
+    }
     if (found_->type != XPATH_NODESET) return take_xml_string(xmlXPathCastToString(found_.get()));
-    xmlNode* node = found_->nodesetval->nodeTab[index];
-    if (node->type == XML_DOCUMENT_NODE) node = xmlDocGetRootElement(document_.get());
-    const bool is_markup = node->type == XML_ELEMENT_NODE || node->type == XML_COMMENT_NODE ||
-                           node->type == XML_PI_NODE;
-    return is_markup ? serialize_xml(*node) : take_xml_string(xmlXPathCastNodeToString(node));
+    xmlNode* const node = found_->nodesetval->nodeTab[index];
+    switch (node->type) {
+        case XML_DOCUMENT_NODE:
+            return serialize_xml(*node);
+        case XML_ELEMENT_NODE:
+        case XML_COMMENT_NODE:
+        case XML_PI_NODE:
+            // A copy has the ancestors' namespace declarations that it needs when it stands alone.
+            return serialize_xml(*own_xml(xmlDocCopyNode(node, node->doc, 1), xmlFreeNode));
+        default:
+            return take_xml_string(xmlXPathCastNodeToString(node));
+    }
 }
 
 }  // namespace dlog::duck
