@@ -35,6 +35,9 @@ if(DLOG_SANITIZE)
     target_compile_options(dlog_options INTERFACE
         -fsanitize=$<IF:${is_test},${in_tests},${everywhere}> -fno-sanitize-recover=all)
     target_link_options(dlog_options INTERFACE -fsanitize=${DLOG_SANITIZE})
+    if(DLOG_SANITIZE MATCHES undefined)
+        target_link_options(dlog_options INTERFACE -fsanitize=vptr) # for dlog_compile_as
+    endif()
 endif()
 
 enable_testing()
