@@ -27,6 +27,9 @@ constexpr std::size_t kMaxTimestampAt = 40;
 constexpr std::size_t kMaxTimestampOffsetAt = 48;
 constexpr std::size_t kReservedAt = 56;
 
+/// A distance from the last entry that exceeds every index.interval.bytes.
+constexpr std::uint64_t kForcesEntry = UINT32_MAX;
+
 /// The fields that both file headers share.
 struct Header {
     std::uint32_t entry_count = 0;
@@ -128,7 +131,7 @@ void SegmentIndex::skip_to(IndexEntry to) {
     DLOG_ASSERT(to.position >= covers_to_.position && to.offset >= covers_to_.offset, to.position,
                 covers_to_.position);
     // Force an entry for the next batch, so that readers need not scan the corrupt range.
-    bytes_since_entry_ = UINT32_MAX;
+    bytes_since_entry_ = kForcesEntry;
     covers_to_ = to;
 }
 
@@ -163,7 +166,7 @@ void SegmentIndex::prepend(const SegmentIndex& prefix) {
     }
     // The batch at the boundary between the two indexes gets an entry, but only once it exists.
     if (!is_complete() && covers_from_ == covers_to_) {
-        bytes_since_entry_ = UINT32_MAX;
+        bytes_since_entry_ = kForcesEntry;
     } else if (!is_complete()) {
         offsets.push_back({static_cast<std::uint32_t>(covers_from_.offset.since(base_offset_)),
                            static_cast<std::uint32_t>(covers_from_.position)});

@@ -35,7 +35,7 @@ struct Infinities {
 /// The values depend on Debezium's version and on `time.precision.mode`.
 constexpr Infinities kInfiniteDates[] = {
     {"2146033979", "-2147472691"},
-    {"-2147472692", "-2147472691"},  // 3.3
+    {"-2147472692", "-2147472691"},  // Debezium 3.3
     {R"("+5877611-06-21Z")", R"("-5877611-06-22Z")"},
 };
 constexpr Infinities kInfiniteTimestamps[] = {
@@ -122,7 +122,7 @@ std::string text_of_iso_time(std::string text, Kind kind) {
     return kind == Kind::kTimestampTz ? text + "+00" : text;
 }
 
-Result<std::string> text_of_time(std::string_view json, const Encoding& encoding) {
+Result<std::string> text_of_temporal(std::string_view json, const Encoding& encoding) {
     std::span<const Infinities> infinities;
     if (encoding.kind == Kind::kDate)
         infinities = kInfiniteDates;
@@ -231,7 +231,7 @@ Result<void> append_converted(std::string& to, std::string_view json, const Enco
         return {};
     }
     if (is_temporal(encoding.kind)) {
-        text = text_of_time(json, encoding);
+        text = text_of_temporal(json, encoding);
     } else if (encoding.kind == Kind::kInterval) {
         if (!is_string)
             return std::unexpected(

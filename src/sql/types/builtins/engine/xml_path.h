@@ -39,8 +39,8 @@ class XmlPathFinder {
     /// InterruptException after a cancel. libxml2 first finishes its current step, such as the
     /// merge of two node-sets.
     std::size_t find(std::string_view xml);
-    /// Returns a result, in document order: an element, a comment or a processing instruction as
-    /// XML, any other node as its text.
+    /// Returns a result, in document order: the root, an element, a comment or a processing
+    /// instruction as XML, any other node as its text, a number as a float8. Throws after a cancel.
     [[nodiscard]] std::string text(std::size_t index) const;
 
   private:
