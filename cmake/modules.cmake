@@ -39,7 +39,7 @@ function(dlog_precompile target key)
 endfunction()
 
 # dlog_compile_as(TARGET HOT|COLD|TEST STANDARD|NODE) chooses the optimisation level and the precompiled headers.
-#   HOT   -O2, and -O1 under the sanitizers, where it compiles 1.7 times as long as -O0 and runs 5 times as fast
+#   HOT   -O2, and -O1 under ASan, where it compiles 1.7 times as long as -O0 and runs 5 times as fast
 #   COLD  -Oz, which compiles a quarter faster: for code that does not run per record or per row
 #   TEST  -O0 and fewer sanitizers, which halves the compile time; the library under test keeps both
 function(dlog_compile_as target kind header_set)
@@ -57,8 +57,8 @@ function(dlog_compile_as target kind header_set)
             target_compile_options(${target} PRIVATE -fsanitize=vptr)
         endif()
     endif()
-    if(kind STREQUAL "HOT")
-        target_compile_options(${target} PRIVATE $<$<CONFIG:Debug>:-O1>)
+    if(kind STREQUAL "HOT" AND DLOG_SANITIZE MATCHES address)
+        target_compile_options(${target} PRIVATE -O1)
     elseif(kind STREQUAL "COLD")
         target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-Oz>)
         set_target_properties(${target} PROPERTIES DLOG_IS_COLD ON)
