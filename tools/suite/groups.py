@@ -154,7 +154,7 @@ def unit_slice(purpose: str, minutes: float, preset: str, *modules: str, **optio
 
 def asan_slice(number: int) -> Group:
     modules = [name for name in MODULES if name not in ENGINE + PROGRAM][number - 1 :: ASAN_SLICES]
-    return unit_slice(f"the unit tests of {len(modules)} other modules under ASan and UBSan", 15, "debug", *modules)
+    return unit_slice(f"the unit tests of {len(modules)} other modules under ASan and UBSan", 4, "debug", *modules)
 
 
 def fuzz_slice(number: int) -> Group:
@@ -212,8 +212,8 @@ GROUPS = {
     "seeds": Group("the other fixed seeds of the simulator and of Raft", 7, other_seeds, Tier.CI, EVERYTHING),
     "canaries": Group("the other planted bugs", 3, other_canaries, Tier.CI),
 
-    "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 15, "debug", *ENGINE),
-    "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 9, "debug",
+    "asan_engine": unit_slice("the SQL engine's unit tests under ASan and UBSan", 6, "debug", *ENGINE),
+    "asan_program": unit_slice("the server's and the command line's unit tests under ASan and UBSan", 3, "debug",
                                *PROGRAM),
     **{f"asan_{number}": asan_slice(number) for number in range(1, ASAN_SLICES + 1)},
     "tsan": unit_slice("event loops, the C++ client, a node of two cores and what threads share, under TSan", 9, "tsan",

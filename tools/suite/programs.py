@@ -184,7 +184,7 @@ def doctests(preset: str, *modules: str, files: str = "*", **settings: str) -> O
     """Runs test_<module> of a preset for each module. `files` is a pattern of the source files whose cases run."""
     settings |= {"UBSAN_OPTIONS": "print_stacktrace=1", "TSAN_OPTIONS": "halt_on_error=1"}
     if preset != "release":
-        # A few random histories show what sanitizers look for, and each takes fourteen times as long there.
+        # A few random histories show what sanitizers look for, and each takes several times as long there.
         settings |= {"DLOG_SEEDS": "5", "DLOG_RESCUE_SEEDS": "1"}
 
     def run(job: tuple[str, str]) -> Outcome:
