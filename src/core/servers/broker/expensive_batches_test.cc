@@ -84,6 +84,7 @@ struct SlowPool : Cluster {
             co_await create_topic(wire, "slow", 2,
                                   {{"compression.type", "gzip"}, {"compression.gzip.level", "9"}});
             co_await create_topic(wire, "keyed", 1, {{"cleanup.policy", "compact"}});
+            if (!daemon::built::proofs) co_return;
             co_await create_topic(wire, "sealed", 1, {{"encryption", "per-key"}});
             co_await produce(wire, "sealed", 0, records(1));
         });
