@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "autopilot/planner/fixed_topics.h"
 #include "base/decimal.h"
 #include "base/text.h"
 
@@ -217,7 +218,9 @@ void balance(Model& model) {
     if (fill_empty_node(model) && model.settings.mode == Mode::kAct) return;
     balance_disks(model);
     // Without this, the preferred leaders say nothing about the nodes' traffic.
-    if (model.settings.has_preferred_leaders) balance_traffic(model);
+    if (!model.settings.has_preferred_leaders) return;
+    balance_traffic(model);
+    spread_and_gather(model);
 }
 
 }  // namespace dlog::planner

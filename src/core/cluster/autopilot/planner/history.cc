@@ -41,6 +41,13 @@ void observe_partition(const Partition& partition, double split_rate, PartitionH
     history.fetch_rate += weight * (partition.fetch_rate - history.fetch_rate);
 }
 
+void observe_activity(const Topic& topic, const Settings& settings, TopicHistory& history) {
+    double rate = 0;
+    for (const Partition& one : topic.partitions) rate += one.produce_rate + one.fetch_rate;
+    history.busy_rounds = rate > settings.imbalance_min ? history.busy_rounds + 1 : 0;
+    history.idle_rounds = rate < idle_rate(settings) ? history.idle_rounds + 1 : 0;
+}
+
 }  // namespace
 
 void History::observe(const Observation& seen, const Settings& settings) {
@@ -61,6 +68,7 @@ void History::observe(const Observation& seen, const Settings& settings) {
     for (const Topic& topic : seen.topics) {
         TopicHistory& history = topics[topic.id] = std::move(former_topics[topic.id]);
         history.partitions.resize(topic.partitions.size());
+        if (has_rates) observe_activity(topic, settings, history);
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             if (has_rates)
                 observe_partition(topic.partitions[i], topic.ranges.split_rate,

@@ -38,7 +38,16 @@ struct PartitionHistory {
 struct TopicHistory {
     std::vector<PartitionHistory> partitions;
     Round next_range_change = 0;
+    /// For how many consecutive rounds its clients' unsmoothed traffic has been above
+    /// `Settings::imbalance_min`, and below `idle_rate`.
+    Round busy_rounds = 0;
+    Round idle_rounds = 0;
 };
+
+/// A topic with less traffic is idle. It needs a hundred times as much to be busy.
+[[nodiscard]] inline double idle_rate(const Settings& settings) {
+    return settings.imbalance_min / 100;
+}
 
 enum class Health : std::uint8_t { kUp, kFlapping, kDown, kLost };
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "autopilot/planner/fixed_topics.h"
 #include "autopilot/planner/model.h"
 #include "autopilot/planner/testing_cluster.h"
 
@@ -30,6 +31,17 @@ std::size_t replicas_on(const ModelCluster& cluster, std::int32_t node) {
         }
     }
     return count;
+}
+
+std::set<NodeId> leaders_of(const Topic& topic) {
+    std::set<NodeId> leaders;
+    for (const Partition& partition : topic.partitions) leaders.insert(partition.replicas.front());
+    return leaders;
+}
+
+void set_rate(Topic& topic, double rate) {
+    for (Partition& partition : topic.partitions)
+        partition.produce_rate = partition.fetch_rate = rate;
 }
 
 TEST_CASE("50 nodes end within 1.2 times the mean under skewed, shifting load, and then rest") {
@@ -180,6 +192,91 @@ TEST_CASE("partitions whose moves do not last are moved ever more rarely") {
     }
     CHECK(moves.front() == 1);
     CHECK(std::ranges::count(moves.begin() + 20, moves.end(), 0) >= 15);
+}
+
+TEST_CASE("a busy topic whose leaders share one core of each node is spread, and then rests") {
+    constexpr std::size_t kCores = 4;
+    for (const std::size_t factor : {1U, 3U}) {
+        CAPTURE(factor);
+        ModelCluster cluster(kCores, 0, factor);
+        for (Node& node : cluster.seen.nodes) node.cores.resize(kCores);
+        Topic& topic = cluster.add_topic("t", 64, factor);
+        const auto most_leaders_on_a_core = [&] {
+            std::map<std::pair<NodeId, std::size_t>, int> counts;
+            int most = 0;
+            for (std::size_t i = 0; i < topic.partitions.size(); ++i)
+                most = std::max(most, ++counts[{topic.partitions[i].replicas[0], i % kCores}]);
+            return most;
+        };
+        REQUIRE(most_leaders_on_a_core() == 16);
+        set_rate(topic, 2e6);
+        CHECK(cluster.run(2 * kWindowRounds).empty());
+        for (Node& node : cluster.seen.nodes) node.cores[0].busy = 0.7;
+        set_rate(topic, 1e3);
+        CHECK(cluster.run(2 * kWindowRounds).empty());
+        set_rate(topic, 2e6);
+        CHECK(cluster.run(kWindowRounds - 1).empty());
+        std::map<std::string, int> moves;
+        for (const Decision& decision : cluster.run(4 * kCooldownRounds))
+            CHECK(++moves[decision.subject] <= 2);
+        CHECK(most_leaders_on_a_core() <= 7);
+        CHECK(cluster.imbalance() < 1.2);
+        CHECK(cluster.run(2 * kCooldownRounds).empty());
+    }
+}
+
+TEST_CASE("an idle topic's leaders are gathered without a copy, and spread when traffic returns") {
+    ModelCluster cluster(6, 0, 1);
+    Topic& topic = cluster.add_topic("t", kGatheredPartitionsMin, 3);
+    for (int cycle = 0; cycle < 2; ++cycle) {
+        CAPTURE(cycle);
+        set_rate(topic, 0);
+        CHECK(count_of(cluster.run(3 * kCooldownRounds), Action::kMoveReplica) == 0);
+        CHECK(leaders_of(topic).size() <= 3);
+        // Between the two thresholds, nothing moves in either direction.
+        set_rate(topic, 1e3);
+        CHECK(cluster.run(2 * kCooldownRounds).empty());
+        set_rate(topic, 2e6);
+        (void)cluster.run(kWindowRounds);
+        CHECK(leaders_of(topic).size() == 6);
+        CHECK(cluster.imbalance() < 1.2);
+        set_rate(topic, 1e3);
+        (void)cluster.run(kWindowRounds);
+        CHECK(cluster.run(2 * kCooldownRounds).empty());
+    }
+}
+
+TEST_CASE("idle topics gather on different nodes, rest there, and can spread at once") {
+    ModelCluster cluster(3, 0, 1);
+    for (int i = 0; i < 12; ++i) cluster.add_topic("t" + std::to_string(i), 64, 3);
+    CHECK(cluster.run(kCooldownRounds - 1).empty());
+    CHECK(cluster.run(1).size() == cluster.settings.moves_max);
+    (void)cluster.run(kWindowRounds);
+    std::set<NodeId> used;
+    for (const Topic& topic : cluster.seen.topics) {
+        CHECK(leaders_of(topic).size() == 1);
+        used.merge(leaders_of(topic));
+    }
+    CHECK(used.size() > 1);
+    CHECK(cluster.run(kWindowRounds).empty());
+    set_rate(cluster.seen.topics[0], 2e6);
+    (void)cluster.run(kWindowRounds);
+    CHECK(cluster.imbalance() < 1.2);
+}
+
+TEST_CASE("small, internal, pinned and periodically busy topics are not gathered") {
+    ModelCluster cluster(3, 0, 1);
+    cluster.settings.pinned = {"pinned"};
+    cluster.add_topic("small", kGatheredPartitionsMin - 1, 3);
+    cluster.add_topic("__consumer_offsets", 64, 3);
+    cluster.add_topic("pinned", 64, 3);
+    Topic& periodic = cluster.add_topic("periodic", 64, 3);
+    for (int cycle = 0; cycle < 3; ++cycle) {
+        set_rate(periodic, 0);
+        CHECK(cluster.run(kCooldownRounds - 1).empty());
+        set_rate(periodic, 1e3);
+        CHECK(cluster.run(1).empty());
+    }
 }
 
 TEST_CASE("a full disk gives replicas away until it is within ten points of the mean") {
