@@ -138,12 +138,21 @@ func (c *Client) Close() (err error) {
 func (c *Client) Kafka() *kgo.Client { return c.kafka }
 
 // KafkaOptions returns the addresses, TLS settings and credentials as options for a franz-go client of your own.
-func (c *Client) KafkaOptions() []kgo.Opt { return c.config.kafkaOptions() }
+func (c *Client) KafkaOptions() []kgo.Opt { return c.config.kafkaOptions(defaultClientID) }
 
 func errClosed(what string) error { return newError(ErrUsage, "the %s is closed", what) }
 
 func (c *Client) newKafka(options ...kgo.Opt) (*kgo.Client, error) {
-	kafka, err := kgo.NewClient(c.config.kafkaOptions(options...)...)
+	return c.own(kgo.NewClient(c.config.kafkaOptions(defaultClientID, options...)...))
+}
+
+// newRoutedKafka returns a client for a router.
+func (c *Client) newRoutedKafka(options ...kgo.Opt) (*kgo.Client, error) {
+	return c.own(openRouted(c, kgo.NewClient, func(kafka *kgo.Client) *kgo.Client { return kafka }, options))
+}
+
+// own takes the results of kgo.NewClient, and makes Close close the client.
+func (c *Client) own(kafka *kgo.Client, err error) (*kgo.Client, error) {
 	if err != nil {
 		return nil, newError(ErrUsage, "invalid franz-go options: %v", err)
 	}

@@ -238,15 +238,17 @@ func (r *resolved) resolveCredentials(profile map[string]string, required bool) 
 	return nil
 }
 
-// kafkaOptions returns the common options, followed by the given ones.
-func (r *resolved) kafkaOptions(own ...kgo.Opt) []kgo.Opt {
+const defaultClientID = "dlog-go"
+
+// kafkaOptions returns the common options, followed by the given ones. Any of them can override clientID.
+func (r *resolved) kafkaOptions(clientID string, own ...kgo.Opt) []kgo.Opt {
 	var seeds []string
 	for _, each := range r.kafka {
 		seeds = append(seeds, each.String())
 	}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(seeds...),
-		kgo.ClientID("dlog-go"),
+		kgo.ClientID(clientID),
 		kgo.RetryTimeout(r.Timeout),
 		kgo.DialTimeout(max(10*time.Second, r.Timeout/3)),
 		kgo.RequestTimeoutOverhead(max(10*time.Second, r.Timeout/3)),

@@ -70,7 +70,7 @@ func (c *Client) write(ctx context.Context, pool *freeList[*writer], record Reco
 	if w == nil {
 		w = &writer{router: newRouter(c, true), layouts: map[string]layout{}}
 		own = append(own, kgo.ProducerLinger(0), unknownTopicRetries, kgo.RecordPartitioner(w.router))
-		if w.kafka, err = c.newKafka(own...); err != nil {
+		if w.kafka, err = c.newRoutedKafka(own...); err != nil {
 			return Position{}, err
 		}
 		w.router.kafka = w.kafka
@@ -145,7 +145,7 @@ func (c *Client) producerOptions(router *router, options []kgo.Opt, required ...
 func (c *Client) NewProducer(options ...kgo.Opt) (*Producer, error) {
 	router := newRouter(c, true)
 	// Without this option, a record that is in flight would wait forever for a dead node.
-	kafka, err := c.newKafka(c.producerOptions(router, options, kgo.AllowIdempotentProduceCancellation())...)
+	kafka, err := c.newRoutedKafka(c.producerOptions(router, options, kgo.AllowIdempotentProduceCancellation())...)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (c *Client) NewProducer(options ...kgo.Opt) (*Producer, error) {
 	return p, c.adopt(kafka, p.Close)
 }
 
-// Kafka returns the underlying client.
+// Kafka returns the underlying client. Do not use it for topics with partitioning=range.
 func (p *Producer) Kafka() *kgo.Client { return p.kafka }
 
 // Send queues a record, and blocks only while the queue is full. Do not touch the record until Flush has returned;

@@ -22,7 +22,26 @@ import (
 const (
 	hashSpace             = 1 << 30
 	rangesRefreshInterval = time.Second
+	// A topic with partitioning=range rejects producers whose client ID lacks this prefix. The node removes it.
+	rangeClientPrefix = "dlog-ranges."
 )
+
+// openRouted opens a franz-go client or session whose client ID has rangeClientPrefix. Options are opaque, so if
+// they set another ID, it opens a second one.
+func openRouted[T interface{ Close() }](c *Client, open func(...kgo.Opt) (T, error), kafka func(T) *kgo.Client,
+	options []kgo.Opt) (T, error) {
+	options = c.config.kafkaOptions(rangeClientPrefix+defaultClientID, options...)
+	opened, err := open(options...)
+	if err != nil {
+		return opened, err
+	}
+	id, _ := kafka(opened).OptValue(kgo.ClientID).(string)
+	if strings.HasPrefix(id, rangeClientPrefix) {
+		return opened, nil
+	}
+	opened.Close()
+	return open(append(options, kgo.ClientID(rangeClientPrefix+id))...)
+}
 
 type hashRange struct {
 	first, last  int32

@@ -41,7 +41,8 @@ func TestKeysStayInOrderThroughSplitsAndMerges(t *testing.T) {
 	ctx, count := t.Context(), 0
 	client, topic := rangedTopic(t)
 	alone := dlog.ConsumerConfig{Topics: []string{"t"}}
-	early, producer := must(client.NewConsumer(ctx, alone)), must(client.NewProducer())
+	early, producer := must(client.NewConsumer(ctx, alone)), must(client.NewProducer(kgo.ClientID("loader")))
+	equal(t, producer.Kafka().OptValue(kgo.ClientID).(string), "dlog-ranges.loader")
 	for _, change := range []string{"describe t", "split t 0", "split t 1", "merge t 4 2"} {
 		topic(change)
 		for _, each := range numbered(count, count+2000) {
@@ -94,4 +95,18 @@ func TestASplitFailsATransactionButNoSingleWrite(t *testing.T) {
 		all = append(all, must(consumer.Poll(ctx))...)
 	}
 	equal(t, byKey(all), byKey(numbered(0, 42)))
+}
+
+func TestAVLSNWriterFollowsASplit(t *testing.T) {
+	ctx := t.Context()
+	client, topic := rangedTopic(t)
+	writer := must(client.NewVLSNWriter(ctx, "t", "w"))
+	for round, change := range []string{"describe t", "split t 0"} {
+		topic(change)
+		for _, each := range numbered(20*round, 20*round+20) {
+			must(writer.Send(ctx, each.Key, each.Value))
+		}
+		is(t, writer.Flush(ctx), nil)
+	}
+	equal(t, byKey(must(collect(client.Consume(ctx, "t", dlog.Beginning())))), byKey(numbered(0, 40)))
 }

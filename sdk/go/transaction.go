@@ -94,7 +94,7 @@ func (c *Client) transactionOptions(id string, router *router, ends *endRequests
 func (c *Client) NewTransactionalProducer(ctx context.Context, id string,
 	options ...kgo.Opt) (*TransactionalProducer, error) {
 	ends, router := &endRequests{}, newRouter(c, false)
-	kafka, err := c.newKafka(c.transactionOptions(id, router, ends, options)...)
+	kafka, err := c.newRoutedKafka(c.transactionOptions(id, router, ends, options)...)
 	if err != nil {
 		return nil, err
 	}
@@ -254,7 +254,7 @@ func (c *Client) NewProcessor(ctx context.Context, id string, input ConsumerConf
 	}
 	ends, router := &endRequests{}, newRouter(c, false)
 	options = c.transactionOptions(id, router, ends, options)
-	session, err := kgo.NewGroupTransactSession(c.config.kafkaOptions(options...)...)
+	session, err := openRouted(c, kgo.NewGroupTransactSession, (*kgo.GroupTransactSession).Client, options)
 	if err != nil {
 		return nil, newError(ErrUsage, "invalid franz-go options: %v", err)
 	}

@@ -182,7 +182,8 @@ port::Task<client::Result<void>> send_lines(Session& session, Production& produc
     if (!plan.vlsn_writer.empty()) {
         DLOG_CO_TRY_ASSIGN(const auto info,
                            co_await session.cluster.topic(plan.topic, true, session.deadline()));
-        vlsn_partitions = static_cast<std::int32_t>(info->partitions.size());
+        // With partitioning=range, the producer chooses, so that records follow a split.
+        if (!info->ranges) vlsn_partitions = static_cast<std::int32_t>(info->partitions.size());
         headers.push_back({as_bytes(primitives::kVlsnHeader), {}});
     }
     for (std::int64_t number = 0;;) {
@@ -195,8 +196,9 @@ port::Task<client::Result<void>> send_lines(Session& session, Production& produc
             const KeyAndValue record = split(plan, *line);
             std::int32_t partition = plan.partition;
             std::string vlsn;
-            if (vlsn_partitions > 0) {
+            if (vlsn_partitions > 0)
                 partition = primitives::vlsn_partition(number, record.key, vlsn_partitions);
+            if (!plan.vlsn_writer.empty()) {
                 vlsn = primitives::vlsn_text(number++, plan.vlsn_writer);
                 headers.back().value = as_bytes(vlsn);
             }

@@ -55,16 +55,12 @@ def test_a_group_reads_each_key_in_order(broker, ranged, member):
 
 
 @pytest.mark.parametrize("client", one_by_default("confluent-kafka", KEYED_CLIENTS))
-def test_a_producer_gets_an_error_for_each_record_that_it_misplaces(broker, ranged, client):
+def test_a_producer_is_rejected_from_its_first_record(broker, ranged, client):
     with KeyedProducer(client, broker.bootstrap, ranged) as producer:
         producer.send_round()
-        assert not producer.flush()
-        dlog(broker, "topic", "split", ranged, 0)
-        producer.send_round()
         failed = producer.flush()
-    assert failed and all("INVALID" in error.upper() for error in failed.values())
-    stored = dlog(broker, "consume", ranged).split()
-    assert by_key(stored) == by_key(value for value in range(producer.sent) if value not in failed)
+    assert len(failed) == producer.sent and all("INVALID" in error.upper() for error in failed.values())
+    assert dlog(broker, "consume", ranged) == ""
 
 
 def test_lag_and_a_reset_cover_the_children_that_a_group_has_not_read(tmp_path):

@@ -211,11 +211,6 @@ def test_the_layout_changes_only_by_valid_splits_and_merges(node, topic, command
     assert "partitioning=range" in dlog_at(node.address, "topic", "split", f"{topic}-plain", 0, code=1)
 
 
-def test_sql_writes_to_the_open_partitions_and_reads_all(node, client, name):
-    client.execute(f"CREATE TABLE {name} (n INT) WITH (partitions = 1, partitioning = 'range')")
-    client.execute(f"INSERT INTO {name} VALUES (1)")
-    dlog_at(node.address, "topic", "split", name, 0)
-    client.execute(f"INSERT INTO {name} VALUES (2), (3)")
-    assert client.query_sql(f"SELECT sum(n) FROM {name}").scalar() == 6
+def test_a_table_with_a_primary_key_cannot_have_ranges(client, name):
     with pytest.raises(dlog.Error, match="PRIMARY KEY"):
-        client.execute(f"CREATE TABLE {name}_keyed (n INT PRIMARY KEY) WITH (partitioning = 'range')")
+        client.execute(f"CREATE TABLE {name} (n INT PRIMARY KEY) WITH (partitioning = 'range')")

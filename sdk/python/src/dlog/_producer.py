@@ -18,7 +18,7 @@ from ._consumer import Consumer, Record, next_offsets
 from ._encoding import Key, Value, encode_value, key_bytes, to_milliseconds
 from ._kafka import translate, translating
 from ._resource import WAKE_INTERVAL_S, Poolable, Resource
-from ._router import Layouts, LookUp, Outgoing, Router, partition_count
+from ._router import Layouts, LookUp, Outgoing, Router, declaring_ranges, partition_count
 
 Headers = Mapping[str, str | bytes | None] | Sequence[tuple[str, str | bytes | None]]
 
@@ -116,7 +116,7 @@ class Producer(Poolable):
 
     @property
     def kafka(self) -> confluent_kafka.Producer:
-        """The underlying producer."""
+        """The underlying producer. Do not use it for topics with partitioning=range."""
         handle: confluent_kafka.Producer = self._handle
         self._check()
         return handle
@@ -181,6 +181,12 @@ class Producer(Poolable):
                 raise self._reports.failure from None
             with translating(f"write to {topic!r}"):
                 raise
+
+    def _has_ranges(self, topic: str) -> bool:
+        self._check()
+        if not self._layouts.knows(topic):
+            self._learn(topic)
+        return self._layouts.ranged.get(topic) is not None
 
     def _learn(self, topic: str) -> None:
         """Looks up whether the topic has ranges. It blocks."""
@@ -305,7 +311,7 @@ class TransactionalProducer(Producer):
         look_up: LookUp | None = None,
     ) -> None:
         own = {"transactional.id": transactional_id, "transaction.timeout.ms": int(max(60, config.timeout) * 1000)}
-        super().__init__(parent, config, {**own, **settings}, look_up)
+        super().__init__(parent, config, declaring_ranges({**config.kafka({}), **own, **settings}), look_up)
 
     def _open(self) -> None:
         super()._open()

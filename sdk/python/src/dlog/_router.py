@@ -20,11 +20,17 @@ from .errors import Error, OutcomeUnknownError, UnavailableError, UsageError
 # Takes a topic and a timeout in seconds, and returns None for a topic without ranges.
 LookUp = Callable[[str, float], Ranges | None]
 
+_CLIENT_ID_PREFIX = "dlog-ranges."
 _LANES_MAX = 8
 _LAYOUT_LIFETIME_S = 10
 _RECORD_OVERHEAD_BYTES = 300
 # librdkafka cannot wait for several handles at once.
 _POLL_INTERVAL_S = 0.002
+
+
+def declaring_ranges(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Adds to librdkafka's settings the declaration that the producer routes by range, which such topics require."""
+    return {**settings, "client.id": f"{_CLIENT_ID_PREFIX}{settings['client.id']}"}
 
 
 class Layouts:
@@ -41,7 +47,7 @@ class Layouts:
         return topic in self.plain or topic in self.ranged
 
     def learn(self, topic: str) -> None:
-        """If the lookup fails, the topic counts as plain. The node then rejects any misplaced record."""
+        """If the lookup fails, the topic counts as plain. The node rejects the records if it is not."""
         ranges = None
         with contextlib.suppress(Error, KafkaException):
             ranges = self._look_up(topic, self._timeout / 4)
@@ -126,7 +132,7 @@ class Router:
     ) -> None:
         """`settings` are librdkafka's, with an `on_delivery` callback that gets each record's final outcome."""
         self._layouts, self._on_failure, self._timeout = layouts, on_failure, timeout
-        self._settings = {**settings, "max.in.flight": 1, "max.in.flight.requests.per.connection": 1}
+        self._settings = declaring_ranges({**settings, "max.in.flight": 1, "max.in.flight.requests.per.connection": 1})
         self._has_acks = not any(
             name.endswith("acks") and str(value) == "0"
             for name, value in (*settings.items(), *settings.get("default.topic.config", {}).items())

@@ -29,7 +29,9 @@ class VlsnWriter:
         """Queues a record, and returns its number. Without a key, the partition is that modulo the partition count."""
         number, encoded = self._next, None if key is None else key_bytes(key)
         partition = number % self._partitions if encoded is None else partition_for(encoded, self._partitions)
-        self._producer.send(self._topic, value, encoded, {_HEADER: f"{number}:{self._name}".encode()}, partition)
+        headers = {_HEADER: f"{number}:{self._name}".encode()}
+        has_ranges = self._producer._has_ranges(self._topic)
+        self._producer.send(self._topic, value, encoded, headers, None if has_ranges else partition)
         self._next += 1
         return number
 

@@ -6,8 +6,19 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "client/producer/producer.h"
+#include "primitives/vlsn.h"
 
 namespace dlog::client {
+
+namespace {
+
+bool has_vlsn(const ProducerRecord& record) {
+    return std::ranges::any_of(record.headers, [](const record::RecordHeader& header) {
+        return as_text(header.key) == primitives::kVlsnHeader;
+    });
+}
+
+}  // namespace
 
 Accumulator::Topic* Accumulator::known_topic(std::string_view name) {
     if (last_topic_ != nullptr && last_name_ == name) return last_topic_;
@@ -48,11 +59,13 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     if (memory_bytes_ > 0 && memory_bytes_ + bytes > config_.memory_bytes_max) return Append::kFull;
     Topic* const topic = known_topic(record.topic);
     if (topic == nullptr) return Append::kUnknownTopic;
-    if (record.partition >= topic->partition_count) {
+    // A VLSN writer chooses among fixed partitions. Its records must follow a split instead.
+    const bool is_pinned = record.partition >= 0 && !(topic->ranges && has_vlsn(record));
+    if (is_pinned && record.partition >= topic->partition_count) {
         return unexpected(no_such_partition(record, topic->partition_count));
     }
     std::int32_t partition = record.partition;
-    if (partition < 0) {
+    if (!is_pinned) {
         partition = topic->ranges
                         ? topic->partitioner->next(record.key, bytes, *topic->ranges)
                         : topic->partitioner->next(record.key, bytes, topic->partition_count);
@@ -73,7 +86,7 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     const Timestamp timestamp = record.timestamp == kNoTimestamp ? now : record.timestamp;
     batch.builder.append(timestamp, record.key, record.value, record.headers);
     batch.tags.push_back(record.tag);
-    if (record.partition >= 0) batch.is_pinned = true;
+    batch.is_pinned |= is_pinned;
     batch.memory_bytes += bytes;
     memory_bytes_ += bytes;
     ++records_;

@@ -174,5 +174,19 @@ TEST_CASE("gathered batches arrive once and in order while connections break") {
     }
 }
 
+TEST_CASE("a VLSN writer's record goes to an open range, and follows later splits") {
+    Accumulator accumulator({});
+    accumulator.set_partition_count(
+        "t", 3, share_hash_ranges("00000000-3fffffff:0,00000000-1fffffff,20000000-3fffffff"));
+    const record::RecordHeader vlsn{as_bytes("dlog-vlsn"), as_bytes("0:w")};
+    REQUIRE(
+        accumulator.append({.topic = "t", .partition = 0, .headers = {&vlsn, 1}}, Timestamp{1}));
+    Instant wake_at;
+    const auto batches = accumulator.take_due(Instant(), true, wake_at);
+    REQUIRE(batches.size() == 1);
+    CHECK(batches[0]->origin->partition > 0);
+    CHECK(!batches[0]->is_pinned);
+}
+
 }  // namespace
 }  // namespace dlog::client

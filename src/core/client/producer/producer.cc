@@ -10,8 +10,8 @@
 #include "client/producer/accumulator.h"
 #include "client/producer/batch_queue.h"
 #include "client/producer/partitioner.h"
+#include "client/producer/produce_call.h"
 #include "client/producer/send_tracer.h"
-#include "client/producer/traced_produce.h"
 #include "client/producer/transactions.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -38,9 +38,8 @@ struct RequestBatches {
     std::size_t size_bytes = 0;
 };
 
-protocol::ProduceRequest request_of(const RequestBatches& request_batches,
-                                    std::vector<Buffer>& externals) {
-    protocol::ProduceRequest request;
+ProduceCall request_of(const RequestBatches& request_batches, std::vector<Buffer>& externals) {
+    ProduceCall request;
     std::map<std::string_view, std::size_t> places;
     for (const RequestBatches::Item& item : request_batches.items) {
         const auto [place, is_new] =
@@ -104,8 +103,7 @@ SentRequest with_batches(SentRequest sent, const RequestBatches& request_batches
     return sent;
 }
 
-template <class Request>
-port::Task<Result<Outcomes>> send_request(ConnectionPtr connection, Request request,
+port::Task<Result<Outcomes>> send_request(ConnectionPtr connection, ProduceCall request,
                                           CallOptions options,
                                           const RequestBatches* request_batches) {
     if (request.acks == static_cast<std::int16_t>(Acks::kNone)) {
@@ -728,23 +726,25 @@ port::Task<Result<Outcomes>> Producer::Impl::exchange(ConnectionPtr connection,
                                                       const RequestBatches* request_batches) {
     constexpr std::int16_t kLastWithNames = 12;
     CallOptions options{.deadline = cluster_.default_deadline(), .version_max = kLastWithNames};
-    protocol::ProduceRequest request = request_of(*request_batches, options.externals);
+    ProduceCall request = request_of(*request_batches, options.externals);
+    for (const auto& topic : request.topic_data)
+        request.routes_by_range |= topic_state(topic.name).ranges != nullptr;
     if (transactions_ != nullptr) {
         request.transactional_id = transactions_->id();
         options.version_max = transactions_->produce_version_max();
     }
     request.acks = static_cast<std::int16_t>(config_.acks);
     request.timeout_ms = wire_ms(cluster_.config().request_timeout);
-    const auto context = config_.tracer == nullptr ? std::nullopt : config_.tracer->begin();
-    if (!context) {
+    if (config_.tracer != nullptr) request.context = config_.tracer->begin();
+    if (!request.context) {
         co_return co_await send_request(std::move(connection), std::move(request),
                                         std::move(options), request_batches);
     }
-    SentRequest sent{
-        .context = *context, .broker = connection->peer(), .sent = ports_.clock.exact_now()};
+    SentRequest sent{.context = *request.context,
+                     .broker = connection->peer(),
+                     .sent = ports_.clock.exact_now()};
     Result<Outcomes> outcomes =
-        co_await send_request(connection, TracedProduceRequest{std::move(request), *context},
-                              std::move(options), request_batches);
+        co_await send_request(connection, std::move(request), std::move(options), request_batches);
     sent.ended = ports_.clock.exact_now();
     config_.tracer->end(with_batches(sent, *request_batches, outcomes));
     co_return outcomes;

@@ -24,6 +24,7 @@
 #include "port/proxied_connection.h"
 #include "port/spawn.h"
 #include "port/turn.h"
+#include "protocol/range_client.h"
 #include "protocol/reader.h"
 
 namespace dlog::kafka {
@@ -371,7 +372,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
         return std::nullopt;
     }
     const std::size_t id_bytes = client_id_size > 0 ? static_cast<std::size_t>(client_id_size) : 0;
-    request.client_id = as_text(reader.rest().subspan(0, id_bytes));
+    request.client_id = protocol::without_range_prefix(as_text(reader.rest().subspan(0, id_bytes)));
     request.api = find_api(key);
     if (request.api == nullptr) {
         close_because("the API with key " + std::to_string(key) + " is not supported", nullptr);

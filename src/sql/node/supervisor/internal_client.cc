@@ -4,6 +4,7 @@
 
 #include "base/sqlstate.h"
 #include "port/clock.h"
+#include "protocol/range_client.h"
 #include "supervisor/errors.h"
 
 namespace dlog::supervisor {
@@ -14,6 +15,11 @@ namespace {
 constexpr Duration kInterruptPollInterval = milliseconds(50);
 /// The maximum retry backoff. A retrying call notices a shutdown within this time.
 constexpr Duration kBackoffMax = milliseconds(250);
+
+/// `route_records` follows hash ranges.
+std::string routing_client_id() {
+    return std::string(protocol::kRangeClientPrefix).append(kClientId);
+}
 
 }  // namespace
 
@@ -30,7 +36,7 @@ InternalClient::InternalClient(node::Core& core, const InternalAccess& access,
              .entropy = core.ports.entropy,
              .log = core.ports.log},
       cluster_(ports_, {.bootstrap = {access.address_of(core.config.node_id)},
-                        .connection = {.client_id = std::string(kClientId)},
+                        .connection = {.client_id = routing_client_id()},
                         .backoff_max = kBackoffMax}) {}
 
 void InternalClient::end() {

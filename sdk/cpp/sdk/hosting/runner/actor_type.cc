@@ -55,6 +55,10 @@ Task<client::Result<void>> check_topic(client::Cluster* cluster, std::string typ
             "so `dlog forget` would not erase them; keep erasable data in another "
             "topic, and send actors its key");
     }
+    if (settings["partitioning"] == "range") {
+        co_return client::refused(
+            topic + " has partitioning=range, but an actor type needs fixed partitions");
+    }
     if (topic == type && settings["cleanup.policy"].contains("compact"))
         co_return client::refused(type +
                                   " is compacted, so it would lose messages; choose another name");

@@ -587,7 +587,12 @@ Task<Step<>> Runner::Activation::write(const Commit* commit) {
     offsets_.assign(records.size(), -1);
     for (const auto& [owner, output] : commit->outputs) {
         records.push_back(output);
-        if (output.partition >= 0) records.back().partition %= counts[output.topic];
+        if (output.partition < 0) continue;
+        // A sender can name a reply topic with partitioning=range, whose partition may be sealed.
+        DLOG_CO_TRY_ASSIGN(
+            const client::TopicInfoPtr info,
+            co_await cluster_.topic(output.topic, false, cluster_.default_deadline()));
+        records.back().partition = info->ranges ? -1 : output.partition % counts[output.topic];
     }
     client::Transactions& transactions = producer_.transactions();
     client::Result<void> done = transactions.begin();

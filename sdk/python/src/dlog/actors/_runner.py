@@ -8,7 +8,7 @@ import random
 import threading
 import time
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from confluent_kafka import KafkaError, KafkaException
 
@@ -16,6 +16,7 @@ from .. import errors
 from .._consumer import Consumer
 from .._kafka import translate, translating
 from .._producer import TransactionalProducer
+from .._ranges import Ranges
 from .._resource import Resource
 from .._sql import identifier
 from ._actor import Behavior
@@ -67,12 +68,29 @@ class _ShardError(errors.Error):
     """The shard cannot run until an operator repairs something."""
 
 
+class _SplitError(errors.Error):
+    """A transaction has failed because a split or merge has sealed one of its partitions."""
+
+
 class _RejectionError(errors.Error):
     """The broker has rejected a transaction, which is therefore not committed."""
 
     def __init__(self, commit: Commit, cause: errors.Error, topics: Collection[str], is_whole_topic: bool) -> None:
         super().__init__(str(cause), cause.code)
         self.commit, self.topics, self.is_whole_topic = commit, topics, is_whole_topic
+
+
+class _Layout(NamedTuple):
+    """The partitions of an output's topic. A split fails one transaction, and the restarted shard reloads them."""
+
+    partitions: int
+    ranges: Ranges | None
+
+    def route(self, key: bytes | None, wanted: int) -> int:
+        """With a negative result, librdkafka chooses the partition."""
+        if self.ranges:
+            return self.ranges.route(key)
+        return wanted if wanted < 0 else wanted % self.partitions
 
 
 class Workers:
@@ -193,7 +211,7 @@ class Runner:
         self._version = -1
         self._totals = (0, 0)
         self._failures = 0
-        self._partitions: dict[tuple[str, bool], int] = {}
+        self._layouts: dict[tuple[str, bool], _Layout] = {}
         self.thread = threading.Thread(target=self._run, name=f"dlog-shard-{settings.shard}", daemon=True)
         self.thread.start()
 
@@ -207,6 +225,9 @@ class Runner:
             except _RejectionError as rejection:
                 logger.warning("shard %s restarts after a conflict or a rejected record: %s", name, rejection)
                 self._rejection, delay = rejection, 0.01
+            except _SplitError:
+                logger.info("shard %s restarts after a split or merge of a topic that it writes to", name)
+                self._failures, delay = 0, 0.1
             except errors.FencedError:
                 # The group has probably moved the shard. The delay lets this host find out before it fences back.
                 logger.warning("another host has taken shard %s", name)
@@ -223,7 +244,7 @@ class Runner:
     def _activate(self, connections: Resource) -> None:
         """Fences the earlier host before it reads anything, so that no commit can follow the read."""
         settings, config = self._settings, self._client._config
-        self.must_restart, self._partitions = False, {}
+        self.must_restart, self._layouts = False, {}
         try:
             producer = TransactionalProducer(connections, config, f"{settings.type}.shard.{settings.shard}", _PRODUCER)
         except errors.PermissionDeniedError as error:
@@ -436,26 +457,27 @@ class Runner:
             if commit.owners:
                 self._failures, self._is_row_suspect = 0, False
 
-    def _count_partitions(self, topic: str, is_mailbox: bool) -> int:
-        if (count := self._partitions.get((topic, is_mailbox))) is None:
-            if len(self._partitions) > 1000:
-                self._partitions.clear()
+    def _layout_of(self, topic: str, is_mailbox: bool) -> _Layout:
+        if (layout := self._layouts.get((topic, is_mailbox))) is None:
+            if len(self._layouts) > 1000:
+                self._layouts.clear()
             if is_mailbox and topic != self._settings.type:
                 check_recipient(self._client, topic)
-            count = self._partitions[topic, is_mailbox] = describe(self._client, topic)[0]
-        return count
+            layout = _Layout(describe(self._client, topic)[0], self._client.admin._ranges(topic))
+            self._layouts[topic, is_mailbox] = layout
+        return layout
 
     def _is_usable(self, topic: str, is_mailbox: bool) -> bool:
         with contextlib.suppress(*_UNUSABLE):
-            return self._count_partitions(topic, is_mailbox) > 0
+            return self._layout_of(topic, is_mailbox).partitions > 0
         return False
 
     def _write(self, producer: TransactionalProducer, commit: Commit) -> dict[str, int]:
         """Writes one transaction, and returns the offsets of its rows."""
-        counts = {}
+        layouts = {}
         for target, is_mailbox in {(output.topic, output.is_message) for _, output in commit.outputs}:
             try:
-                counts[target] = self._count_partitions(target, is_mailbox)
+                layouts[target] = self._layout_of(target, is_mailbox)
             except _UNUSABLE as error:
                 # A host that has lost all its privileges may first fail at the output of any message.
                 if not may_write(self._client, self._state):
@@ -485,7 +507,7 @@ class Runner:
             for name, (version, value) in commit.rows.items():
                 send(topic, value, name.encode(), shard, [("dlog-expect", b"%d" % version)])
             for _, (topic, partition, key, value, headers, _) in commit.outputs:
-                send(topic, value, key, partition if partition < 0 else partition % counts[topic], headers)
+                send(topic, value, key, layouts[topic].route(key, partition), headers)
             topic = None
             # The commit's own flush would wait until its timeout for records that were in flight behind a rejected one.
             deadline = time.monotonic() + self._client._config.timeout
@@ -515,6 +537,8 @@ class Runner:
         failed = [(each, record.topic()) for each, record in reports if each and each.code() in _REJECTIONS]
         if not failed and error.code() in _REJECTIONS:
             failed = [(error, topic)]
+        if not failed and any(each and each.code() == KafkaError.INVALID_PARTITIONS for each, _ in reports):
+            return _SplitError(error.str())
         if not failed:
             return translate(error, "commit a round", writes=True)
         first = failed[0][0]

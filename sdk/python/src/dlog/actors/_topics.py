@@ -92,6 +92,8 @@ def check_settings(client: Client, name: str, suffixes: Iterable[str] = ("", "_s
                 f"{topic!r} is encrypted, but actors copy messages and state between their topics, so `dlog forget` "
                 "would not erase them. Keep erasable data in another topic, and send actors its key"
             )
+        if settings.get("partitioning") == "range":
+            raise errors.UsageError(f"{topic!r} has partitioning=range, but an actor type needs fixed partitions")
         if topic == name and "compact" in settings.get("cleanup.policy", ""):
             raise errors.UsageError(f"{name!r} is compacted, so it would lose messages; choose another name")
         if topic == name and _MAILBOX_MARK not in settings.get("schema", ""):

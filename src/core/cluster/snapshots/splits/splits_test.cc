@@ -16,6 +16,7 @@
 #include "client/producer/producer.h"
 #include "client/producer/transactions.h"
 #include "protocol/messages/offset_fetch.h"
+#include "protocol/range_client.h"
 
 namespace dlog::broker::testing {
 namespace {
@@ -88,8 +89,10 @@ struct Deployment {
     protocol::ProduceResponse::PartitionProduceResponse append(std::int32_t partition,
                                                                Buffer batch) {
         std::optional<protocol::ProduceResponse::PartitionProduceResponse> response;
-        nodes.run(
-            1, [&](Wire& wire) { return store(produce(wire, "t", partition, batch), &response); });
+        nodes.run(1, [&](Wire& wire) {
+            wire.client_id = protocol::kRangeClientPrefix;
+            return store(produce(wire, "t", partition, batch), &response);
+        });
         return *response;
     }
 

@@ -41,7 +41,9 @@
 #include "partition/commit_times.h"
 #include "partition/hybrid_clock.h"
 #include "port/turn.h"
+#include "protocol/frame.h"
 #include "protocol/messages/produce.h"
+#include "protocol/range_client.h"
 #include "record/batch.h"
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
@@ -232,8 +234,8 @@ bool meets_hash_ranges(node::Core& owner, ProducePart& part, partition::Partitio
                        part.is_transactional
                            ? "A split or merge has sealed the partition. Abort the transaction, "
                              "and run it again."
-                           : "A split or merge has sealed the partition. Write with one of DLog's "
-                             "clients, and let it choose the partition.");
+                           : "A split or merge has sealed the partition. Reload the hash ranges, "
+                             "or let one of DLog's clients choose the partition.");
     }
     return verdict == splits::WriteVerdict::kAppend;
 }
@@ -564,8 +566,30 @@ bool accepts_writer(const node::TopicView& topic, std::string_view transactional
     return writer == configs.end() || writer->second.empty() || writer->second == transactional_id;
 }
 
+/// Returns false if the topic has hash ranges, and the producer has not declared that it routes by
+/// them. `Request::client_id` lacks the prefix, so this reads the frame's header again.
+bool meets_routing(const Request& request, const node::TopicView& topic, ProduceResult& answer) {
+    if (topic.ranges == nullptr) return true;
+    protocol::Reader reader(request.frame.bytes.view());
+    const auto header = protocol::decode_request_header(reader);
+    if (header && header->client_id.value_or("").starts_with(protocol::kRangeClientPrefix))
+        return true;
+    constexpr const char* kReason =
+        "The topic has partitioning=range, and this producer would fail at its first split. Write "
+        "with one of DLog's clients, or create a topic with fixed partitions: `dlog topic create "
+        "NAME --partitions auto`.";
+    // kcat and confluent-kafka do not show the message, and with acks=0 no client gets it.
+    request.core->ports.log.warn("rejected a producer that does not route by range",
+                                 {{"topic", topic.topic->name},
+                                  {"peer", request.peer},
+                                  {"client", request.client_id.substr(0, 100)},
+                                  {"reason", kReason}});
+    reject_produce(answer, ErrorCode::kInvalidRecord, kReason);
+    return false;
+}
+
 /// Resolves the partition and adds its batch to `work`, or sets its error immediately.
-void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
+void add_part(ProduceWork& work, const NamedTopic& named, Request& request,
               const ProduceRequest::PartitionProduceData& data, ProduceResult& answer) {
     const protocol::Records& records = data.records;
     const ErrorCode error = named.error_of(answer.index);
@@ -589,6 +613,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
                               "The topic is read-only until dlog topic repartition has taken over "
                               "and removed its mirror.writer.");
     }
+    if (!meets_routing(request, *topic, answer)) return;
     if (work.acks != kAcksAll && work.acks != kAcksLeader && work.acks != kAcksNone) {
         return reject_produce(answer, ErrorCode::kInvalidRequiredAcks);
     }
@@ -608,7 +633,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
     part.topic = topic;
     part.partition = answer.index;
     if (work.caller->is_owner) part.definition = {data.definition_version, data.change_id};
-    part.batch = frame.slice_of(records.view());
+    part.batch = request.frame.bytes.slice_of(records.view());
     if (work.capability != nullptr && work.capability->limits_records())
         isolate_producer(*work.capability, part.batch);
     part.answer = &answer;
@@ -630,7 +655,7 @@ void plan_produce(ProduceWork& work, ProduceRequest& body, Request& request,
         for (std::size_t k = 0; k < asked.partition_data.size(); ++k) {
             ProduceResult& answer = answers.partition_responses[k];
             answer.index = asked.partition_data[k].index;
-            add_part(work, named, request.frame.bytes, asked.partition_data[k], answer);
+            add_part(work, named, request, asked.partition_data[k], answer);
         }
         answers.name = std::move(asked.name);
         answers.topic_id = asked.topic_id;

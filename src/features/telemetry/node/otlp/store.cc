@@ -130,9 +130,14 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
             client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + delivery.topic));
     }
     DLOG_CO_TRY(co_await make_topic(table, false, std::string(access::tenant_of(caller))));
-    if (const auto* topic = core_.view->find(delivery.topic);
-        topic != nullptr && table == Table::kMetrics)
-        DLOG_CO_TRY(check_sample_columns(*topic->topic));
+    if (const auto* topic = core_.view->find(delivery.topic)) {
+        if (topic->ranges != nullptr) {
+            co_return client::refused("the table " + delivery.topic +
+                                      " has partitioning=range, but OTLP needs fixed partitions: "
+                                      "drop the table");
+        }
+        if (table == Table::kMetrics) DLOG_CO_TRY(check_sample_columns(*topic->topic));
+    }
     const std::string user = access::charged_user(caller.principal.name);
     port::StopSignal never_gone;
     web::UserClient client(core_, std::move(caller), never_gone);

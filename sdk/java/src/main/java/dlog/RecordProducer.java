@@ -31,6 +31,7 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
         int timeoutMs = Config.millis(client.config.timeout);
         var all = client.config.kafka(Map.of("enable.idempotence", true, "delivery.timeout.ms", timeoutMs,
                 "max.block.ms", timeoutMs), settings);
+        Router.declare(all);
         kafka = Errors.call("create a producer", READS,
                 () -> new KafkaProducer<>(all, new ByteArraySerializer(), new ByteArraySerializer()));
         router = new Router(client, kafka, !settings.containsKey("transactional.id"),
@@ -38,7 +39,7 @@ public sealed class RecordProducer implements AutoCloseable permits Transactiona
         client.adopt(this);
     }
 
-    /** Returns the underlying producer. */
+    /** Returns the underlying producer. Do not use it for topics with partitioning=range. */
     public KafkaProducer<byte[], byte[]> kafka() { return kafka; }
 
     /**

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
@@ -16,6 +17,7 @@ import org.apache.kafka.common.errors.InvalidPartitionsException;
  */
 final class Router {
     private static final Duration RETRY_INTERVAL = Duration.ofMillis(100);
+    private static final AtomicInteger PRODUCERS = new AtomicInteger();
 
     private record Routed(long sequence, long deadline, ProducerRecord<byte[], byte[]> record, Callback callback,
             CompletableFuture<RecordMetadata> result) {
@@ -41,6 +43,13 @@ final class Router {
         this.kafka = kafka;
         this.resends = resends;
         this.hasAcks = hasAcks;
+    }
+
+    /** Declares in a producer's settings that it routes by range. The node removes the prefix from the client ID. */
+    static void declare(Map<String, Object> settings) {
+        // kafka-clients registers its metrics under the ID, so the default is unique.
+        Object id = settings.getOrDefault("client.id", "dlog-java-" + PRODUCERS.incrementAndGet());
+        settings.put("client.id", "dlog-ranges." + id);
     }
 
     /** The callback may be null. */

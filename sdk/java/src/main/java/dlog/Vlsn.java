@@ -23,6 +23,7 @@ public final class Vlsn {
         private final String topic;
         private final String name;
         private final int partitions;
+        private final boolean hasRanges;
         private long next;
 
         /**
@@ -35,6 +36,7 @@ public final class Vlsn {
             this.topic = topic;
             this.name = name;
             partitions = producer.client.admin().partitions(topic).size();
+            hasRanges = producer.client.admin().ranges(topic, producer.client.config.timeout) != null;
             next = first;
         }
 
@@ -42,7 +44,7 @@ public final class Vlsn {
         public long send(Object key, Object value) {
             byte[] bytes = Encoding.keyBytes(key);
             int partition = (int) ((bytes == null ? next : Utils.toPositive(Utils.murmur2(bytes))) % partitions);
-            var record = new ProducerRecord<>(topic, partition, bytes, Encoding.value(value));
+            var record = new ProducerRecord<>(topic, hasRanges ? null : partition, bytes, Encoding.value(value));
             record.headers().add(HEADER, (next + ":" + name).getBytes(UTF_8));
             producer.send(record);
             return next++;

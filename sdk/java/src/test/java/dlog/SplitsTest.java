@@ -56,6 +56,19 @@ class SplitsTest extends Support {
     }
 
     @Test
+    void aVlsnWriterFollowsASplit(TestNode node, DLogClient client) throws Exception {
+        client.admin().createTopic("t", 1, Map.of("partitioning", "range"));
+        try (var producer = client.producer()) {
+            var writer = new Vlsn.Writer(producer, "t", "w", 0);
+            for (int value = 0; value < 40; value++) {
+                if (value == 20) topic(node, "split t 0");
+                writer.send("" + value % KEYS, "" + value);
+            }
+        }
+        assertKeyOrder(40, client.consume("t", Start.BEGINNING).stream());
+    }
+
+    @Test
     void aSplitFailsATransactionButNoSingleWrite(TestNode node, DLogClient client) throws Exception {
         client.admin().createTopic("t", 1, Map.of("partitioning", "range"));
         var producer = client.transactionalProducer("id", Map.of());
