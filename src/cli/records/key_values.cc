@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "base/json.h"
+#include "base/lookup.h"
 #include "base/result.h"
+#include "base/sorted.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
@@ -25,6 +27,8 @@
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "record/reader.h"
+#include "schema/key_text.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::cli {
 
@@ -53,6 +57,53 @@ std::expected<void, std::string> read_time(const Session& session, const Invocat
     return {};
 }
 
+/// Returns the settings that determine a table's keys. After a broker error there are none: the
+/// command then fails with the same error and a better message.
+port::Task<client::Result<client::SettingValues>> describe_keys(Session* session,
+                                                                std::string topic) {
+    std::vector<std::string> names;
+    for (const std::string_view name :
+         {schema::kSetting, cdc::kKeyFormatSetting, cdc::kTimeUnitSetting, cdc::kDecimalsSetting})
+        names.emplace_back(name);
+    auto settings = co_await client::describe_table_settings(session->cluster, topic,
+                                                             std::move(names), session->deadline());
+    if (!settings && settings.error().kind == client::ErrorKind::kBroker)
+        co_return client::SettingValues();
+    co_return settings;
+}
+
+std::vector<schema::Column> columns_in(const client::SettingValues& settings) {
+    return schema::parse_columns(value_or_empty(settings, schema::kSetting))
+        .value_or(std::vector<schema::Column>());
+}
+
+/// Gives each key of a table its canonical spelling. An invalid key stays as it is.
+port::Task<client::Result<void>> encode_keys(Session* session, KeyPlan* plan) {
+    DLOG_CO_TRY_ASSIGN(const auto settings, co_await describe_keys(session, plan->topic));
+    const std::vector<schema::Column> columns = columns_in(settings);
+    for (std::string& key : plan->keys) key = schema::encode_key(key, columns).value_or(key);
+    co_return {};
+}
+
+/// Returns the bytes under which a table stores the key, which may be those bytes already.
+std::expected<std::string, std::string> key_to_write(const client::SettingValues& settings,
+                                                     const std::string& key) {
+    const std::vector<schema::Column> columns = columns_in(settings);
+    const auto format =
+        cdc::TableFormat::of({.key_format = value_or_empty(settings, cdc::kKeyFormatSetting),
+                              .time_unit = value_or_empty(settings, cdc::kTimeUnitSetting),
+                              .decimals = value_or_empty(settings, cdc::kDecimalsSetting)},
+                             columns);
+    // The node validates the keys that are left as they are.
+    if (!format) return key;
+    const auto canonical = schema::encode_key(key, columns);
+    if (*format == nullptr)
+        return !canonical && cdc::KeyFormat::is_structured(key, columns) ? key : canonical;
+    const cdc::KeyFormat& keys = *(*format)->keys;
+    if (keys.schema_id() || !canonical || keys.read(key)) return key;
+    return keys.json_of(*canonical).value_or(key);
+}
+
 /// Formats an entry. `has_key` adds the key to text output, for results with multiple keys.
 std::string line_of(const client::KeyEntry& entry, bool is_json, bool has_key) {
     if (!is_json) return (has_key ? entry.key + '\t' : "") + entry.value + '\n';
@@ -64,13 +115,17 @@ std::string line_of(const client::KeyEntry& entry, bool is_json, bool has_key) {
 }
 
 port::Task<int> get_values(Session& session, KeyPlan plan) {
+    const bool has_keys = plan.keys.size() > 1;
+    if (const auto encoded = co_await encode_keys(&session, &plan); !encoded)
+        co_return tell(encoded.error());
+    sort_unique(plan.keys);
     client::KeyReader reader(session.cluster, plan.topic, plan.uses_record_time);
     const auto entries = co_await reader.get(plan.keys, plan.as_of, session.deadline());
     if (!entries) co_return tell(entries.error());
     for (const std::string& warning : reader.warnings()) tell(kOk, warning);
     std::string text;
     for (const client::KeyEntry& entry : *entries) {
-        text += line_of(entry, plan.is_json, plan.keys.size() > 1);
+        text += line_of(entry, plan.is_json, has_keys);
     }
     static_cast<void>(write_out(text));
     if (entries->size() >= plan.keys.size()) co_return kOk;
@@ -136,6 +191,12 @@ port::Task<client::Result<void>> check_value(Session* session, const KeyWrite* c
 port::Task<int> write_key(Session& session, KeyWrite change) {
     const auto checked = co_await check_value(&session, &change);
     if (!checked) co_return tell(checked.error());
+    const auto settings = co_await describe_keys(&session, change.topic);
+    if (!settings) co_return tell(settings.error());
+    const auto key = key_to_write(*settings, change.key);
+    // A record with an invalid key can still be erased.
+    if (!key && change.value) co_return tell(kFailed, key.error());
+    change.key = key.value_or(change.key);
     client::ProducerConfig config{.delivery_timeout = session.timeout};
     config.may_create_topics = false;
     std::vector<record::RecordHeader> headers;
@@ -157,9 +218,9 @@ port::Task<int> write_key(Session& session, KeyWrite change) {
 /// Prints the changes to one key as they arrive.
 class KeyWatch {
   public:
-    KeyWatch(Session& session, const KeyPlan& plan, std::int64_t count_max)
+    KeyWatch(Session& session, KeyPlan plan, std::int64_t count_max)
         : session_(session),
-          plan_(plan),
+          plan_(std::move(plan)),
           left_(count_max),
           fetcher_(session.cluster, {.isolation = client::Isolation::kReadCommitted}) {}
 
@@ -194,6 +255,7 @@ class KeyWatch {
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await session_.cluster.shape_of(plan_.topic, deadline));
         DLOG_CO_TRY(co_await client::check_watch(session_.cluster, plan_.topic, deadline));
+        DLOG_CO_TRY(co_await encode_keys(&session_, &plan_));
         client::KeyReader reader(session_.cluster, plan_.topic);
         DLOG_CO_TRY_ASSIGN(const auto only,
                            co_await reader.partition_of(plan_.keys.front(), deadline));
@@ -258,7 +320,7 @@ class KeyWatch {
     }
 
     Session& session_;
-    const KeyPlan& plan_;
+    KeyPlan plan_;
     std::int64_t left_;
     client::Fetcher fetcher_;
     record::ReaderScratch scratch_;

@@ -101,6 +101,43 @@ def test_sql_and_connect_write_the_same_rows(node, sql):
     assert "key.format" in rejection(node, "mixed", '{"a":"x","b":1}|{}')
 
 
+@pytest.mark.parametrize(
+    ("narrow", "wide", "sent", "literal"),
+    [
+        ("int", "bigint", 7, "7"),
+        ("int", "numeric(20)", 7, "7"),
+        ("numeric(5,2)", "numeric(9,2)", "1.50", "1.5"),
+        ("varchar(3)", "text", "a ", "a "),
+        ("char(3)", "text", "a  ", "a"),
+        ("timestamptz(3)", "timestamptz", "2026-03-04T05:06:07.120Z", "2026-03-04 05:06:07.12+00"),
+    ],
+)
+def test_a_widened_key_keeps_its_rows(node, sql, narrow, wide, sent, literal):
+    for table, key in ("widened_connect", {"k": sent}), ("widened_plain", None):
+        sql(f"DROP TABLE IF EXISTS {table}")
+        sql(f"CREATE TABLE {table} (k {narrow} PRIMARY KEY, v INT) WITH (partitions = 2, debezium.decimals = 'string')")
+        assert not (produce(node, table, (key, {"v": 1})) if key else sql(f"INSERT INTO {table} VALUES ('{literal}', 1)"))
+        sql(f"ALTER TABLE {table} ALTER k TYPE {wide}")
+        assert sql(f"UPDATE {table} SET v = v + 1 WHERE k = '{literal}' RETURNING v") == [(2,)]
+        dlog(node, "kv", "put", table, literal, '{"v":3}')
+        assert json.loads(dlog(node, "kv", "get", table, literal))["v"] == 3
+        assert not (key and produce(node, table, (key, {"v": 3})))
+        assert sql(f"SELECT v, _error FROM {table}") == [(3, None)]
+        assert len(set(dlog(node, "consume", table, "--format", "%k\n").splitlines())) == 1
+
+
+def test_forget_takes_a_key_as_select_prints_it(node, sql):
+    keys = {"numeric": "12345", "char(8)": "ann", "bytea": r"\x0061", "float8": "1e15", "interval": "1 mon",
+            "date": "0044-03-15 BC", "timestamptz": "2026-03-04 05:06:07+02", "jsonb": '{"bb":1,"c":2}'}
+    for n, (kind, key) in enumerate(keys.items()):
+        sql(f"CREATE TABLE people{n} (k {kind} PRIMARY KEY, v TEXT) WITH (encryption = 'per-key', partitions = 1)")
+        [(printed,)] = sql(f"INSERT INTO people{n} VALUES ('{key}', 'marker') RETURNING format('%s', k)")
+        dlog(node, "forget", f"people{n}", "--key", printed)
+        assert "marker" not in dlog(node, "consume", f"people{n}"), kind
+    assert "not a valid" in dlog(node, "forget", "people0", "--key", "ann", code=1)
+    assert "not a valid" in dlog(node, "kv", "put", "people0", "ann", "{}", code=1)
+
+
 def test_a_primary_key_over_existing_keys_adopts_their_format(node, sql):
     dlog(node, "topic", "create", "later", "--partitions", "2", "--config", "cleanup.policy=compact")
     assert not produce(node, "later", (b"1", {"v": 0}))

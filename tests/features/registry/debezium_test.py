@@ -1,19 +1,25 @@
 """The guide of docs/guides/sql/change-data-capture.md, with PostgreSQL, Kafka Connect and Debezium."""
 
+import concurrent.futures
 import functools
+import itertools
+import json
 import os
 import pathlib
 import random
 import re
 import subprocess
 
+import confluent_kafka
+import debezium_types as types
 import psycopg
 import pytest
+from confluent_kafka.schema_registry import SchemaRegistryClient
 from drivers import CACHE
 from node import BINARY, ROOT, Node, free_port
 from postgresql import PostgreSql
 from sql_clients import connect
-from waiting import eventually
+from waiting import PATIENCE_S, eventually
 
 import console
 
@@ -34,21 +40,6 @@ TYPED_ROWS = (
     + 14 * ", NULL"
     + ")"
 )
-INFINITIES = ("infinity", "-infinity")
-# The limits of PostgreSQL and of a count of nanoseconds, and the changes of era, calendar, sign and digit count.
-DAYS = ("4713-01-01 {} BC", "0001-12-31 {} BC", "0001-01-01 {}", "1582-10-04 {}", "1582-10-10 {}", "1677-09-21 {}",
-        "1969-12-31 {}", "1970-01-01 {}", "2262-04-12 {}", "9999-12-31 {}", "10000-01-01 {}", "294246-12-31 {}")
-CLOCKS = ("00:00:00", "00:00:00.000001", "12:34:56.5", "23:59:59.999", "23:59:59.999999")
-INSTANTS = (*INFINITIES, *(day.format(clock) for day in DAYS for clock in CLOCKS))
-TIMES = {
-    "date": (*INFINITIES, *(day.format("") for day in DAYS), "5874897-12-31"),
-    "timestamp(3)": INSTANTS,
-    "timestamp": INSTANTS,
-    "timestamptz": INSTANTS,
-    "time(3)": CLOCKS[:-1],  # The mode isostring turns 24:00 into 00:00.
-    "time": CLOCKS,
-    "interval": ("0", "1 year -2 mons 3 days -04:05:06.000007", "-0.5 sec", "-1 year", "100000 years", "99999 hours"),
-}
 
 
 class Site:
@@ -76,10 +67,14 @@ class Site:
             self.worker.kill()
             self.worker.wait()
 
-    def follow_guide(self, settings: str) -> None:
-        """`settings` are added to the connector's."""
+    def plugins(self) -> pathlib.Path:
         (self.folder / "plugins").mkdir()
         (self.folder / "plugins/debezium").symlink_to(PLUGIN)
+        return self.folder / "plugins"
+
+    def follow_guide(self, settings: str) -> None:
+        """`settings` are added to the connector's."""
+        self.plugins()
         text = re.sub(r"<!-- not run:.*-->\n", "", GUIDE).replace("\nname=shop\n", f"\nname=shop\n{settings}\n")
         ports = {"9092": self.node.port, "5433": self.postgres.port, "8083": free_port()}
         text = re.sub("|".join(ports), lambda port: str(ports[port[0]]), text)
@@ -200,28 +195,85 @@ def test_events_without_schemas_need_only_the_documented_settings(site):
     )
 
 
-@pytest.mark.parametrize("mode", ["adaptive", "microseconds", "isostring"])
-def test_times_at_their_limits_equal_postgresql(site, mode):
-    """Debezium converts the values of its snapshot and of the WAL with different code, so each arrives both ways."""
-    tables = {f"times{number}": kind for number, kind in enumerate(TIMES)}
+# The table's settings for the connectors whose events can be read without schemas.
+SCHEMALESS = {
+    "defaults": ", debezium.decimals = 'base64'",
+    "strings": ", debezium.decimals = 'string'",
+    "microseconds": ", debezium.time.unit = 'us'",
+    "structured": "",
+}
 
-    def insert_values() -> None:
-        for table, kind in tables.items():
-            site.source(f"INSERT INTO {table} (v) VALUES " + ", ".join(f"('{value}')" for value in TIMES[kind]))
 
-    def differences() -> list:
-        found = []
-        with site.postgres.connect(options="-c TimeZone=UTC") as connection:
-            for table in tables:
-                sent = {*connection.execute(f"SELECT id, v::text, NULL FROM {table}")}
-                read = {*site.target(f'SELECT id, v::text, _error FROM "shop.public.{table}"')}
-                found += [(tables[table], *row) for row in sorted(sent ^ read, key=repr)]
+class Replay:
+    """Writes the captured events of each type to a table, and compares that with PostgreSQL's."""
+
+    def __init__(self, node: Node, rows: dict, events: dict):
+        self.rows, self.events = rows, events
+        self.sql = connect(node)
+        self.registry = SchemaRegistryClient({"url": f"http://127.0.0.1:{node.http_port}"})
+        self.producer = confluent_kafka.Producer(
+            {"bootstrap.servers": node.bootstrap, "partitioner": "murmur2", "max.in.flight": 1}
+        )
+
+    def produce(self, table: str, converter: str, events: list) -> set:
+        parts = [[event[i] for event in events] for i in (0, 1)]
+        if converter == "schemaless":
+            parts = [map(types.without_schema, records) for records in parts]
+        elif converter == "avro":
+            parts = [types.as_avro(self.registry, f"{table}-{p}", r) for p, r in zip(("key", "value"), parts)]
+        errors = set()
+        self.producer.list_topics(table, PATIENCE_S)
+        for key, value in zip(*parts):
+            self.producer.produce(table, value, key, on_delivery=lambda error, _: errors.add(error and str(error)))
+        assert self.producer.flush(PATIENCE_S) == 0
+        return errors - {None}
+
+    def differences(self, mode: str, converter: str, kind: types.Type) -> list:
+        source, column = types.table_of(kind), kind.target or kind.source
+        table, rows, events = f"{mode}_{converter}_{source}", dict(self.rows[source]), self.events[mode, source]
+        if kind.source == "time" and mode in ("strings", "structured"):  # Debezium loses 24:00.
+            del rows[len(rows) - 1]
+            events = [event for event in events if json.loads(event[1])["payload"]["after"]["n"] in rows]
+        self.sql.execute(
+            f"""CREATE TABLE {table} (k {column if kind.is_key else "int"} PRIMARY KEY, n int, v {column}) WITH (
+            format = 'debezium', partitions = 2, schema.validation = false {SCHEMALESS[mode] * (converter == "schemaless")})"""
+        )
+        if errors := self.produce(table, converter, events):
+            return [*errors]
+        shown = kind.shown.format
+        query = f"SELECT n, {shown('k' if kind.is_key else 'v')}, {shown('v')}, _error FROM {table}"
+        read = self.sql.execute(query).fetchall()
+        expected = [(n, text, text, None) for n, text in rows.items()]
+        if sorted(read, key=repr) != sorted(expected, key=repr):
+            return [(len(read), len(expected)), *sorted({*read} ^ {*expected}, key=repr)[:6]]
+        if not kind.is_key:
+            return []
+        # SQL must look up and write the producer's keys. The limits of a type are at the ends of its values.
+        keys = {*[*rows.values()][:8], *[*rows.values()][-3:]}
+        missed = [key for key in keys if self.sql.execute(f"DELETE FROM {table} WHERE k = {literal(key)}").rowcount != 1]
+        return missed + [*self.sql.execute(f"SELECT count(*) FROM {table} HAVING count(*) <> {len(rows) - len(keys)}")]
+
+    def all_differences(self, mode: str, converter: str) -> dict:
+        kinds = types.MODES[mode][1]
+        if (mode, converter) == ("defaults", "schemaless"):  # These events do not state their units.
+            kinds = [kind for kind in kinds if kind not in types.TIMES]
+        found = {}
+        with self.sql:
+            for kind in kinds:
+                if differences := self.differences(mode, converter, kind):
+                    print(mode, converter, kind.source, differences, flush=True)
+                    found[mode, converter, kind.source] = differences
         return found
 
-    for table, kind in tables.items():
-        site.source(f"CREATE TABLE {table} (id serial PRIMARY KEY, v {kind})")
-        site.target(f"""CREATE TABLE "shop.public.{table}" (id int PRIMARY KEY, v {kind}) WITH (format = 'debezium')""")
-    insert_values()
-    site.follow_guide(f"time.precision.mode={mode}")
-    insert_values()
-    eventually(differences, "the tables equal their sources", equals=[], interval_s=0.5)
+
+def literal(text: str) -> str:
+    return "'" + text.replace("'", "''") + "'"
+
+
+def test_each_type_equals_postgresql_as_key_and_value(site):
+    rows, events = types.capture(site)
+    site.kill_worker()
+    formats = itertools.product(types.MODES, ("embedded", "schemaless", "avro"))
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        found = pool.map(lambda one: Replay(site.node, rows, events).all_differences(*one), formats)
+        assert not [name for differences in found for name in differences]

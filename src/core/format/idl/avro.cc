@@ -79,6 +79,22 @@ std::string_view namespace_of(std::string_view full_name) {
     return full_name.substr(0, full_name.contains('.') ? full_name.rfind('.') : 0);
 }
 
+/// Debezium states the unit of a time only in the attribute `connect.name`.
+void apply_connect_name(const JsonValue& object, Type& type) {
+    static constexpr std::pair<std::string_view, serde::Form> kNames[] = {
+        {"io.debezium.time.Date", {Kind::kInt, Logical::kDate}},
+        {"io.debezium.time.Time", {Kind::kInt, Logical::kTime, 3}},
+        {"io.debezium.time.MicroTime", {Kind::kLong, Logical::kTime, 6}},
+        {"io.debezium.time.NanoTime", {Kind::kLong, Logical::kTime, 9}},
+        {"io.debezium.time.Timestamp", {Kind::kLong, Logical::kLocalTimestamp, 3}},
+        {"io.debezium.time.MicroTimestamp", {Kind::kLong, Logical::kLocalTimestamp, 6}},
+        {"io.debezium.time.NanoTimestamp", {Kind::kLong, Logical::kLocalTimestamp, 9}}};
+    const JsonValue* const name = object.find("connect.name");
+    for (const auto& [known, form] : kNames) {
+        if (name != nullptr && name->text == known && type.is(form.kind)) type.form = form;
+    }
+}
+
 /// An invalid logical type is ignored, as the specification requires.
 void apply_logical_type(const JsonValue& object, Type& type) {
     struct Known {
@@ -97,7 +113,7 @@ void apply_logical_type(const JsonValue& object, Type& type) {
         {"local-timestamp-micros", {Kind::kLong, Logical::kLocalTimestamp, 6}},
         {"local-timestamp-nanos", {Kind::kLong, Logical::kLocalTimestamp, 9}}};
     const JsonValue* const name = object.find("logicalType");
-    if (name == nullptr) return;
+    if (name == nullptr) return apply_connect_name(object, type);
     for (const Known& known : kKnown) {
         if (known.name == name->text && type.is(known.form.kind)) type.form = known.form;
     }

@@ -39,24 +39,21 @@ bool is_written_number(std::string_view text, std::size_t scale, bool has_whole)
            are_digits(text.substr(point + 1));
 }
 
-/// Accepts only the shortest round-trip form: `0.1`, `100.0`, `1e+16`.
 template <class T>
-bool is_written_float(std::string_view text) {
+std::string shortest_text(T number) {
     constexpr int kFixedMin = -4;
     constexpr int kFixedMax = 15;
-    T number = 0;
-    if (!parse_into(text, number)) return false;
     std::array<char, 32> buffer{};
     const auto end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), number,
                                    std::chars_format::scientific)
                          .ptr;
     std::string_view shortest(buffer.data(), end);
     const std::size_t e = shortest.find('e');
-    if (e == std::string_view::npos) return text == shortest;  // inf, nan
+    if (e == std::string_view::npos) return std::string(shortest);  // inf, nan
     int exponent = 0;
     const char* const sign = shortest.data() + e + 1;
     std::from_chars(sign + (*sign == '+' ? 1 : 0), end, exponent);
-    if (exponent < kFixedMin || exponent > kFixedMax) return text == shortest;
+    if (exponent < kFixedMin || exponent > kFixedMax) return std::string(shortest);
 
     std::string written = take(shortest, "-") ? "-" : "";
     std::string digits(1, shortest.front());
@@ -67,8 +64,13 @@ bool is_written_float(std::string_view text) {
     }
     const auto whole = static_cast<std::size_t>(exponent) + 1;
     if (digits.size() <= whole) digits.append(whole + 1 - digits.size(), '0');
-    written += digits.substr(0, whole) + '.' + digits.substr(whole);
-    return text == written;
+    return written + digits.substr(0, whole) + '.' + digits.substr(whole);
+}
+
+template <class T>
+bool is_written_float(std::string_view text) {
+    const auto number = parse_as<T>(text);
+    return number && text == shortest_text(*number);
 }
 
 /// Consumes a date such as `2024-01-05` or `0044-03-15 (BC)`.
@@ -130,6 +132,14 @@ bool is_infinite(std::string_view text) {
 }
 
 }  // namespace
+
+std::string written_float(float number) {
+    return shortest_text(number);
+}
+
+std::string written_float(double number) {
+    return shortest_text(number);
+}
 
 bool is_written(std::string_view text, const ColumnType& type) {
     switch (type.kind) {

@@ -113,6 +113,9 @@ std::optional<std::string> parse_bytes(const Type& type, const JsonValue& json) 
 
 /// Returns the days, or the units of the type's scale, of a date or time.
 std::optional<std::int64_t> parse_count(const Form& form, std::string_view text) {
+    if (const auto ends = infinite_counts(form);
+        ends && (text == "infinity" || text == "-infinity"))
+        return text == "infinity" ? ends->first : ends->second;
     const auto moment = parse_moment(form.logical, text);
     if (!moment) return std::nullopt;
     if (form.logical == Logical::kDate) return moment->seconds / kDaySeconds;

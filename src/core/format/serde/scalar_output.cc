@@ -93,6 +93,11 @@ void append_magnitude(std::string& to, ByteView bytes, bool is_negative) {
 
 void append_integer(std::string& to, const Form& form, std::int64_t number) {
     if (form.logical == Logical::kNone) return append_number(to, number);
+    if (const auto ends = infinite_counts(form);
+        ends && (number == ends->first || number == ends->second)) {
+        to += number > 0 ? "\"infinity\"" : "\"-infinity\"";
+        return;
+    }
     if (form.logical == Logical::kDate) {
         const bool is_day = number >= INT32_MIN && number <= INT32_MAX;
         return is_day ? append_date(to, date_of(number)) : append_number(to, number);
@@ -113,6 +118,14 @@ bool is_text(std::string_view bytes) {
     for (; end - at >= 8; at += 8) bits |= load_little_endian<std::uint64_t>(at);
     for (; at != end; ++at) bits |= *at;
     return (bits & 0x8080'8080'8080'8080) == 0 || is_utf8(bytes);
+}
+
+std::optional<std::pair<std::int64_t, std::int64_t>> infinite_counts(const Form& form) {
+    if (form.logical == Logical::kDate) return {{2'146'033'979, -2'147'472'691}};
+    if (form.logical != Logical::kTimestamp && form.logical != Logical::kLocalTimestamp) return {};
+    if (form.scale == 3) return {{9'223'372'036'825'200'000, -9'223'372'036'832'400'000}};
+    if (form.scale == 6) return {{INT64_MAX, INT64_MIN}};
+    return {};
 }
 
 Moment moment_of(std::int64_t count, std::int32_t scale) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/calendar.h"
 #include "base/json_tree.h"
@@ -42,6 +43,10 @@ void append_scalar(std::string& to, const Form& form, const Scalar& value);
 void append_decimal(std::string& to, std::string_view bytes, std::int32_t scale);
 /// Appends any numbers in the format of a date, also if there is no such day.
 void append_date(std::string& to, const CivilDate& date);
+/// Returns the counts that stand for `infinity` and `-infinity`, as in Debezium. They are beyond
+/// PostgreSQL's range. Nanoseconds have no such counts.
+[[nodiscard]] std::optional<std::pair<std::int64_t, std::int64_t>> infinite_counts(
+    const Form& form);
 /// `logical` is kTime, kTimestamp or kLocalTimestamp.
 void append_moment(std::string& to, Logical logical, Moment moment);
 

@@ -100,8 +100,10 @@ port::Task<Decided<std::optional<std::string>>> find_any_batch(node::Core* core,
 port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string topic,
                                                metadata::ConfigMap settings, std::string key) {
     const bool has_events = cdc::format_settings_of(settings).format == "debezium";
-    if (!may_be_foreign(key, cdc::undecided_key_of(settings), has_events)) co_return "";
+    const std::vector<schema::Column> columns = cdc::undecided_key_of(settings);
+    if (!may_be_foreign(key, columns, has_events)) co_return "";
     std::string json;
+    bool is_json_schema = false;
     decoding::TopicSchemasPtr schemas;
     const auto frame = serde::read_frame(key);
     if (frame) {
@@ -112,10 +114,11 @@ port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string top
         schemas = *found;
         const auto* const version = schemas ? schemas->key.find(frame->schema_id) : nullptr;
         if (version == nullptr || !version->codec.decode(frame->payload, json)) co_return "";
+        is_json_schema = version->codec.type() == serde::SchemaType::kJson;
     }
     std::string& format = settings[std::string(cdc::kKeyFormatSetting)] =
-        frame ? cdc::KeyFormat::setting_for(json, frame->schema_id)
-              : cdc::KeyFormat::setting_for(key, std::nullopt);
+        frame ? cdc::KeyFormat::setting_for(json, columns, frame->schema_id, is_json_schema)
+              : cdc::KeyFormat::setting_for(key, columns);
     const auto fault = [&](const std::string& reason) {
         return std::unexpected(Rejection{ErrorCode::kInvalidRecord,
                                          "A PRIMARY KEY over keys such as " + shown_key(format) +
@@ -125,6 +128,8 @@ port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string top
         co_return fault("their format is too long, or not UTF-8");
     const auto table = cdc::table_format_of(settings);
     if (!table) co_return fault(table.error());
+    if (const auto read = (*table)->keys->read(frame ? json : key); !read)
+        co_return fault(is_utf8(read.error()) ? read.error() : "they are not UTF-8");
     if (decoding::canonical_key(*(*table)->keys, schemas.get(), key)
             .starts_with(decoding::kMisfitKeyMark)) {
         co_return fault(
@@ -208,10 +213,17 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
     if (table->keys->schema_id() ? !as_text(*decoded.key).starts_with(decoding::kMisfitKeyMark)
                                  : table->keys->canonical_of(key).has_value())
         return std::nullopt;
+    std::string reason = "write keys as the table's first producer did, or use SQL";
+    if (const auto frame = serde::read_frame(key);
+        frame && frame->schema_id != table->keys->schema_id()) {
+        reason = "it has another schema";
+    } else if (const auto read = table->keys->read(key); !frame && !read && is_utf8(read.error())) {
+        reason = read.error();
+    }
+    if (reason.starts_with("it has another schema"))
+        reason += ". If the source's key has changed, recreate the table, and take a new snapshot";
     return "the key " + shown_key(key) + " is not spelled as the table's key.format, " +
-           shown_key(table->key_format) +
-           ", so it would not replace its row: write keys as the table's first producer did, or "
-           "use SQL";
+           shown_key(table->key_format) + ", so it would not replace its row: " + reason;
 }
 
 port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::string foreign_key,

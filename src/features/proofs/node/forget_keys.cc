@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lookup.h"
 #include "base/result.h"
 #include "base/sorted.h"
 #include "control/remote_append.h"
@@ -23,6 +24,7 @@
 #include "proofs/node/keyrings/keyrings.h"
 #include "protocol/forget_limits.h"
 #include "record/builder.h"
+#include "schema/key_text.h"
 #include "serde/cdc/table_format.h"
 #include "serde/decoding/record_encoder.h"
 #include "serde/decoding/table_keys.h"
@@ -89,6 +91,39 @@ void add_hidden_topics(const Request& request, const node::MetadataSnapshot& vie
     }
 }
 
+std::vector<schema::Column> declared_columns_of(const node::TopicView& topic) {
+    return schema::parse_columns(value_or_empty(topic.topic->configs, schema::kSetting))
+        .value_or(std::vector<schema::Column>());
+}
+
+/// Whether a row of the table can be stored under exactly these bytes.
+bool is_row_key(const node::TopicView& topic, const decoding::TopicSchemasPtr& schemas,
+                std::span<const schema::Column> columns, const std::string& key) {
+    if (topic.cdc && topic.cdc->keys)
+        return !decoding::canonical_key(*topic.cdc->keys, schemas.get(), key)
+                    .starts_with(decoding::kMisfitKeyMark);
+    return serde::read_frame(key) || schema::is_encoded_key(key, columns);
+}
+
+/// Adds the canonical key for each spelling of a PRIMARY KEY. The spelling stays, because a
+/// producer may have used it. Returns the reason why some key is no value of the PRIMARY KEY, if
+/// there is one.
+std::string add_canonical_keys(const node::TopicView& topic, std::vector<std::string>& keys) {
+    const std::vector<schema::Column> columns = declared_columns_of(topic);
+    std::string fault;
+    for (const std::string& key : std::vector(keys)) {
+        auto canonical = schema::encode_key(key, columns);
+        if (topic.cdc && topic.cdc->keys) {
+            if (auto read = topic.cdc->keys->read(key)) canonical = std::move(read);
+        }
+        if (canonical && *canonical != key)
+            keys.push_back(*std::move(canonical));
+        else if (!canonical && !serde::read_frame(key))
+            fault = canonical.error();
+    }
+    return fault;
+}
+
 /// SQL and `dlog consume` show decoded keys, so this adds the bytes with which each is stored.
 /// Returns false if those are uncertain for some key.
 bool add_stored_keys(const node::TopicView& topic, const decoding::TopicSchemasPtr& schemas,
@@ -142,6 +177,11 @@ port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* t
     const auto found =
         co_await core->part<subjects::TopicSubjects>().find(stem, subjects::Freshness::kLocal);
     const decoding::TopicSchemasPtr schemas = found.value_or(nullptr);
+    if (const std::string fault = add_canonical_keys(*topic, keys);
+        !fault.empty() && !topic->is_hidden()) {
+        *obstacle = "A key names no row (" + fault +
+                    "), so only records with exactly its bytes are forgotten.";
+    }
     if (!add_stored_keys(*topic, schemas, keys)) {
         *obstacle = "Keys that were serialized with a schema of subject " + stem +
                     "-key may keep their values. Give the bytes that `dlog consume --raw` prints.";
@@ -159,14 +199,11 @@ port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* t
     if (!reply.message.empty()) response.error_message = std::move(reply.message);
     for (const NodeId node : reply.pending) response.pending_nodes.push_back(node.value);
     if (reply.code != ErrorCode::kNone || !topic->config.cleanup_compact) co_return response;
-    if (topic->cdc && topic->cdc->keys) {
-        // The table rejects a batch that has a key with another spelling.
-        std::erase_if(keys, [&](const std::string& key) {
-            return decoding::canonical_key(*topic->cdc->keys, schemas.get(), key)
-                .starts_with(decoding::kMisfitKeyMark);
-        });
-        if (keys.empty()) co_return response;
-    }
+    // A table rejects a batch that has a key with another spelling.
+    const std::vector<schema::Column> columns = declared_columns_of(*topic);
+    std::erase_if(
+        keys, [&](const std::string& key) { return !is_row_key(*topic, schemas, columns, key); });
+    if (keys.empty()) co_return response;
     response.error_code = co_await write_deletions(core, topic, std::move(keys), deadline);
     if (response.error_code != ErrorCode::kNone) {
         response.error_message =

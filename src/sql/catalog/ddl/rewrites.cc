@@ -13,6 +13,7 @@
 #include "ddl/syntax.h"
 #include "ddl/violations.h"
 #include "schema/authors.h"
+#include "schema/key_text.h"
 #include "schema/user_types.h"
 
 namespace dlog::ddl {
@@ -202,9 +203,10 @@ Done change_type(Database& database, Table& table, const std::string& column,
     const std::string cast = assignment_cast(value, type);
     contract::Field& field = *table.find_field(column);
     DLOG_TRY(check_members_declared(database, table, field));
-    std::string differs = is_written_alike(field.type, type)
-                              ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
-                              : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
+    const bool is_alike = is_written_alike(field.type, type) ||
+                          (field.is_key && schema::have_same_keys(field.type, type));
+    std::string differs = is_alike ? cast + "::VARCHAR IS DISTINCT FROM " + name + "::VARCHAR"
+                                   : cast + " IS NOT NULL OR " + name + " IS NOT NULL";
     if (is_padded(field.type) && !is_padded(type) && !field.is_key)
         differs += " OR " + may_hide_padding(table, field);
     DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));

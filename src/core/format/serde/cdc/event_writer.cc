@@ -4,6 +4,7 @@
 
 #include "base/json_cursor.h"
 #include "base/json_text.h"
+#include "serde/cdc/connect_times.h"
 
 namespace dlog::cdc {
 
@@ -24,9 +25,11 @@ void append_connect_value(std::string& to, std::string_view json, Kind kind, boo
     } else if (kind == Kind::kJson && (json != "null" || !is_array)) {
         append_json_string(to, json);
     } else if (kind == Kind::kBytes && json.starts_with('"')) {
-        append_json_string(to, base64_of(string_in(json), kind));
+        append_json_string(to, base64_of_blob(string_in(json)));
     } else if (kind == Kind::kTimestampTz && json.starts_with('"')) {
-        append_json_string(to, zoned_timestamp(string_in(json), 6));
+        const std::string text = string_in(json);
+        append_json_string(
+            to, string_of_time(text, kind, "0000-00-00T00:00:00.000000Z").value_or(text));
     } else {
         to += json;
     }

@@ -15,7 +15,7 @@ Result<TableFormatPtr> format_of(std::string_view columns, Settings settings) {
 
 /// Learns the format from the key, and returns the canonical key or the error.
 std::string learned(std::string_view columns, std::string_view key, Settings settings = {}) {
-    const std::string setting = KeyFormat::setting_for(key, std::nullopt);
+    const std::string setting = KeyFormat::setting_for(key, *schema::parse_columns(columns));
     settings.key_format = setting;
     const auto format = format_of(columns, settings);
     if (!format) return format.error();
@@ -76,7 +76,8 @@ TEST_CASE("a row has one stored key") {
 }
 
 TEST_CASE("a key format has no data, and must fit the primary key") {
-    CHECK(KeyFormat::setting_for(R"({"a":12,"b":"secret"})", 7) == R"(schema-id:7 {"a":0,"b":""})");
+    CHECK(KeyFormat::setting_for(R"({"a":12,"b":"secret"})", {}, 7) ==
+          R"(schema-id:7 {"a":0,"b":""})");
     CHECK(learned("id INT PRIMARY KEY", R"({"id":1,"x":2})").contains("\"x\" is not a column"));
     CHECK(learned("a INT, b INT, PRIMARY KEY (a, b)", R"({"a":1})").contains("lacks a column"));
     CHECK(learned("t TIMESTAMP PRIMARY KEY", R"({"t":1})").contains("unit is unknown"));
@@ -130,11 +131,17 @@ TEST_CASE("without a schema, no unit or scale is guessed") {
     CHECK(converted("NUMERIC", R"({"scale":1,"value":"abcd"})", "", {}, true) == "163383792.4");
     CHECK(converted("BYTEA", R"("abcd")", "", {}, true) == R"("abcd")");
     CHECK(converted("INTERVAL", "1").contains("interval.handling.mode"));
-    CHECK(converted("INTERVAL", R"("P1Y-2M3DT4M6.5S")") ==
-          R"("1 years -2 months 3 days 4 minutes 6.5 seconds")");
+    CHECK(converted("INTERVAL", R"("P1Y-2M3DT4M6.5S")") == R"("10 months 3 days 00:04:06.5")");
     CHECK(converted("JSONB", R"("{\"a\": [1]}")") == R"({"a": [1]})");
     CHECK(converted("JSONB", R"(["1"])") == R"(["1"])");
     CHECK(converted("JSONB", R"("1,\"id\":2")").contains("one JSON document"));
+}
+
+TEST_CASE("a bit string needs its length") {
+    CHECK(converted("BIT(10)", R"("Bg==")") == R"("0000000110")");
+    CHECK(converted("BIT(1)", "true") == R"("1")");
+    CHECK(converted("BIT(2)", R"("Bg==")").contains("more bits"));
+    CHECK(converted("VARBIT", R"("Bg==")").contains("leading zeros"));
 }
 
 TEST_CASE("an event is a row, a deletion or an error") {

@@ -2,21 +2,22 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
-#include "base/ascii.h"
 #include "base/json_cursor.h"
-#include "base/json_text.h"
 #include "base/parse_number.h"
-#include "base/row_key.h"
-#include "base/text.h"
-#include "base/utf8.h"
+#include "base/result.h"
 #include "schema/column_type.h"
+#include "schema/key_text.h"
+#include "serde/cdc/key_spelling.h"
 
 namespace dlog::cdc {
 
 namespace {
 
 constexpr std::string_view kSchemaIdPrefix = "schema-id:";
+/// Precedes that prefix for a JSON Schema, whose keys are spelled like those without a schema.
+constexpr std::string_view kJsonSchemaPrefix = "json-";
 
 /// JsonConverter wraps a key like this if `schemas.enable` is true.
 bool has_embedded_schema(std::string_view json) {
@@ -40,49 +41,34 @@ std::optional<Encoding> stated_key_encoding(std::string_view json, std::string_v
     return encoding_of_schema(schema);
 }
 
-bool is_zoned_pattern(std::string_view value) {
-    return value.size() >= 22 && value[11] == 'T' && value.ends_with("Z\"");
+std::vector<schema::Column> key_columns_of(std::span<const schema::Column> columns) {
+    std::vector<schema::Column> key;
+    std::ranges::copy_if(columns, std::back_inserter(key), &schema::Column::is_key);
+    return key;
 }
 
-bool is_bare_scalar(std::string_view json) {
-    if (json == "true" || json == "false") return true;
-    if (json.starts_with('-')) json.remove_prefix(1);
-    const bool has_leading_zero = json.size() > 1 && json[0] == '0' && is_digit(json[1]);
-    return !json.empty() && is_digit(json[0]) && !has_leading_zero &&
-           json.find_first_not_of("0123456789.eE+-") == json.npos;
-}
-
-/// Writes a string as Jackson does, which escapes the characters that need two UTF-16 units.
-std::string jackson_string(std::string_view text) {
-    std::string plain;
-    append_json_string(plain, text);
-    std::string escaped;
-    for (std::string_view rest = plain; !rest.empty();) {
-        const auto [bytes, code] = take_character(rest);
-        if (code < 0x10000 || code == kNoCharacter) {
-            escaped += bytes;
-            continue;
-        }
-        append_json_escape(escaped, 0xd800 + ((code - 0x10000) >> 10));
-        append_json_escape(escaped, 0xdc00 + (code & 0x3ff));
-    }
-    return escaped;
-}
-
-/// Returns the reason why values of this JSON type cannot be converted, or an empty string.
-std::string find_slot_fault(std::string_view value, const Encoding& encoding) {
-    const bool is_string = value.starts_with('"');
-    if ((!is_string && !is_bare_scalar(value)) || encoding.kind == Kind::kJson ||
-        encoding.kind == Kind::kInterval || (encoding.kind == Kind::kBytes && encoding.is_typed))
-        return "its type is not supported in a key";
-    if (!is_string && encoding.kind >= Kind::kTime && !encoding.scale)
-        return "its unit is unknown: embed the key's schema, or set debezium.time.unit";
-    if (is_string && encoding.kind == Kind::kDecimal && encoding.strings == Strings::kUnknown)
-        return "it may be a base64 decimal: embed the key's schema, or set debezium.decimals";
-    return {};
+/// Returns the position of a member's column within the primary key, or else the key's size.
+std::size_t key_position(std::span<const schema::Column> key, std::string_view quoted_name) {
+    if (quoted_name.empty()) return 0;
+    return static_cast<std::size_t>(
+        std::ranges::find(key, string_in(quoted_name), &schema::Column::member) - key.begin());
 }
 
 }  // namespace
+
+struct KeyFormat::Template {
+    /// One value of the template.
+    struct Slot {
+        std::string before;      ///< the template's text since the previous value
+        std::size_t column = 0;  ///< the position within the primary key
+        std::string name;
+        KeySpelling spelling;
+    };
+
+    std::vector<Slot> slots;
+    std::string after;
+    std::vector<schema::KeyType> types;  ///< in the order of the primary key
+};
 
 bool KeyFormat::is_structured(std::string_view key, std::span<const schema::Column> columns) {
     if (!key.starts_with('{')) return false;
@@ -97,19 +83,18 @@ bool KeyFormat::is_structured(std::string_view key, std::span<const schema::Colu
     return has_embedded_schema(key) && !(type && type->kind == schema::TypeKind::kText);
 }
 
-std::string KeyFormat::setting_for(std::string_view json, std::optional<std::int32_t> schema_id) {
-    std::string setting;
-    if (schema_id) setting = std::string(kSchemaIdPrefix) + std::to_string(*schema_id) + ' ';
+std::string KeyFormat::setting_for(std::string_view json, std::span<const schema::Column> columns,
+                                   std::optional<std::int32_t> schema_id, bool is_json_schema) {
+    std::string setting(is_json_schema ? kJsonSchemaPrefix : "");
+    if (schema_id) setting += std::string(kSchemaIdPrefix) + std::to_string(*schema_id) + ' ';
+    const std::vector<schema::Column> key = key_columns_of(columns);
     const char* copied = json.data();
-    for (const auto& [name, value] : values_of_key(json)) {
+    for (const auto& [quoted, value] : values_of_key(json)) {
+        const std::size_t column = key_position(key, quoted);
         setting.append(copied, value.data());
+        setting += KeySpelling::pattern_of(
+            value, column < key.size() ? schema::key_type_of(key[column].type) : schema::KeyType());
         copied = value.data() + value.size();
-        if (value.starts_with('"') && is_zoned_pattern(value) &&
-            value.find_first_not_of("\"0123456789-T:.Z") == value.npos) {
-            for (const char c : value) setting += is_digit(c) ? '0' : c;
-        } else {
-            setting += value.starts_with('"') ? "\"\"" : is_bare_scalar(value) ? "0" : "null";
-        }
     }
     return setting.append(copied, json.data() + json.size());
 }
@@ -117,104 +102,83 @@ std::string KeyFormat::setting_for(std::string_view json, std::optional<std::int
 Result<KeyFormat> KeyFormat::of(std::string_view setting, std::span<const schema::Column> columns,
                                 Assumptions assumptions) {
     KeyFormat format;
+    const bool is_json_schema = setting.starts_with(kJsonSchemaPrefix);
+    if (is_json_schema) setting.remove_prefix(kJsonSchemaPrefix.size());
     if (setting.starts_with(kSchemaIdPrefix) && setting.contains(' ')) {
         setting.remove_prefix(kSchemaIdPrefix.size());
         format.schema_id_ = parse_as<std::int32_t>(setting.substr(0, setting.find(' ')));
         setting.remove_prefix(setting.find(' ') + 1);
     }
-    if (setting.empty() || (!setting.starts_with('{') && !format.schema_id_))
+    if (setting.empty() || ((is_json_schema || !setting.starts_with('{')) && !format.schema_id_))
         return std::unexpected(
             "it must be plain, or a key with its values zeroed, such as {\"id\":0}");
-    assumptions.is_typed = format.schema_id_.has_value();
-    std::vector<const schema::Column*> key;
-    for (const schema::Column& column : columns) {
-        if (!column.is_key) continue;
-        key.push_back(&column);
-        const Kind kind = encoding_of_type(column.type).kind;
-        format.is_number_.push_back(kind >= Kind::kBoolean && kind <= Kind::kDecimal);
-    }
+    assumptions.is_typed = format.schema_id_ && !is_json_schema;
+    const std::vector<schema::Column> key = key_columns_of(columns);
+    Template parsed;
+    for (const schema::Column& column : key)
+        parsed.types.push_back(schema::key_type_of(column.type));
     const char* copied = setting.data();
-    for (const auto& [quoted, value] : values_of_key(setting)) {
-        const std::string name = string_in(quoted);
-        const auto found =
-            quoted.empty() ? key.begin() : std::ranges::find(key, name, &schema::Column::member);
-        const auto column = static_cast<std::size_t>(found - key.begin());
-        if (found == key.end() || std::ranges::count(format.slots_, column, &Slot::column) > 0)
+    for (const auto& [quoted, pattern] : values_of_key(setting)) {
+        const std::size_t column = key_position(key, quoted);
+        if (column == key.size() ||
+            std::ranges::count(parsed.slots, column, &Template::Slot::column) > 0)
             return std::unexpected("the key's member " + std::string(quoted.substr(0, 100)) +
                                    " is not a column of the PRIMARY KEY");
-        const Encoding declared = encoding_of_type((*found)->type);
-        Slot slot{.before = std::string(copied, value.data()),
-                  .column = column,
-                  .encoding =
-                      choose_encoding(declared, stated_key_encoding(setting, quoted), assumptions),
-                  .is_string = value.starts_with('"')};
-        if (const std::string fault = find_slot_fault(value, slot.encoding); !fault.empty())
-            return std::unexpected("the key column " + (*found)->name +
+        const Encoding encoding = choose_encoding(
+            encoding_of_type(key[column].type), stated_key_encoding(setting, quoted), assumptions);
+        KeySpelling spelling{parsed.types[column], encoding, std::string(pattern)};
+        if (const std::string fault = spelling.find_fault(); !fault.empty())
+            return std::unexpected("the key column " + key[column].name +
                                    " cannot be read: " + fault);
-        if (declared.kind == Kind::kTimestampTz && is_zoned_pattern(value))
-            slot.zoned_digits = std::max<std::size_t>(value.size(), 23) - 23;
-        format.slots_.push_back(std::move(slot));
-        copied = value.data() + value.size();
+        parsed.slots.push_back(
+            {std::string(copied, pattern.data()), column, key[column].name, std::move(spelling)});
+        copied = pattern.data() + pattern.size();
     }
-    if (format.slots_.size() != key.size())
+    if (parsed.slots.empty() || parsed.slots.size() != key.size())
         return std::unexpected("the key lacks a column of the PRIMARY KEY");
-    format.after_.assign(copied, setting.data() + setting.size());
+    parsed.after.assign(copied, setting.data() + setting.size());
+    format.template_ = std::make_shared<const Template>(std::move(parsed));
     return format;
 }
 
-std::optional<std::string> KeyFormat::Slot::read(std::string_view json) const {
-    std::string converted;
-    if ((!is_string && !is_bare_scalar(json)) || !append_sql_value(converted, json, encoding))
-        return std::nullopt;
-    std::string text = converted.starts_with('"') ? string_in(converted) : std::move(converted);
-    // Any other spelling of the value would give its row a second stored key.
-    if (!is_utf8(text) || write(text) != json) return std::nullopt;
-    return text;
-}
-
-std::string KeyFormat::Slot::write(std::string_view text) const {
-    if (!is_string)
-        return encoding.kind >= Kind::kDate ? count_of_time(text, encoding) : std::string(text);
-    if (zoned_digits) return jackson_string(zoned_timestamp(text, *zoned_digits));
-    const bool is_binary = encoding.kind == Kind::kDecimal || encoding.kind == Kind::kBytes;
-    if (is_binary && encoding.strings == Strings::kBase64)
-        return jackson_string(base64_of(text, encoding.kind));
-    return jackson_string(text);
-}
-
-std::optional<std::string> KeyFormat::canonical_of(std::string_view json) const {
-    std::vector<std::string> texts(slots_.size());
-    for (const Slot& slot : slots_) {
-        if (!json.starts_with(slot.before)) return std::nullopt;
+Result<std::string> KeyFormat::read(std::string_view json) const {
+    constexpr const char* kOtherShape = "it has another schema, other members or other whitespace";
+    std::vector<std::string> texts(template_->slots.size());
+    for (const Template::Slot& slot : template_->slots) {
+        if (!json.starts_with(slot.before)) return std::unexpected(kOtherShape);
         json.remove_prefix(slot.before.size());
         const std::size_t size = json_value_size(json);
-        auto text = slot.read(json.substr(0, size));
-        if (!text) return std::nullopt;
+        auto text = slot.spelling.read(json.substr(0, size));
+        if (!text) return std::unexpected(slot.name + ": " + text.error());
         texts[slot.column] = *std::move(text);
         json.remove_prefix(size);
     }
-    if (json != after_) return std::nullopt;
-    if (texts.size() == 1) return std::move(texts[0]);
-    std::string key;
-    for (std::size_t i = 0; i < texts.size(); ++i)
-        append_key_column(key, texts[i], is_number_[i] && is_bare_scalar(texts[i]));
-    return key + ']';
+    if (json != template_->after) return std::unexpected(kOtherShape);
+    return schema::join_key(texts, template_->types);
+}
+
+std::optional<std::string> KeyFormat::write(std::string_view canonical) const {
+    const auto texts = schema::split_key(canonical, template_->slots.size());
+    if (!texts) return std::nullopt;
+    std::string json;
+    for (const Template::Slot& slot : template_->slots) {
+        const auto value = slot.spelling.write((*texts)[slot.column]);
+        if (!value) return std::nullopt;
+        json.append(slot.before).append(*value);
+    }
+    return json + template_->after;
+}
+
+std::optional<std::string> KeyFormat::canonical_of(std::string_view json) const {
+    auto canonical = read(json);
+    // Any other spelling of the value would give its row a second stored key.
+    if (!canonical || write(*canonical) != json) return std::nullopt;
+    return *std::move(canonical);
 }
 
 std::optional<std::string> KeyFormat::json_of(std::string_view canonical) const {
-    std::vector<std::string> texts;
-    if (slots_.size() == 1) texts.emplace_back(canonical);
-    for (JsonChildren parts(canonical); texts.size() < slots_.size();) {
-        const auto part = parts.next();
-        if (!part) return std::nullopt;
-        texts.push_back(part->value.starts_with('"') ? string_in(part->value)
-                                                     : std::string(part->value));
-    }
-    std::string json;
-    for (const Slot& slot : slots_) json += slot.before + slot.write(texts[slot.column]);
-    json += after_;
-    if (canonical_of(json) != canonical) return std::nullopt;
-    return json;
+    auto json = write(canonical);
+    return json && read(*json) == canonical ? json : std::nullopt;
 }
 
 }  // namespace dlog::cdc

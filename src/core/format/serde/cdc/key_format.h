@@ -3,16 +3,15 @@
 /// Partitioning, compaction, locks and conditional records all compare stored keys bytewise, so a
 /// row must have exactly one. The setting is therefore a template, such as `{"id":0,"name":""}`: a
 /// key of the producer with its values zeroed. A stored key is the template with a row's values
-/// filled in, and SQL writes its keys in the same way.
+/// filled in, and SQL writes its keys in the same way. `key_spelling.h` lists the zeroed values.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "schema/columns.h"
 #include "serde/cdc/logical_types.h"
@@ -28,36 +27,30 @@ class KeyFormat {
                                               Assumptions assumptions);
     /// Returns the setting for keys like this one, which has none of the key's data.
     [[nodiscard]] static std::string setting_for(std::string_view json,
-                                                 std::optional<std::int32_t> schema_id);
+                                                 std::span<const schema::Column> columns,
+                                                 std::optional<std::int32_t> schema_id = {},
+                                                 bool is_json_schema = false);
     /// Whether the key is an object that names a key column, or has an embedded schema.
     [[nodiscard]] static bool is_structured(std::string_view key,
                                             std::span<const schema::Column> columns);
 
     /// Set if keys are in the registry's wire format.
     [[nodiscard]] std::optional<std::int32_t> schema_id() const { return schema_id_; }
-    /// These two are inverses. They return nothing for an input that has no counterpart.
+    /// These two are inverses, unless keys are framed: see `decoding/table_keys.h`. They return
+    /// nothing for an input that has no counterpart.
     [[nodiscard]] std::optional<std::string> canonical_of(std::string_view json) const;
     [[nodiscard]] std::optional<std::string> json_of(std::string_view canonical) const;
 
-  private:
-    /// One value of the template.
-    struct Slot {
-        std::string before;      ///< the template's text since the previous value
-        std::size_t column = 0;  ///< the position within the primary key
-        Encoding encoding = {};
-        bool is_string = false;
-        /// The number of fractional digits, if the value is an ISO 8601 timestamp.
-        std::optional<std::size_t> zoned_digits = {};
+    /// These two do not check that they are inverses. `read` accepts any spelling of the values,
+    /// and `write` drops what the format cannot hold.
+    [[nodiscard]] Result<std::string> read(std::string_view json) const;
+    [[nodiscard]] std::optional<std::string> write(std::string_view canonical) const;
 
-        [[nodiscard]] std::optional<std::string> read(std::string_view json) const;
-        [[nodiscard]] std::string write(std::string_view text) const;
-    };
+  private:
+    struct Template;
 
     std::optional<std::int32_t> schema_id_;
-    std::vector<Slot> slots_;
-    std::string after_;
-    /// For each key column, whether a composite key has it without quotes.
-    std::vector<bool> is_number_;
+    std::shared_ptr<const Template> template_;
 };
 
 }  // namespace dlog::cdc

@@ -22,12 +22,16 @@ enum class Kind : std::uint8_t {
     kDecimal,  ///< also a floating-point column, which may receive a decimal
     kDate,
     kTime,
+    kTimeTz,
     kTimestamp,
     kTimestampTz,
     kInterval,
     kBytes,
+    kBits,
     kJson,
 };
+
+inline constexpr int kDecimalScaleMax = 1000;
 
 /// The meaning of a JSON string that stands for a decimal or for bytes.
 enum class Strings : std::uint8_t { kUnknown, kBase64, kText };
@@ -36,6 +40,7 @@ enum class Strings : std::uint8_t { kUnknown, kBase64, kText };
 struct Encoding {
     Kind kind = Kind::kOther;
     /// A number counts units of 10^-scale: of seconds for a time. Unset if it is not known.
+    /// For a bit string, it is the fixed length.
     std::optional<int> scale = {};
     Strings strings = Strings::kUnknown;
     bool is_typed = false;  ///< See `Assumptions::is_typed`.
@@ -65,12 +70,8 @@ struct Assumptions {
 [[nodiscard]] Result<void> append_sql_value(std::string& to, std::string_view json,
                                             const Encoding& encoding);
 
-/// The inverses of `append_sql_value`, for keys. They take SQL's text without quotes, and do not
-/// validate it: convert the result back, and compare.
-[[nodiscard]] std::string count_of_time(std::string_view text, const Encoding& encoding);
-[[nodiscard]] std::string base64_of(std::string_view text, Kind kind);
-/// Returns a timestamp in UTC as ISO 8601, with this many fractional digits.
-[[nodiscard]] std::string zoned_timestamp(std::string_view text, std::size_t digits);
+/// Converts SQL's text of a BLOB.
+[[nodiscard]] std::string base64_of_blob(std::string_view text);
 
 /// Returns the value of an object's first member with this name, or an empty view.
 [[nodiscard]] std::string_view find_member(std::string_view object, std::string_view name);

@@ -13,13 +13,14 @@ using namespace dlog::cdc;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view input(reinterpret_cast<const char*>(data), size);
     const std::string_view key = input.substr(0, input.find('\n'));
-    const std::string setting = KeyFormat::setting_for(key, std::nullopt);
-    for (const char* type : {"INT", "TEXT", "DATE", "TIME", "TIMESTAMP", "TIMESTAMPTZ", "BYTEA",
-                             "NUMERIC(9,2)", "INTERVAL", "JSON"}) {
+    for (const char* type :
+         {"INT", "TEXT", "DATE", "TIME", "TIMESTAMP", "TIMESTAMPTZ", "BYTEA", "NUMERIC(9,2)",
+          "INTERVAL", "JSON", "JSONB", "CHAR(3)", "TIMETZ", "REAL", "UUID", "BIT(9)"}) {
         const std::vector<schema::Column> columns = {{"a", type, true}, {"b", type, size % 2 == 0}};
         Settings settings{.format = "debezium", .time_unit = "ns", .decimals = "base64"};
         (void)EventReader(*TableFormat::of(settings, columns))
             .read(input.substr(key.size()), false);
+        const std::string setting = KeyFormat::setting_for(key, columns);
         settings.key_format = setting;
         const auto format = TableFormat::of(settings, columns);
         if (!format || !(*format)->keys) continue;

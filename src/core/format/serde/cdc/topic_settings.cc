@@ -52,8 +52,10 @@ std::vector<schema::Column> undecided_key_of(const TopicSettings& topic) {
         return {};
     std::vector<schema::Column> key = declared_columns(topic);
     std::erase_if(key, [](const schema::Column& column) { return !column.is_key; });
-    // An object is a canonical key of such a column.
-    if (key.size() == 1 && encoding_of_type(key[0].type).kind == Kind::kJson) return {};
+    // An object is a canonical key of such a column, unless a connector writes the table.
+    if (key.size() == 1 && encoding_of_type(key[0].type).kind == Kind::kJson &&
+        value_or_empty(topic, kFormatSetting) != "debezium")
+        return {};
     return key;
 }
 

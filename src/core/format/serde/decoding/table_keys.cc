@@ -12,12 +12,15 @@ const SchemaVersion* key_version(const cdc::KeyFormat& format, const TopicSchema
     return schemas == nullptr ? nullptr : schemas->key.find(*format.schema_id());
 }
 
-std::optional<std::string> frame_key(const SchemaVersion& version, std::string_view json) {
+std::optional<std::string> frame_key(const cdc::KeyFormat& format, const SchemaVersion& version,
+                                     std::string_view canonical) {
+    const auto json = format.write(canonical);
+    if (!json) return std::nullopt;
     std::string framed;
     serde::append_frame_header(framed, version.id);
     // Encoding would change the whitespace.
-    if (version.codec.type() == serde::SchemaType::kJson) return framed.append(json);
-    if (!version.codec.encode(json, framed)) return std::nullopt;
+    if (version.codec.type() == serde::SchemaType::kJson) return framed.append(*json);
+    if (!version.codec.encode(*json, framed)) return std::nullopt;
     return framed;
 }
 
@@ -29,9 +32,10 @@ std::optional<std::string> unframe_key(const cdc::KeyFormat& format, const Topic
     if (version == nullptr || !frame || frame->schema_id != version->id ||
         !version->codec.decode(frame->payload, json, work))
         return std::nullopt;
-    // Protobuf has many encodings of one message, but a row must have one stored key.
-    if (frame_key(*version, json) != stored) return std::nullopt;
-    return format.canonical_of(json);
+    auto canonical = format.read(json);
+    // A value or a Protobuf message can have many encodings, but a row must have one stored key.
+    if (!canonical || frame_key(format, *version, *canonical) != stored) return std::nullopt;
+    return *std::move(canonical);
 }
 
 }  // namespace
@@ -46,10 +50,9 @@ std::string canonical_key(const cdc::KeyFormat& format, const TopicSchemas* sche
 std::optional<std::string> stored_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
                                       std::string_view canonical) {
     if (canonical.starts_with(kMisfitKeyMark)) return std::string(canonical.substr(1));
-    auto json = format.json_of(canonical);
-    if (!json || !format.schema_id()) return json;
+    if (!format.schema_id()) return format.json_of(canonical);
     const SchemaVersion* const version = key_version(format, schemas);
-    auto framed = version == nullptr ? std::nullopt : frame_key(*version, *json);
+    auto framed = version == nullptr ? std::nullopt : frame_key(format, *version, canonical);
     if (!framed || unframe_key(format, schemas, *framed, nullptr) != canonical) return std::nullopt;
     return framed;
 }
