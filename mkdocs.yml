@@ -60,6 +60,7 @@ nav:
           - guides/cluster/self-monitoring.md
       - Query with SQL:
           - guides/sql/sql.md
+          - guides/sql/streams-and-tables.md
           - guides/sql/import-files.md
           - guides/sql/external-tables.md
           - guides/sql/copy.md

@@ -49,7 +49,7 @@ def measure(node: Node, count: int, rows: int) -> dict[str, float]:
     figures = {}
     with connect(node) as sql:
         spread = f"WITH (partitions = {count})"
-        sql.execute(f"CREATE DOCUMENTS written {spread}")
+        sql.execute(f"CREATE DOCUMENTS written WITH (partitions = {count}, schema.validation = false)")
         figures["produce: CPU-ms of the busiest thread"] = 1e3 * produce(node, "written", 4 * rows)
         sql.execute("DROP TABLE written")
         sql.execute(f"CREATE TABLE users (id BIGINT PRIMARY KEY, name TEXT, visits BIGINT) {spread}")

@@ -48,7 +48,7 @@ export interface ClusterNode {
 export interface Topic {
   name: string;
   model:
-    | 'log'
+    | 'stream'
     | 'table'
     | 'document'
     | 'graph'
@@ -83,6 +83,7 @@ export interface View {
   lag: number | null;
   errors: number | null;
   late: number | null;
+  misfits: number | null;
   missed: number | null;
   query: string;
 }

@@ -14,7 +14,7 @@ export interface Rows {
   end?: { command: string; rows: number };
   /// Set if it has failed after its first rows. Without `end` and `error` there were more than the page takes.
   error?: Refusal;
-  /// The node's warnings about time travel.
+  /// The node's warnings, as about time travel or values that do not fit their columns.
   warning?: string;
 }
 
@@ -57,7 +57,7 @@ export async function ask(path: string, statement: string, { signal, watch, isOf
       if (Array.isArray(item)) answer.rows.push(item);
       else if (item.columns) answer.columns = item.columns;
       else if (item.error) answer.error = Refusal.of(item, 400);
-      else answer.end = item;
+      else Object.assign(answer, { end: item, warning: item.warning ?? answer.warning });
     }
     return watch?.(answer.rows) ?? true;
   };

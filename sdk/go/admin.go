@@ -172,16 +172,16 @@ func (a Admin) Offsets(ctx context.Context, topic string, start Start) (map[int3
 		}
 		return maps.Clone(start.offsets), nil
 	case start.end:
-		return a.listOffsets(ctx, topic, partitions, latest)
+		return a.listOffsets(ctx, topic, partitions, readCommitted, latest)
 	case start.time == nil:
-		return a.listOffsets(ctx, topic, partitions, earliest)
+		return a.listOffsets(ctx, topic, partitions, readCommitted, earliest)
 	}
 	// The end is read first, so that a record written between the two requests is not skipped.
-	offsets, err := a.listOffsets(ctx, topic, partitions, latest)
+	offsets, err := a.listOffsets(ctx, topic, partitions, readCommitted, latest)
 	if err != nil {
 		return nil, err
 	}
-	found, err := a.listOffsets(ctx, topic, partitions, max(0, start.time.UnixMilli()))
+	found, err := a.listOffsets(ctx, topic, partitions, readCommitted, max(0, start.time.UnixMilli()))
 	for partition, offset := range found {
 		if offset >= 0 {
 			offsets[partition] = offset
@@ -190,12 +190,12 @@ func (a Admin) Offsets(ctx context.Context, topic string, start Start) (map[int3
 	return offsets, err
 }
 
-func (a Admin) listOffsets(ctx context.Context, topic string, partitions []Partition,
+func (a Admin) listOffsets(ctx context.Context, topic string, partitions []Partition, isolation int8,
 	timestamp int64) (map[int32]int64, error) {
 	return read(ctx, a.client, fmt.Sprintf("list the offsets of %q", topic),
 		func(ctx context.Context) (map[int32]int64, error) {
 			request := kmsg.NewPtrListOffsetsRequest()
-			request.IsolationLevel, request.Topics = readCommitted, []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
+			request.IsolationLevel, request.Topics = isolation, []kmsg.ListOffsetsRequestTopic{{Topic: topic}}
 			for _, partition := range partitions {
 				wanted := kmsg.NewListOffsetsRequestTopicPartition()
 				wanted.Partition, wanted.Timestamp = partition.ID, timestamp

@@ -30,7 +30,7 @@ const (
 var (
 	recordColumns = strings.Fields("_key _value _partition _offset _timestamp _error _rest")
 	// A match inside a string literal can only reject a write, never allow one.
-	constraintOnPut    = regexp.MustCompile(constraintPrefix + `(?:CHECK|UNIQUE|FOREIGN)\b`)
+	constraintOnPut    = regexp.MustCompile(constraintPrefix + `(?:UNIQUE|FOREIGN)\b`)
 	constraintOnDelete = regexp.MustCompile(constraintPrefix + `REFERENCED\b`)
 	schemaToken        = regexp.MustCompile(`(?:"[^"]*")+|(?:'[^']*')+|[^\s,()]+|\S`)
 )
@@ -315,32 +315,48 @@ func (t *Table) write(ctx context.Context, key any, value []byte, version *int64
 	if version != nil {
 		record.Headers = []Header{{Key: "dlog-expect", Value: strconv.AppendInt(nil, *version, 10)}}
 	}
-	position, err := t.client.write(ctx, &t.client.tableWriters, record)
-	if err == nil {
-		return position.Offset, nil
-	}
-	if version != nil && errorCode(err) == "INVALID_RECORD" {
-		err = t.explainRejection(ctx, text, *version, err)
-	}
-	return Absent, err
-}
-
-// Conflicts and schema violations share one error code, and franz-go drops the node's message.
-func (t *Table) explainRejection(ctx context.Context, key string, version int64, rejection error) error {
-	settings, err := t.client.Admin().Settings(ctx, t.name)
-	if err != nil {
-		return err
-	}
-	if settings["schema.validation"] == "true" {
-		if entry, err := t.Get(ctx, key); err != nil {
-			return err
-		} else if entry.Version == version {
-			return reclassify(rejection, ErrRejected, "the value violates the schema, or an open transaction has the key")
+	// Conflicts and invalid values share a code, and franz-go drops the node's message. A conflict can end before it
+	// is seen, so only a second rejection proves that the value is invalid.
+	for isLast := false; ; isLast = true {
+		position, rejection := t.client.write(ctx, &t.client.tableWriters, record)
+		if rejection == nil {
+			return position.Offset, nil
+		}
+		if version == nil || errorCode(rejection) != "INVALID_RECORD" {
+			return Absent, rejection
+		}
+		if mayConflict, err := t.mayConflict(ctx, text, *version); err != nil {
+			return Absent, err
+		} else if mayConflict {
+			conflict := newError(ErrConflict, "key %q of %q is not at version %d; read it again", text, t.name, *version)
+			conflict.Code, conflict.cause = errorCode(rejection), errors.Unwrap(rejection)
+			return Absent, conflict
+		}
+		if isLast {
+			return Absent, reclassify(rejection, ErrRejected, "the value violates the table's columns, constraints or rule")
 		}
 	}
-	conflict := newError(ErrConflict, "key %q of %q is not at version %d; read it again", key, t.name, version)
-	conflict.Code, conflict.cause = errorCode(rejection), errors.Unwrap(rejection)
-	return conflict
+}
+
+// mayConflict reports whether the key has another version, or its partition has an open transaction.
+func (t *Table) mayConflict(ctx context.Context, key string, version int64) (bool, error) {
+	const readUncommitted, latest = 0, -1
+	admin := t.client.Admin()
+	partitions, err := admin.Partitions(ctx, t.name)
+	if err != nil {
+		return false, err
+	}
+	partition := PartitionFor([]byte(key), len(partitions))
+	written, err := admin.listOffsets(ctx, t.name, partitions[partition:partition+1], readUncommitted, latest)
+	if err != nil {
+		return false, err
+	}
+	stable, err := admin.listOffsets(ctx, t.name, partitions[partition:partition+1], readCommitted, latest)
+	if err != nil || stable[partition] < written[partition] {
+		return true, err
+	}
+	entry, err := t.Get(ctx, key)
+	return entry.Version != version, err
 }
 
 // rejectMisplacedKeys samples the last record of some partitions. A tombstone is the way to remove a misplaced key.

@@ -107,7 +107,8 @@ def test_a_document_column_that_holds_no_text_is_an_error(store):
 
 
 def test_a_row_is_json_with_all_of_its_digits(store):
-    store("sql", "-c", "CREATE TABLE heat (id BIGINT PRIMARY KEY, heat DOUBLE, price DECIMAL(38,18))")
+    store("sql", "-c", "CREATE TABLE heat (id BIGINT PRIMARY KEY, heat DOUBLE, price DECIMAL(38,18))"
+                       " WITH (schema.undeclared.members = 'keep')")
     store("sql", "-c", "INSERT INTO heat VALUES (1, 'NaN', 0.5), (2, '-Infinity', 0.123456789012345678)")
 
     def refuse(word):
@@ -186,10 +187,14 @@ def test_a_write_violates_no_constraint(store):
     store("sql", "-c", "CREATE TABLE teams (id INT PRIMARY KEY, name TEXT NOT NULL)")
     for value in ("{}", '{"name":null}'):
         assert "NOT NULL column name" in store.run("kv", "put", "teams", "1", value).stderr
-    for number, constraint in enumerate(["CHECK (n > 0)", "UNIQUE", "REFERENCES teams"]):
+    for number, constraint in enumerate(["UNIQUE", "REFERENCES teams"]):
         store("sql", "-c", f"CREATE TABLE bound{number} (id INT PRIMARY KEY, n INT {constraint})")
         assert "only SQL checks" in store.run("kv", "put", f"bound{number}", "1", '{"n":0}').stderr
-    store("kv", "put", "teams", "1", '{"name":"red"}')
+    store("sql", "-c", "CREATE TABLE positive (id INT PRIMARY KEY, n INT CHECK (n > 0)); CREATE TABLE keyless (n INT)")
+    assert "positive_n_check" in store.run("kv", "put", "positive", "1", '{"n":0}').stderr
+    store("kv", "put", "positive", "1", '{"n":1}')
+    assert "no PRIMARY KEY" in store.run("kv", "put", "keyless", "1", '{"n":1}').stderr
+    assert "bound1_n_fkey" in store.run("kv", "put", "teams", "1", '{"name":"red"}').stderr
     assert "only SQL checks" in store.run("kv", "erase", "teams", "1").stderr
 
 
@@ -199,8 +204,7 @@ def test_a_write_checks_constraints_without_the_privilege_to_describe_settings(t
         def run(*words: str) -> subprocess.CompletedProcess:
             return subprocess.run([BINARY, *words, "-b", node.bootstrap], capture_output=True, text=True)
 
-        run("sql", "-c", "CREATE TABLE t (id INT PRIMARY KEY, n INT CHECK (n > 0))")
+        run("sql", "-c", "CREATE TABLE t (id INT PRIMARY KEY, n INT UNIQUE)")
         run("acl", "add", "--allow", "ANONYMOUS", "-o", "write", "-t", "t")
         eventually(lambda: "permission denied" in run("sql", "-c", "FROM t").stderr, "the rule applies")
         assert "only SQL checks" in run("kv", "put", "t", "1", '{"n":0}').stderr
-        assert run("kv", "erase", "t", "1").returncode == 0

@@ -123,6 +123,13 @@ def test_keys_get_their_old_values_back_and_the_rewind_can_be_undone(node):
     assert state(node, "plain") == new
 
 
+def test_a_table_is_not_rewound_to_a_time_before_its_primary_key(node):
+    sql(node, "CREATE TABLE late (id INT); INSERT INTO late VALUES (1), (2)")
+    then = moment()
+    sql(node, "ALTER TABLE late ADD PRIMARY KEY (id)")
+    assert "had no PRIMARY KEY" in rewind(node, "late", "--to", then, "--yes", code=1)
+
+
 def test_tables_become_what_sql_reads_at_that_time(node):
     sql(node, "CREATE TABLE owners (id BIGINT PRIMARY KEY, name VARCHAR UNIQUE)")
     sql(node, "CREATE TABLE pets (id BIGINT PRIMARY KEY, owner BIGINT REFERENCES owners ON DELETE CASCADE)")

@@ -57,7 +57,7 @@ function orderOf({ topic, sort }: Request, columns: Column[]): { keys: string[];
   if (plan?.kind === 'time') return { keys: [`${plan.axis + 1} DESC NULLS LAST`, ...first], kept: 'newest' };
   if (plan?.kind === 'bars') return { keys: [`${plan.amounts[0]! + 1} DESC NULLS LAST`, ...first], kept: 'top' };
   if (!topic || hasNoRecords(topic) || topic.records > sortedRecordsMax) return { keys: [], kept: 'first' };
-  if (topic.model === 'log') return { keys: ['_timestamp DESC', '_offset DESC'], kept: 'newest' };
+  if (topic.model === 'stream') return { keys: ['_timestamp DESC', '_offset DESC'], kept: 'newest' };
   return { keys: first, kept: 'first' };
 }
 
@@ -145,7 +145,9 @@ export function CurrentRows({ name, topic }: { name: string; topic?: Topic }) {
       {answer?.rows.length === 0 && (
         <Empty
           title={find ? `No rows match “${find}”` : 'No rows'}
-          command={find || !/^(log|table)$/.test(topic?.model ?? '') ? '' : `dlog topic import ${lastWord(name)} FILE`}
+          command={
+            find || !/^(stream|table)$/.test(topic?.model ?? '') ? '' : `dlog topic import ${lastWord(name)} FILE`
+          }
         >
           Columns: {answer.columns.map((column) => column.name).join(', ')}.{' '}
           {!hasNoRecords(topic) && <a href={to('topics', name, { tab: 'records' })}>Show the records.</a>}

@@ -13,7 +13,8 @@ import { Settings } from './settings';
 
 /// Returns a SELECT that finds the records that the search box finds for `find`.
 function statement(name: string, topic: Topic | undefined, find: string): string {
-  if (topic && (topic.has_columns || topic.model !== 'log') && !find) return `SELECT * FROM ${named(name)} LIMIT 500`;
+  if (topic && (topic.has_columns || topic.model !== 'stream') && !find)
+    return `SELECT * FROM ${named(name)} LIMIT 500`;
   const part = quoted(find.toLowerCase());
   const condition = find.startsWith('key:')
     ? `_key = ${quoted(find.slice(4))}`

@@ -35,7 +35,7 @@ const columns: Column<Topic>[] = [
     order: (row) => row.name,
     cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
   },
-  { name: 'Model', width: '90px', isMinor: true, order: (row) => row.model, cell: (row) => row.model },
+  { name: 'Kind', width: '90px', isMinor: true, order: (row) => row.model, cell: (row) => row.model },
   {
     name: 'Proofs',
     width: '70px',

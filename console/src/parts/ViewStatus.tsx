@@ -31,6 +31,7 @@ export function ViewStatus({ name }: { name: string }) {
           </a>
         )}
         {!!view.late && <a href={to('topics', `${name}.late`)}>{plural(view.late, 'late record')}</a>}
+        {!!view.misfits && <State is="warn">{plural(view.misfits, 'record')} with values that read as NULL</State>}
         {!!view.missed && <State is="warn">{plural(view.missed, 'offset')} deleted before being read</State>}
         {view.refresh && (
           <span class="soft">

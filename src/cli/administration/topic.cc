@@ -1,4 +1,6 @@
+#include <unistd.h>
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,6 +23,7 @@
 #include "client/admin/dropped_topics.h"
 #include "client/admin/topic_check.h"
 #include "metadata/config_definition.h"
+#include "protocol/messages/describe_configs.h"
 
 namespace dlog::cli {
 
@@ -98,7 +101,43 @@ port::Task<int> create_topics(Session& session, CreatePlan plan) {
     co_return report(reported_outcomes(*outcomes, ignored), "created", plan.is_json);
 }
 
-port::Task<int> list_topics(Session& session, bool shows_internal, bool is_json) {
+/// Returns the setting `kind` of each topic. It is empty if the broker is not DLog's.
+port::Task<client::Result<std::map<std::string, std::string>>> describe_kinds(
+    Session& session, std::vector<std::string> names) {
+    protocol::DescribeConfigsRequest request;
+    for (std::string& name : names) {
+        auto& resource = request.resources.emplace_back();
+        resource.resource_type = std::to_underlying(client::ConfigTarget::Kind::kTopic);
+        resource.resource_name = std::move(name);
+        // With the strategy, the request needs only the privilege to describe the topic.
+        resource.configuration_keys = {"kind", "compaction.strategy"};
+    }
+    std::map<std::string, std::string> kinds;
+    if (request.resources.empty()) co_return kinds;
+    DLOG_CO_TRY_ASSIGN(const auto answer,
+                       co_await session.cluster.call_any(std::move(request), session.deadline()));
+    for (const auto& result : answer->results)
+        for (const auto& config : result.configs)
+            if (config.name == "kind") kinds[result.resource_name] = config.value.value_or("");
+    co_return kinds;
+}
+
+port::Task<int> print_topic_kinds(Session& session, std::vector<std::string> names, bool is_json) {
+    auto kinds = co_await describe_kinds(session, names);
+    if (!kinds) co_return tell(kinds.error());
+    std::vector<std::vector<std::string>> rows{{"topic", "kind"}};
+    std::vector<std::string> values;
+    for (const std::string& name : names) {
+        rows.push_back({printable(name), printable((*kinds)[name])});
+        values.push_back(
+            json_object({{"name", json_string(name)}, {"kind", json_string((*kinds)[name])}}));
+    }
+    const std::string table = names.empty() ? "" : table_text(std::move(rows));
+    static_cast<void>(write_out(is_json ? json_array(values) + '\n' : table));
+    co_return kOk;
+}
+
+port::Task<int> list_topics(Session& session, bool shows_internal, bool shows_kinds, bool is_json) {
     const auto topics = co_await session.cluster.all_topics(session.deadline());
     if (!topics) co_return tell(topics.error());
     std::vector<std::string> names;
@@ -106,6 +145,7 @@ port::Task<int> list_topics(Session& session, bool shows_internal, bool is_json)
         if (shows_internal || !topic->is_internal) names.push_back(topic->name);
     }
     std::sort(names.begin(), names.end());
+    if (shows_kinds) co_return co_await print_topic_kinds(session, std::move(names), is_json);
     std::string lines;
     std::vector<std::string> values;
     for (const std::string& name : names) {
@@ -395,9 +435,11 @@ int topic_create(const Invocation& invocation) {
 int topic_list(const Invocation& invocation) {
     const bool shows_internal = invocation.is_on("all");
     const bool is_json = invocation.is_on("json");
+    // Scripts get one name per line.
+    const bool shows_kinds = invocation.is_on("long") || (!is_json && isatty(STDOUT_FILENO) == 1);
     return run_session(invocation, [&](Session& session) {
         if (invocation.is_on("dropped")) return print_dropped_topics(session, is_json);
-        return list_topics(session, shows_internal, is_json);
+        return list_topics(session, shows_internal, shows_kinds, is_json);
     });
 }
 

@@ -60,13 +60,18 @@ Command topic_list_command() {
         .name = "topic list",
         .run = topic_list,
         .summary = "List topics",
-        .options = {{.name = "all", .letter = 'a', .documentation = "Include internal topics."},
-                    {.name = "dropped",
-                     .documentation = "List only the dropped tables that UNDROP can restore."},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog topic list", "Print one name per line"},
+        .options =
+            {{.name = "all", .letter = 'a', .documentation = "Include internal topics."},
+             {.name = "dropped",
+              .documentation = "List only the dropped tables that UNDROP can restore."},
+             {.name = "long",
+              .letter = 'l',
+              .documentation =
+                  "Show whether each is a stream or a table. This is the default on a terminal."},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog topic list", "List the topics; in a pipe, one name per line"},
                      {"dlog topic list --json", "Print a JSON array of names"}},
     };
 }

@@ -50,6 +50,11 @@ std::string view_text(const client::ViewDescription& view) {
         rows.push_back({"errors", std::to_string(*errors) + ", listed in " +
                                       schema::errors_topic_of(view.name)});
     }
+    if (const auto misfits = view.number("misfits"); misfits > 0) {
+        rows.push_back({"misfits", std::to_string(*misfits) +
+                                       " records had values that read as NULL; see the input's "
+                                       "column _error"});
+    }
     if (!view.options().empty()) rows.push_back({"options", view.options()});
     if (const auto missed = view.number("missed"); missed > 0) {
         rows.push_back(

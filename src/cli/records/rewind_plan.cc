@@ -11,6 +11,7 @@
 #include "merkle/blake3.h"
 #include "record/expectation.h"
 #include "schema/constraints.h"
+#include "schema/kind.h"
 #include "schema/live.h"
 #include "schema/sequence.h"
 
@@ -133,6 +134,11 @@ std::optional<std::string> find_obstacle(const std::string& topic, const TopicSe
                "backup up to that time instead";
     }
     if (!value_or_empty(settings, "cleanup.policy").contains("compact")) {
+        if (value_or_empty(settings, schema::kKindSetting) == "table") {
+            return topic +
+                   " has no PRIMARY KEY\n  replace its rows in SQL, with INSERT INTO ... SELECT "
+                   "... AT (TIMESTAMP => ...)";
+        }
         return topic +
                " is not compacted, so its records do not replace each other by key\n  use `dlog "
                "group reset` to re-read it from a time, or restore a backup up to that time";

@@ -7,8 +7,10 @@
 
 #include "base/assert.h"
 #include "base/hybrid_conversions.h"
+#include "base/lookup.h"
 #include "base/parse_number.h"
 #include "base/result.h"
+#include "base/row_id.h"
 #include "cli/deliveries.h"
 #include "client/admin/admin.h"
 #include "client/consumer/record_cursor.h"
@@ -18,6 +20,7 @@
 #include "client/snapshot.h"
 #include "port/clock.h"
 #include "record/expectation.h"
+#include "schema/kind.h"
 
 namespace dlog::cli {
 
@@ -103,7 +106,7 @@ Task<Result<void>> find_gap(Rewind* rewind, const RewoundPartition* place, Offse
 
 /// Rewinds with the same first topic share this id, so a new rewind fences the previous one.
 std::string transactional_id_of(const Rewind& rewind) {
-    return "dlog-rewind-" + rewind.topics.front().topic;
+    return std::string(schema::kRewindIdPrefix) + rewind.topics.front().topic;
 }
 
 /// Aborts the open transaction under this id, if there is one.
@@ -240,6 +243,11 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
                        "\n  raise --max-memory-mb, or rewind one --partition at a time");
     };
     const auto add_earlier = [&](const record::Record& one) -> Result<void> {
+        if (value_or_empty(topic->settings, schema::kKindSetting) == schema::kTableKind &&
+            (!one.key || is_row_id(as_text(*one.key))))
+            return refused(place.topic +
+                           " had no PRIMARY KEY at that time\n  read its rows with SELECT ... AT "
+                           "(TIMESTAMP => ...)");
         plan.add_earlier(one);
         return {};
     };

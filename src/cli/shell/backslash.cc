@@ -18,13 +18,16 @@ constexpr std::string_view kWhitespace = " \t\r\n;";
 /// default database.
 constexpr std::string_view kRelations =
     "(SELECT c.oid, CASE WHEN nspname = 'public' OR relpersistence = 't' THEN '' "
-    "ELSE nspname || '.' END || relname AS topic "
+    "ELSE nspname || '.' END || relname AS topic, "
+    "CASE WHEN relkind = 'v' THEN 'view' WHEN relkind = 'm' THEN 'materialized view' "
+    "WHEN relkind = 'f' THEN 'external table' WHEN 'kind=stream' = ANY (reloptions) THEN 'stream' "
+    "ELSE 'table' END AS kind "
     "FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
     "WHERE relkind IN ('r', 'v', 'm', 'f') "
     "AND nspname NOT IN ('pg_catalog', 'information_schema')) r";
 
 std::string list_topics() {
-    return "SELECT topic FROM " + std::string(kRelations) +
+    return "SELECT topic, kind FROM " + std::string(kRelations) +
            " WHERE NOT starts_with(topic, '__') ORDER BY 1;";
 }
 

@@ -25,6 +25,9 @@ struct CompactionStrategy {
     std::string source = {};
     /// Set by `rules::compile_strategy`, which must precede the ranking of records under kRule.
     std::shared_ptr<const RankRule> rule = nullptr;
+    /// The topic is a table without a PRIMARY KEY, so its records replace each other by row id
+    /// (`row_id.h`) instead of by key. Only with kOffset.
+    bool uses_row_ids = false;
 
     /// True if the strategy picks each key's record by rank (see `rank.h`), so that compaction can
     /// retain an earlier record instead of a later one.
@@ -33,7 +36,7 @@ struct CompactionStrategy {
         return kind == Kind::kHeader || kind == Kind::kRule;
     }
     bool operator==(const CompactionStrategy& other) const {
-        return kind == other.kind && source == other.source;
+        return kind == other.kind && source == other.source && uses_row_ids == other.uses_row_ids;
     }
 };
 

@@ -12,6 +12,7 @@
 #include "port/clock.h"
 #include "record/reader.h"
 #include "schema/columns.h"
+#include "schema/kind.h"
 #include "schema/value_rules.h"
 
 namespace dlog::client {
@@ -85,7 +86,7 @@ port::Task<Result<SettingValues>> read_value_settings(Cluster* cluster, std::str
     }
     if (all.error().code != protocol::ErrorCode::kTopicAuthorizationFailed)
         co_return unexpected(all.error());
-    const std::vector<std::string> names = {"model", "schema", "constraints"};
+    const std::vector<std::string> names = {"kind", "model", "schema", "constraints"};
     DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, topic, names, deadline));
     if (values.empty()) co_return unexpected(all.error());
     co_return values;
@@ -95,7 +96,7 @@ bool can_violate(const schema::Constraint& constraint, bool is_erase) {
     using enum schema::ConstraintKind;
     const schema::ConstraintKind kind = constraint.kind;
     if (is_erase) return kind == kReferencedBy;
-    return kind == kCheck || kind == kForeignKey || kind == kUnique || constraint.is_unique;
+    return kind == kForeignKey || kind == kUnique || constraint.is_unique;
 }
 
 }  // namespace
@@ -116,6 +117,7 @@ port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string to
         .are_objects = !value_of(schema::kSetting).empty() && value_of("model") != "document",
         .may_expire = policy.contains("delete") && !policy.contains("compact") &&
                       (is_limited("retention.ms") || is_limited("retention.bytes")),
+        .is_table = value_of(schema::kKindSetting) == "table",
         .is_ranked = parse_strategy(value_of(kStrategySetting), "", "") != CompactionStrategy(),
         .columns = schema::parse_columns(value_of(schema::kSetting))
                        .value_or(std::vector<schema::Column>()),
@@ -127,6 +129,10 @@ port::Task<Result<KeyedValues>> describe_for_write(Cluster& cluster, std::string
                                                    Instant deadline) {
     DLOG_CO_TRY_ASSIGN(KeyedValues values, co_await describe_values(cluster, topic, deadline));
     if (schema::has_key(values.columns)) co_return values;
+    if (values.is_table) {
+        co_return reject_key_write(
+            topic, "has no PRIMARY KEY, so a record replaces no row: use INSERT, UPDATE or DELETE");
+    }
     deadline = std::min(deadline, cluster.ports().clock.now() + kSampleTimeout);
     // This check is best effort: a writer may lack the read privilege, and other partitions may be
     // down.
@@ -150,7 +156,7 @@ Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
     if (values.is_ranked && !expects_absence) return unexpected(ranked_put_error(topic));
     if (!values.are_objects) return {};
     // Without columns, these rules only require a JSON object.
-    if (const auto misfit = schema::ValueRules::of({}).value().find_value_error(*value)) {
+    if (const auto misfit = schema::ValueRules({}).find_value_error(*value)) {
         return reject_key_write(topic, "has columns, and " + *misfit);
     }
     const schema::Column* const column = schema::find_null_violation(values.columns, *value);

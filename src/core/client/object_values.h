@@ -21,6 +21,7 @@ struct KeyedValues {
     bool are_objects = false;
     /// The topic is not compacted, and its retention deletes the newest value of a key too.
     bool may_expire = false;
+    bool is_table = false;
     /// The topic's compaction strategy may prefer an older record to a new one.
     bool is_ranked = false;
     std::vector<schema::Column> columns = {};
@@ -31,8 +32,8 @@ struct KeyedValues {
 [[nodiscard]] port::Task<Result<KeyedValues>> describe_values(Cluster& cluster, std::string topic,
                                                               Instant deadline);
 
-/// Like `describe_values`, before a put or an erase. Unless the topic has a PRIMARY KEY, it fails
-/// with kBadRequest if the newest records show that other producers partition keys differently.
+/// Like `describe_values`, before a put or an erase. Without a PRIMARY KEY, it fails with
+/// kBadRequest for a table, and for a stream whose newest records another partitioner has placed.
 [[nodiscard]] port::Task<Result<KeyedValues>> describe_for_write(Cluster& cluster,
                                                                  std::string topic,
                                                                  Instant deadline);

@@ -64,6 +64,14 @@ class EndingSearch {
 
     Task<Result<std::vector<Ending>>> run() {
         cuts_.resize(partitions_.size());
+        for (const RestoredPartition& one : partitions_) {
+            const transfer::TopicDefinition& table = one.topic->definition;
+            if (point_.uses_record_time && transfer::setting_of(table, "model") == "table" &&
+                !transfer::setting_of(table, "cleanup.policy").contains("compact"))
+                co_return failed(
+                    table.name + " has no PRIMARY KEY, so its updates have no record time",
+                    "omit --record-time, or --exclude " + table.name);
+        }
         if (!point_.uses_record_time) {
             DLOG_CO_TRY_ASSIGN(CutsAtTime found, co_await find_cuts(point_.time));
             if (found.gap) co_return co_await reject_gap(std::move(found));

@@ -225,7 +225,8 @@ Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic, std::i
 }
 
 bool is_compacted(const transfer::TopicDefinition& topic) {
-    return transfer::setting_of(topic, "cleanup.policy").contains("compact");
+    return transfer::setting_of(topic, "cleanup.policy").contains("compact") ||
+           transfer::setting_of(topic, "model") == "table";
 }
 
 }  // namespace dlog::backup

@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <string>
 #include <unordered_map>
 #include <utility>
 
 #include "base/result.h"
+#include "base/row_id.h"
 #include "client/compaction_strategy.h"
 #include "client/consumer/read_committed.h"
 #include "client/partition_text.h"
@@ -28,8 +30,8 @@ class Unmatched {
   public:
     enum class Log : std::uint8_t { kCopy, kSource };
 
-    Unmatched(CompactionStrategy strategy, std::size_t keys_max)
-        : strategy_(std::move(strategy)), keys_max_(keys_max) {}
+    Unmatched(CompactionStrategy strategy, std::int32_t partition, std::size_t keys_max)
+        : strategy_(std::move(strategy)), partition_(partition), keys_max_(keys_max) {}
 
     /// Starts again with the next range of hashes. Returns false if there is none.
     bool next_range() {
@@ -83,19 +85,24 @@ class Unmatched {
         for (record::Record record;;) {
             DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
             if (!has_record) return {};
-            if (record.key) take_key(record, log);
+            const std::string_view key = as_text(record.key.value_or(ByteView()));
+            if (strategy_.uses_row_ids && !is_row_id(key)) {
+                take_key(row_id(partition_, record.offset.value), true, record, log);
+            } else if (record.key) {
+                take_key(key, record.value.has_value(), record, log);
+            }
         }
     }
 
-    void take_key(const record::Record& record, Log log) {
-        const std::size_t hash = std::hash<std::string_view>()(as_text(*record.key));
+    void take_key(std::string_view key, bool is_row, const record::Record& record, Log log) {
+        const std::size_t hash = std::hash<std::string_view>()(key);
         if (hash < first_hash_ || hash > last_hash_) return;
         const Rank rank = record::rank_of(strategy_, record);
         if (const auto held = keys_.find(hash); held != keys_.end()) {
-            if (!replaces_winner(!record.value, rank, held->second.rank)) return;
+            if (!replaces_winner(!is_row, rank, held->second.rank)) return;
             keys_.erase(held);
         }
-        if (log == Log::kCopy && record.value) keys_[hash] = {record.offset, rank};
+        if (log == Log::kCopy && is_row) keys_[hash] = {record.offset, rank};
         while (keys_.size() > keys_max_) {
             last_hash_ = first_hash_ + (last_hash_ - first_hash_) / 2;
             std::erase_if(keys_, [&](const auto& key) { return key.first > last_hash_; });
@@ -103,6 +110,7 @@ class Unmatched {
     }
 
     const CompactionStrategy strategy_;
+    const std::int32_t partition_;
     const std::size_t keys_max_;
     std::size_t first_hash_ = 0;
     std::size_t last_hash_ = SIZE_MAX;
@@ -140,7 +148,14 @@ port::Task<Result<Finding>> match_keys(LogView source, LogView copy, std::size_t
     DLOG_CO_TRY_ASSIGN(auto strategy,
                        at_source(co_await client::describe_strategy(cluster, source.place.topic,
                                                                     cluster.default_deadline())));
-    Unmatched unmatched(std::move(strategy), keys_max);
+    std::vector<std::string> names = {"kind", "cleanup.policy"};
+    DLOG_CO_TRY_ASSIGN(auto settings, at_source(co_await client::describe_table_settings(
+                                          cluster, source.place.topic, std::move(names),
+                                          cluster.default_deadline())));
+    // Any other table is compacted by key.
+    strategy.uses_row_ids =
+        settings["kind"] == "table" && !settings["cleanup.policy"].contains("compact");
+    Unmatched unmatched(std::move(strategy), source.place.partition, keys_max);
     while (true) {
         DLOG_CO_TRY(at_target(co_await scan_keys(copy, Unmatched::Log::kCopy, &unmatched)));
         DLOG_CO_TRY_ASSIGN(

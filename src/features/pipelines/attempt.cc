@@ -7,6 +7,7 @@
 #include "access/tenant.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/row_id.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/producer/transactions.h"
@@ -538,11 +539,13 @@ Task<Outcome> Attempt::send(const Pending* pending) {
             const record::RecordHeader header = rest.next();
             if (!is_local_header(as_text(header.key))) headers.push_back(header);
         }
+        // A row id means nothing outside its table.
+        const auto key = record.key && !is_row_id(as_text(*record.key)) ? record.key : std::nullopt;
         const client::ProducerRecord produced{
             .topic = output.name,
-            .partition = record.key ? -1 : pending->partition % output.partition_count,
+            .partition = key ? -1 : pending->partition % output.partition_count,
             .timestamp = record.timestamp,
-            .key = record.key,
+            .key = key,
             .value = record.value,
             .headers = headers};
         client::Result<void> sent;

@@ -637,6 +637,7 @@ TEST_CASE("a rule fails on a change event that does not fit its table, instead o
     site.create("in", 1,
                 {{"cleanup.policy", "compact"},
                  {"schema", "id INT PRIMARY KEY, n INT"},
+                 {"schema.validation", "false"},
                  {"format", "debezium"}});
     site.create("out");
     REQUIRE(site.deploy(kRoot, "t", {.input = "in", .rule = "!has(value.n)", .outputs = {"out"}}) ==

@@ -8,6 +8,7 @@
 #include "access/tenant.h"
 #include "base/result.h"
 #include "metadata/settings/retention_lock.h"
+#include "metadata/value_rules.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "node/metric_sums.h"
@@ -36,7 +37,9 @@ constexpr std::size_t kLargeRequestsMax = 4;
 bool is_enforced(const node::Core& core, std::string_view subject) {
     const std::string_view name = confluent::topic_of(subject);
     const node::TopicView* const topic = name == subject ? nullptr : core.view->find(name);
-    return topic != nullptr && (topic->is_validated || topic->rules != nullptr);
+    // A table's own columns and constraints bind its records under any schema.
+    return topic != nullptr &&
+           (metadata::asks_for_validation(topic->topic->configs) || topic->has_rule);
 }
 
 Task<void> announce_change(node::Core* home) {

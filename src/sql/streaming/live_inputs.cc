@@ -1,6 +1,7 @@
 #include "streaming/live_inputs.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/assert.h"
@@ -94,6 +95,7 @@ bool LiveInputs::have_lost_end() const {
 
 void LiveInputs::restart_empty() {
     progress_.times.clear();
+    progress_.misfits = 0;
     progress_.counts = progress_.joined_counts = {};
     progress_.frozen = live::kNoTime;
     for (const auto& [id, input] : inputs_) {
@@ -379,6 +381,21 @@ void LiveInputs::redirect(duckdb::SelectNode& select, std::size_t source,
         table.table_name = name;
         table.at_clause.reset();
     });
+}
+
+std::int64_t LiveInputs::count_new_misfits() {
+    std::int64_t count = 0;
+    std::set<std::string> counted;
+    for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
+        const LiveSource& log = plan_.sources[source];
+        if (!log.is_log() || !has_changed(source) || log.topic->find_field("_error") != nullptr ||
+            !counted.insert(log.topic->id).second)
+            continue;
+        SelectTree errors = select_of("SELECT count(_error)", table_of(log));
+        keep_new(*errors, source);
+        count += session_.run(std::move(errors))->GetRows().GetValue(0, 0).GetValue<std::int64_t>();
+    }
+    return count;
 }
 
 void LiveInputs::keep_new(duckdb::SelectNode& select, std::size_t source) {

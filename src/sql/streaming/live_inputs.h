@@ -75,6 +75,9 @@ class LiveInputs {
     /// there are too many, or if the topic no longer has the required history.
     [[nodiscard]] bool read_changed_rows();
 
+    /// Returns the number of new records of append-only sources that have an `_error`.
+    [[nodiscard]] std::int64_t count_new_misfits();
+
     /// Restricts the SELECT to the new records of an append-only source.
     void keep_new(duckdb::SelectNode& select, std::size_t source);
     /// Restricts the SELECT to the offsets of a log that may hold records at or after `time`. With

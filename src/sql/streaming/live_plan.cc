@@ -308,6 +308,10 @@ class LivePlanner {
             if (source.is_log() || source.topic->partition_count > 1 || plan_.ranking)
                 keys.push_back(column_of_source(source, "_partition"));
             keys.push_back(column_of_source(source, source.is_log() ? "_offset" : "_key"));
+            // A ranking stores this column, whose type must stay when a table's first row changes.
+            if (source.is_log() && plan_.ranking)
+                keys.back() =
+                    expression_of("lpad(CAST($1 AS VARCHAR), 19, '0')", {keys.back().get()});
         }
         return keys;
     }
@@ -487,7 +491,7 @@ class LivePlanner {
                 plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
-            described += topic->subjects.digest;
+            described += topic->subjects.digest + (topic->has_row_ids() ? "\trow ids" : "");
             // For a windowed view, changes to unused columns must not trigger a rebuild, which
             // would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)

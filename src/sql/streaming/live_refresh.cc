@@ -13,6 +13,7 @@
 #include "streaming/live_retention.h"
 #include "streaming/live_state.h"
 #include "streaming/row_writer.h"
+#include "tables/misfit_counts.h"
 #include "tables/scan_plan.h"
 
 namespace dlog::duck {
@@ -71,9 +72,14 @@ class Refresh {
             is_whole || recomputes || plan_.is_timed || inputs_.has_changed() || has_closed_some();
         if (!refreshed.has_worked || options.skips_records) return;
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
-        if (plan_.definition.is_final) return write_closed();
-        if (is_whole || recomputes || plan_.way == LivePlan::Strategy::kWhole || !write_changes())
+        if (plan_.definition.is_final)
+            write_closed();
+        else if (is_whole || recomputes || plan_.way == LivePlan::Strategy::kWhole ||
+                 !write_changes())
             write_whole(is_whole);
+        // The refresh may read a record several times, so an exact count takes a query of its own.
+        if (is_stored_ && MisfitCounts::of(session_.context()).take_has_found())
+            progress_.misfits += inputs_.count_new_misfits();
     }
 
   private:

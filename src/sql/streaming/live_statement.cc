@@ -95,7 +95,8 @@ class Reports final : public contract::Rows {
         const live::Progress& progress = view_.progress();
         std::string text = "refresh=" + std::string(view_.plan().strategy_name()) +
                            ";because=" + view_.plan().reason +
-                           ";missed=" + std::to_string(progress.missed);
+                           ";missed=" + std::to_string(progress.missed) +
+                           ";misfits=" + std::to_string(progress.misfits);
         if (view_.plan().definition.options.skips_errors || progress.errors > 0)
             text += ";errors=" + std::to_string(progress.errors);
         if (view_.plan().definition.closes_windows())

@@ -16,6 +16,7 @@
 #include "streaming/error_table.h"
 #include "streaming/live_rows.h"
 #include "streaming/live_state.h"
+#include "tables/row_records.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
 #include "tables/written_rows.h"
@@ -78,7 +79,7 @@ bool forms_cycle(contract::Log& log, const std::vector<std::string>& written,
 }
 
 void check_target(const contract::Topic& target, const LivePlan& plan) {
-    if (target.is_keyed() || target.is_live() || !target.view.empty() || target.is_internal)
+    if (target.has_primary_key() || target.is_live() || !target.view.empty() || target.is_internal)
         reject("a continuous query can write only to a plain topic, and " +
                    ddl::quoted(target.name) + " is not one",
                "Use CREATE MATERIALIZED VIEW to maintain rows by key.");
@@ -219,7 +220,12 @@ class TopicStore final : public LiveStore {
         if (records.empty()) return;
         const TopicPtr topic = find_exact_topic(session_.log(), name);
         if (plan_.is_continuous()) check_target(*topic, plan_);
-        for (NewRecord& record : records) record.topic = topic;
+        RawRecordCheck check(topic);
+        for (NewRecord& record : records) {
+            if (record.key) check.check_key(*record.key);
+            if (record.value) check.check_value(*record.value);
+            record.topic = topic;
+        }
         write(std::move(records));
     }
 

@@ -52,7 +52,8 @@ def send(node: Node, topic: str, values: list[str | bytes | None], key: str | No
 
 
 def test_a_rule_binds_producers_and_sql_until_it_is_removed(node, sql):
-    sql.execute("CREATE TABLE orders (id INT PRIMARY KEY, amount BIGINT) WITH (partitions = 1)")
+    sql.execute("CREATE TABLE orders (id INT PRIMARY KEY, amount BIGINT)"
+                " WITH (schema.validation = false, partitions = 1)")
     assert "at character 14" in dlog(node, "topic", "alter", "orders", "--rule", "value.amount = 0", code=1)
     dlog(node, "topic", "alter", "orders", "--rule", "value.amount != 0")
     before = node.metric("dlog_rule_violations_total")
@@ -120,10 +121,11 @@ def test_a_compaction_rule_counts_against_the_budget_of_a_batch(node):
 
 def test_constraints_bind_producers_with_validation(node, sql):
     sql.execute(f"CREATE TABLE parents (id INT PRIMARY KEY, age INT CHECK (age >= 0), name TEXT NOT NULL) {VALIDATED}")
-    sql.execute(f"CREATE TABLE children (id INT PRIMARY KEY, parent INT REFERENCES parents) {VALIDATED}")
     sql.execute("ALTER TABLE parents RENAME age TO years")
     values = ['{"name":"ann"}', '{"name":"ann","age":-1}', '{"age":1}', None]
-    assert send(node, "parents", values, "1") == ["ok"] + ["INVALID_RECORD"] * 3
+    assert send(node, "parents", values[:3], "1") == ["ok"] + ["INVALID_RECORD"] * 2
+    sql.execute(f"CREATE TABLE children (id INT PRIMARY KEY, parent INT REFERENCES parents) {VALIDATED}")
+    assert send(node, "parents", values, "1") == ["INVALID_RECORD"] * 4
     assert send(node, "children", ['{"parent":1}'], "1") == ["INVALID_RECORD"]
     sql.execute("INSERT INTO children VALUES (1, 1)")
     sql.execute("BEGIN; ALTER TABLE children ADD n INT DEFAULT 1; INSERT INTO children VALUES (2, 1, 1); COMMIT")

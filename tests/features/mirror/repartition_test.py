@@ -68,7 +68,7 @@ def test_a_validated_table_refuses_a_key_in_another_partition(node):
     wrong = (right + 1) % 4
     assert send(node, "placed", b"7", "{}", partition=right) is None
     assert send(node, "placed", b"7", "{}", partition=wrong) is not None
-    assert send(node, "placed", b"7", None, partition=wrong) is None
+    assert send(node, "placed", b"7", None, partition=wrong) is not None
     produce = ("produce", "placed", "--key-separator", "=")
     refusal = dlog(*produce, "--partition", wrong, at=node, code=1, input="7={}\n")
     assert f"belongs in partition {right}" in refusal and "partitioner=murmur2_random" in refusal
@@ -156,7 +156,7 @@ def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
 
 
 def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
-    create(node, "stray", SCHEMA, partitions=2)
+    create(node, "stray", SCHEMA, "schema.validation=false", partitions=2)
     right = partition_of(b"7", 2)
     assert send(node, "stray", b"7", "{}", partition=right) is None
     assert send(node, "stray", b"7", None, partition=1 - right) is None
@@ -167,7 +167,7 @@ def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
 
 
 def test_a_key_in_the_wrong_partition_is_no_value(node):
-    create(node, "twice", SCHEMA, partitions=2)
+    create(node, "twice", SCHEMA, "schema.validation=false", partitions=2)
     wrong = 1 - partition_of(b"7", 2)
     dlog("kv", "put", "twice", "7", '{"n":1}', at=node)
     assert send(node, "twice", b"7", '{"n":"no number"}', partition=wrong) is None

@@ -116,7 +116,8 @@ def test_a_widened_key_keeps_its_rows(node, sql, narrow, wide, sent, literal):
     for table, key in ("widened_connect", {"k": sent}), ("widened_plain", None):
         sql(f"DROP TABLE IF EXISTS {table}")
         sql(f"CREATE TABLE {table} (k {narrow} PRIMARY KEY, v INT) WITH (partitions = 2, debezium.decimals = 'string')")
-        assert not (produce(node, table, (key, {"v": 1})) if key else sql(f"INSERT INTO {table} VALUES ('{literal}', 1)"))
+        assert not (produce(node, table, (key, {"v": 1})) if key
+                    else sql(f"INSERT INTO {table} VALUES ('{literal}', 1)"))
         sql(f"ALTER TABLE {table} ALTER k TYPE {wide}")
         assert sql(f"UPDATE {table} SET v = v + 1 WHERE k = '{literal}' RETURNING v") == [(2,)]
         dlog(node, "kv", "put", table, literal, '{"v":3}')
@@ -234,7 +235,8 @@ def test_a_watch_ends_when_its_table_gets_a_key_format():
 
 
 def test_change_events_become_rows(node, sql):
-    sql("CREATE TABLE sales (id INT PRIMARY KEY, note TEXT, at TIMESTAMP) WITH (format = 'debezium')")
+    sql("CREATE TABLE sales (id INT PRIMARY KEY, note TEXT, at TIMESTAMP)"
+        " WITH (schema.validation = false, format = 'debezium')")
     sql("CREATE MATERIALIZED VIEW sale_count AS SELECT count(*) AS n FROM sales")
     assert not produce(
         node,

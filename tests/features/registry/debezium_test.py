@@ -236,7 +236,7 @@ class Replay:
             events = [event for event in events if json.loads(event[1])["payload"]["after"]["n"] in rows]
         self.sql.execute(
             f"""CREATE TABLE {table} (k {column if kind.is_key else "int"} PRIMARY KEY, n int, v {column}) WITH (
-            format = 'debezium', partitions = 2, schema.validation = false {SCHEMALESS[mode] * (converter == "schemaless")})"""
+            format = 'debezium', partitions = 2 {SCHEMALESS[mode] * (converter == "schemaless")})"""
         )
         if errors := self.produce(table, converter, events):
             return [*errors]
@@ -250,7 +250,8 @@ class Replay:
             return []
         # SQL must look up and write the producer's keys. The limits of a type are at the ends of its values.
         keys = {*[*rows.values()][:8], *[*rows.values()][-3:]}
-        missed = [key for key in keys if self.sql.execute(f"DELETE FROM {table} WHERE k = {literal(key)}").rowcount != 1]
+        missed = [key for key in keys
+                  if self.sql.execute(f"DELETE FROM {table} WHERE k = {literal(key)}").rowcount != 1]
         return missed + [*self.sql.execute(f"SELECT count(*) FROM {table} HAVING count(*) <> {len(rows) - len(keys)}")]
 
     def all_differences(self, mode: str, converter: str) -> dict:

@@ -30,7 +30,8 @@ DAYS = ("1970-01-01 {}", "4713-01-01 {} BC", "0001-12-31 {} BC", "0001-01-01 {}"
         "1677-09-21 {}", "1969-12-31 {}", "2262-04-12 {}", "9999-12-31 {}", "10000-01-01 {}", "294246-12-31 {}")
 CLOCKS = ("00:00:00", "00:00:00.000001", "12:34:56.5", "12:34:00", "23:59:59.999", "23:59:59.999999")
 MILLISECONDS = tuple(clock for clock in CLOCKS if len(clock) < 13)
-FLOATS = ("1", "0", "-1.5", "0.1", "0.001", "0.0001", "9999999", "1e7", "1.25e30", "1e-30", "NaN", "Infinity", "-Infinity")
+FLOATS = ("1", "0", "-1.5", "0.1", "0.001", "0.0001", "9999999", "1e7", "1.25e30", "1e-30",
+          "NaN", "Infinity", "-Infinity")
 UUID = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"
 
 
@@ -85,7 +86,8 @@ OTHERS = [
     Type("bit(1)", ("0", "1")),
     Type("bit(10)", ("1000000001", "0000000000", "0000000110")),
     # Debezium drops its leading zeros, so only its bytes can be kept.
-    Type("varbit(12)", ("1", "101"), "bytea", r"set_byte('\x00', 0, lpad({}::text, 8, '0')::bit(8)::int)", is_key=False),
+    Type("varbit(12)", ("1", "101"), "bytea", r"set_byte('\x00', 0, lpad({}::text, 8, '0')::bit(8)::int)",
+         is_key=False),
     # A JSON column does not keep the whitespace of a produced value.
     Type("json", ('{"a":[1,null]}', "1.50", '"x"', "[1]", "null"), is_key=False),
     Type("jsonb", ('{"a": [1, null], "bb": "é"}', "1.5", '"x"', "[1]", "true")),
@@ -126,8 +128,11 @@ MODES = {
     "microseconds": ("time.precision.mode=microseconds", TIMES),
     "structured": ("time.precision.mode=structured", TIMES),
 }
-PRELUDE = """CREATE EXTENSION citext; CREATE EXTENSION ltree; CREATE EXTENSION hstore; CREATE TYPE mood AS ENUM ('sad', 'ok');
-    CREATE DOMAIN positive AS integer CHECK (VALUE > 0); CREATE TABLE mark (n int PRIMARY KEY); INSERT INTO mark VALUES (0)"""
+AVRO_TYPES = {"int8": "int", "int16": "int", "int32": "int", "int64": "long", "struct": "record"}
+PRELUDE = """CREATE EXTENSION citext; CREATE EXTENSION ltree; CREATE EXTENSION hstore;
+    CREATE TYPE mood AS ENUM ('sad', 'ok');
+    CREATE DOMAIN positive AS integer CHECK (VALUE > 0);
+    CREATE TABLE mark (n int PRIMARY KEY); INSERT INTO mark VALUES (0)"""
 JSON_CONVERTER = "org.apache.kafka.connect.json.JsonConverter"
 
 
@@ -138,7 +143,8 @@ def table_of(kind: Type) -> str:
 def start_connectors(site) -> None:
     """All events go to the topic `captured`, as JSON with embedded schemas."""
     (site.folder / "worker.properties").write_text(
-        f"""bootstrap.servers={site.node.bootstrap}\nlisteners=http://127.0.0.1:{free_port()}\nplugin.path={site.plugins()}
+        f"""bootstrap.servers={site.node.bootstrap}\nlisteners=http://127.0.0.1:{free_port()}
+            plugin.path={site.plugins()}
         plugin.discovery=service_load\noffset.storage.file.filename=connect.offsets\nkey.converter={JSON_CONVERTER}
         value.converter={JSON_CONVERTER}\nvalue.converter.replace.null.with.default=false"""
     )
@@ -146,7 +152,8 @@ def start_connectors(site) -> None:
         (site.folder / f"{mode}.properties").write_text(
             f"""name={mode}\nconnector.class=io.debezium.connector.postgresql.PostgresConnector\nplugin.name=pgoutput
             database.hostname=127.0.0.1\ndatabase.port={site.postgres.port}\ndatabase.user=ann\ndatabase.dbname=postgres
-            topic.prefix={mode}\nslot.name={mode}\npublication.name=everything\ninterval.handling.mode=string\n{settings}
+            topic.prefix={mode}\nslot.name={mode}\npublication.name=everything
+            interval.handling.mode=string\n{settings}
             table.include.list=public.mark,{",".join("public." + table_of(kind) for kind in kinds)}
             event.processing.failure.handling.mode=warn
             transforms=route\ntransforms.route.type=org.apache.kafka.connect.transforms.RegexRouter
@@ -198,7 +205,7 @@ def without_schema(record: bytes) -> bytes:
 def avro_type(schema: dict, defined: set) -> dict | list | str:
     """Translates a Connect schema as Confluent's AvroConverter does, which Maven Central lacks."""
     kind, name, parameters = schema["type"], schema.get("name"), schema.get("parameters", {})
-    avro = {"type": {"int8": "int", "int16": "int", "int32": "int", "int64": "long", "struct": "record"}.get(kind, kind)}
+    avro = {"type": AVRO_TYPES.get(kind, kind)}
     if name:
         avro["connect.name"] = name
     if name == "org.apache.kafka.connect.data.Decimal":
@@ -210,7 +217,8 @@ def avro_type(schema: dict, defined: set) -> dict | list | str:
         avro = name
     elif kind == "struct":
         defined.add(name)
-        avro |= {"name": name, "fields": [{"name": f["field"], "type": avro_type(f, defined)} for f in schema["fields"]]}
+        avro |= {"name": name,
+                 "fields": [{"name": f["field"], "type": avro_type(f, defined)} for f in schema["fields"]]}
     return ["null", avro] if schema.get("optional") else avro
 
 

@@ -165,7 +165,8 @@ def test_validation_rejects_what_the_subject_does_not_describe(node, sql):
 
 
 def test_a_table_and_its_view_show_records_once_their_schema_is_a_version_of_the_subject(node, sql):
-    sql("CREATE TABLE people (id BIGINT PRIMARY KEY, name VARCHAR, tier VARCHAR) WITH (partitions = 1)")
+    sql("CREATE TABLE people (id BIGINT PRIMARY KEY, name VARCHAR, tier VARCHAR)"
+        " WITH (schema.validation = false, partitions = 1)")
     sql("CREATE MATERIALIZED VIEW tiers AS SELECT tier, count(*) AS n FROM people GROUP BY tier")
     first = record(ID, NAME)
     produce(node, "people", avro(node, "elsewhere", first, {"id": 1, "name": "a"}), key=b"1")
@@ -347,7 +348,7 @@ def test_a_node_that_missed_a_registration_does_not_write_the_previous_format(tm
 
 def test_a_value_that_only_looks_like_a_frame_needs_no_registry():
     with Node() as plain, connect(plain) as session:
-        rows(session, "CREATE TABLE t (id BIGINT) WITH (partitions = 1)")
+        rows(session, "CREATE STREAM t (id BIGINT) WITH (partitions = 1)")
         assert not produce(plain, "t", b"\0\0\0\0\1\2", b'{"id":1}')
         assert rows(session, "SELECT id, _error IS NULL FROM t") == [(None, False), (1, True)]
         assert dlog(plain, "consume", "t", "--format", "%V ") == "6 8 "

@@ -275,10 +275,25 @@ def test_a_write_violates_no_constraint(client, name):
     for value in ({}, {"title": None}):
         with pytest.raises(dlog.UsageError, match="NOT NULL"):
             client.table(name).put(1, value)
-    for number, constraint in enumerate(['CONSTRAINT "a; b" CHECK (n > 0)', "UNIQUE", f"REFERENCES {name}"]):
+    for number, constraint in enumerate(['CONSTRAINT "a; b" UNIQUE', f"REFERENCES {name}"]):
         client.execute(f"CREATE TABLE {name}{number} (id INT PRIMARY KEY, n INT {constraint})")
         with pytest.raises(dlog.UsageError, match="only SQL checks"):
             client.table(f"{name}{number}").put(1, {"n": 0})
-    client.table(name).put(1, {"title": "red"})
+    with pytest.raises(dlog.RequestError):
+        client.table(name).put(1, {"title": "red"})
     with pytest.raises(dlog.UsageError, match="only SQL checks"):
         client.table(name).delete(1)
+
+
+def test_a_conditional_write_tells_an_invalid_value_from_an_open_transaction(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT CHECK (n > 0))")
+    table = client.table(name)
+    version = table.put(1, {"n": 1})
+    with pytest.raises(dlog.RequestError) as invalid:
+        table.put(1, {"n": 0}, if_version=version)
+    assert not isinstance(invalid.value, dlog.ConflictError)
+    with client.transaction() as other:
+        other.send(name, {"n": 2}, key="1")
+        other.flush()
+        with pytest.raises(dlog.ConflictError):
+            table.put(1, {"n": 3}, if_version=version)

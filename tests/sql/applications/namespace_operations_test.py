@@ -84,7 +84,7 @@ def test_a_node_never_takes_a_new_database_for_the_default_one(tmp_path):
         eventually(failure, "it needs a controller", until=lambda text: "cannot look up the database" in text)
 
 
-def test_row_ids_survive_a_restore_a_mirror_and_a_repartition(tmp_path):
+def test_row_ids_survive_a_restore_a_mirror_and_more_partitions(tmp_path):
     def check(node: Node, table: str) -> None:
         with connect(node) as sql:
             assert rows(sql, f"TABLE {table}") == [(1, "low"), (1, "low"), (9, "high")]
@@ -106,16 +106,18 @@ def test_row_ids_survive_a_restore_a_mirror_and_a_repartition(tmp_path):
             check(mirror, "s.t")
     with Node() as restored:
         dlog_at(f"unix:{restored.data}/dlog.sock", "backup", "restore", tmp_path)
-        dlog(restored, "topic", "repartition", "s.t", "s.wide", "--partitions", 3)
-        check(restored, "s.wide")
+        assert "topic alter" in dlog(restored, "topic", "repartition", "s.t", "s.wide", "--partitions", 3, code=1)
+        dlog(restored, "topic", "alter", "s.t", "--partitions", 3)
+        check(restored, "s.t")
 
 
-def test_a_table_with_row_ids_cannot_become_a_log(node):
+def test_a_table_with_row_ids_cannot_become_a_stream(node):
     with connect(node) as sql:
         sql.execute("CREATE TABLE changed (n INT); INSERT INTO changed VALUES (1), (2)")
         sql.execute("DELETE FROM changed WHERE n = 1")
-        with pytest.raises(psycopg.Error, match="cannot become a log"):
-            sql.execute("ALTER TABLE changed SET (model = 'log')")
+        for setting in "model = 'log'", "kind = 'stream'":
+            with pytest.raises(psycopg.Error, match="stream"):
+                sql.execute(f"ALTER TABLE changed SET ({setting})")
         assert rows(sql, "TABLE changed") == [(2,)]
 
 

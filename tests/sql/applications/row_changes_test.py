@@ -1,6 +1,7 @@
 """UPDATE and DELETE without a primary key, writes inside WITH, and INSERT with fewer values than columns."""
 
 import concurrent.futures
+import time
 
 import psycopg
 import pytest
@@ -131,20 +132,17 @@ def settings_of(node, table: str) -> str:
 
 
 def test_the_first_update_gives_row_ids_and_parts_of_with_share_a_snapshot(sql):
-    notices = []
-    sql.add_notice_handler(lambda notice: notices.append(notice.message_primary))
     sql.execute("CREATE TABLE twins (n INT, m INT DEFAULT 7); INSERT INTO twins VALUES (1), (1), (2)")
     assert sql.execute("UPDATE twins SET n = 3 WHERE n = 1").rowcount == 2
     moved = sql.execute("""WITH gone AS (DELETE FROM twins WHERE n = %s RETURNING *)
                            SELECT *, (SELECT count(*) FROM twins) FROM gone""", [2])
     assert moved.fetchall() == [(2, 7, 3)]
     assert sql.execute("SELECT * FROM twins").fetchall() == [(3, 7), (3, 7)]
-    assert len(notices) == 1 and "hidden ids" in notices[0]
 
 
-def test_topics_that_are_logs_remain_append_only(node, sql):
+def test_streams_and_tables_that_keep_or_expire_records_remain_append_only(node, sql):
     dlog(node, "topic", "create", "from_kafka", "--config", "schema=n INT")
-    tables = {"verified": "verification = true", "expiring": "retention.ms = 3600000", "fixed": "sql.row.ids = false"}
+    tables = {"verified": "verification = true", "expiring": "retention.ms = 3600000", "fixed": "kind = 'stream'"}
     for table, setting in tables.items():
         sql.execute(f"CREATE TABLE {table} (n INT) WITH ({setting})")
     for table in ["from_kafka", *tables]:
@@ -152,14 +150,38 @@ def test_topics_that_are_logs_remain_append_only(node, sql):
         for statement in ["UPDATE {} SET n = 2", "ALTER TABLE {} SET WITH ROWID",
                           "WITH d AS (DELETE FROM {}) VALUES (1)"]:
             assert outcome(sql, statement.format(table)) == "0A000"
-    for table in ["verified", "expiring"]:
-        sql.execute(f"ALTER TABLE {table} SET (sql.row.ids = true)")
-        with pytest.raises(psycopg.Error, match="neither a retention limit nor verification"):
-            sql.execute(f"UPDATE {table} SET n = 2")
-    sql.execute("ALTER TABLE fixed SET (sql.row.ids = true)")
-    assert outcome(sql, "ALTER TABLE fixed SET (model = 'table', cleanup.policy = 'compact')") == "0A000"
-    assert outcome(sql, "DELETE FROM fixed WHERE _offset = 0") == "0A000"
+    sql.execute("ALTER STREAM fixed SET (kind = 'table')")
+    assert outcome(sql, "ALTER TABLE fixed SET (model = 'table')") == "0A000"
     assert sql.execute("UPDATE fixed SET n = 2 RETURNING n").fetchall() == [(2,)]
+    sql.execute("SET time_travel_by = record_time")
+    assert outcome(sql, "SELECT * FROM fixed AT (TIMESTAMP => now())") == "0A000"
+
+
+def test_the_first_change_follows_an_insert_and_keeps_a_ranking_view(sql):
+    sql.execute("CREATE TABLE scores (n INT); INSERT INTO scores VALUES (1), (5)")
+    sql.execute("CREATE MATERIALIZED VIEW best AS SELECT n FROM scores ORDER BY n DESC LIMIT 2")
+    with sql.transaction():
+        sql.execute("INSERT INTO scores VALUES (3)")
+        assert sql.execute("UPDATE scores SET n = -n WHERE n > 1").rowcount == 2
+    sql.execute("REFRESH MATERIALIZED VIEW best")
+    assert sql.execute("SELECT n FROM best ORDER BY n").fetchall() == [(-3,), (1,)]
+
+
+def test_rows_that_arrive_after_a_change_has_rolled_back_are_not_lost(node, sql):
+    sql.execute("CREATE TABLE late (n INT) WITH (message.timestamp.before.max.ms = 1000); INSERT INTO late VALUES (1)")
+    sql.execute("BEGIN; UPDATE late SET n = 0; ROLLBACK")
+    dlog(node, "produce", "late", text='{"n":2}\n')
+    time.sleep(3)  # Row stores follow their logs in the background, and the rows get older than the limit.
+    assert sql.execute("UPDATE late SET n = 7").rowcount == 2
+
+
+def test_the_keys_of_a_former_stream_replace_no_row(node, sql):
+    sql.execute("CREATE STREAM copied (n INT) WITH (partitions = 1)")
+    sql.execute("INSERT INTO copied (_key, n) VALUES (NULL, 1), ('dlog-row:0:0', 2)")
+    sql.execute("ALTER STREAM copied SET (kind = 'table')")
+    for statement in "UPDATE copied SET n = 3", "ALTER TABLE copied SET WITH ROWID":
+        assert outcome(sql, statement) == "0A000"
+    assert sql.execute("SELECT n FROM copied ORDER BY n").fetchall() == [(1,), (2,)]
 
 
 @pytest.mark.full
@@ -176,21 +198,17 @@ def test_results_equal_those_of_postgresql(sql, postgres_path, script):
 
 
 @pytest.mark.full
-def test_a_table_that_other_clients_use_gets_no_row_ids(node, sql):
-    for table in ["consumed", "produced", "viewed", "with_headers"]:
+def test_only_a_live_query_that_reads_records_prevents_changes(node, sql):
+    for table in ["consumed", "viewed", "by_key"]:
         sql.execute(f"CREATE TABLE {table} (n INT); INSERT INTO {table} VALUES (1)")
     dlog(node, "consume", "consumed", "--group", "readers", "--from", "earliest", "--count", 1)
-    dlog(node, "produce", "produced", text='{"n": 2}\n')
     sql.execute("CREATE MATERIALIZED VIEW totals AS SELECT sum(n) FROM viewed")
-    sql.execute("INSERT INTO with_headers (n, _headers) VALUES (2, map(['a'], ['b']))")
-    for table, state in {"consumed": "55006", "produced": "0A000", "viewed": "55006", "with_headers": "0A000"}.items():
-        assert outcome(sql, f"UPDATE {table} SET n = 3") == state
-        assert "compact" not in settings_of(node, table)
-    dlog(node, "group", "delete", "readers")
-    sql.execute("DROP MATERIALIZED VIEW totals")
-    for table in ["consumed", "viewed"]:
+    sql.execute("CREATE MATERIALIZED VIEW keys AS SELECT _key, count(*) FROM by_key GROUP BY 1")
+    assert outcome(sql, "UPDATE by_key SET n = 3") == "55006"
+    sql.execute("DROP MATERIALIZED VIEW keys")
+    for table in ["consumed", "viewed", "by_key"]:
         assert sql.execute(f"UPDATE {table} SET n = 3").rowcount == 1
-        assert "compact" in settings_of(node, table)
+        assert "compact," not in settings_of(node, table)
 
 
 @pytest.mark.full

@@ -179,8 +179,8 @@ def differences(ours: psycopg.Connection, theirs: psycopg.Connection, script: st
 
 def test_types_constrain_sql_and_produced_records(node, sql):
     sql.execute("""CREATE TYPE mood AS ENUM ('low', 'high'); CREATE DOMAIN posint AS INT CHECK (VALUE > 0);
-                   CREATE TABLE keyed (id INT PRIMARY KEY, m mood, n posint);
-                   CREATE TABLE log (id INT, m mood, n posint)""")
+                   CREATE TABLE keyed (id INT PRIMARY KEY, m mood, n posint) WITH (schema.validation = false);
+                   CREATE TABLE log (id INT, m mood, n posint) WITH (schema.validation = false)""")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
     tables = ("keyed", "log")
     for table in tables:

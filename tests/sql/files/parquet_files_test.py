@@ -87,7 +87,7 @@ def test_an_export_is_one_table_and_imports_again(clients):
 
 @pytest.mark.parametrize(("topic", "columns"), [("loose", "n INT"), ("loose_keyed", "id INT PRIMARY KEY, n INT")])
 def test_an_export_reports_what_it_leaves_out(clients, topic, columns):
-    clients.sql(f"CREATE TABLE {topic} ({columns}, s STRUCT(a INT)[], j JSONB)")
+    clients.sql(f"CREATE TABLE {topic} ({columns}, s STRUCT(a INT)[], j JSONB) WITH (schema.validation = false)")
     records = '1|{"n":1}\n2|{"n":"x"}\n3|no JSON\n4|{"n":4,"more":1}\n'
     records += '5|{"s":[{"a":1},{"b":2}]}\n6|{"s":[{}],"j":{"b":2}}\n'
     subprocess.run(clients.command("produce", topic, "-K", "|", "-q"), input=records, text=True, check=True)

@@ -19,7 +19,7 @@ def rows(node, query: str) -> list[str]:
 
 
 def test_inference_keeps_declared_renamed_and_dropped_columns(node):
-    dlog(node, "sql", "-c", "CREATE TABLE sales (cost DECIMAL(9,2), old INT)")
+    dlog(node, "sql", "-c", "CREATE STREAM sales (cost DECIMAL(9,2), old INT)")
     dlog(node, "sql", "-c", "ALTER TABLE sales RENAME cost TO price; ALTER TABLE sales DROP old")
     dlog(node, "produce", "sales", text='{"cost":3,"old":1,"price":"high","Note":1,"note":2,"_key":"k"}\n')
     dlog(node, "topic", "infer", "sales", "--apply")

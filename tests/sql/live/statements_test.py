@@ -113,7 +113,8 @@ def test_a_dump_has_views_behind_what_they_read():
         assert "public.q" not in dump.stdout
         assert (
             dlog(node, "sql", "--format", "csv", "-c", "\\d", "-c", "\\d a").stdout
-            == "topic\na\nm\ny\nz\nzz\ncolumn,type\nmax,integer\n"
+            == "topic,kind\na,materialized view\nm,materialized view\ny,stream\nz,table\nzz,view\n"
+            "column,type\nmax,integer\n"
         )
 
 

@@ -118,7 +118,8 @@ def test_a_row_that_is_written_during_a_migration_loses_no_value(node, is_altere
 
 def test_what_kafka_clients_write_counts_for_unique_and_is_not_held_to_it(node):
     with connect(node) as connection:
-        connection.execute("CREATE TABLE badges (id int PRIMARY KEY, code text UNIQUE)")
+        connection.execute("CREATE TABLE badges (id int PRIMARY KEY, code text UNIQUE)"
+                           " WITH (schema.validation = false)")
         connection.execute("INSERT INTO badges VALUES (1, 'a')")
         dlog(node, "produce", "badges", "--key-separator", "=", text='1={"code":"b"}\n2={"code":"b"}\n')
         assert answer(connection, "INSERT INTO badges VALUES (3, 'a')") == ["INSERT 0 1"]

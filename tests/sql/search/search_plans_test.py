@@ -53,8 +53,8 @@ class Twins:
 
     def __init__(self, sql, key, seed, count, indexes):
         self.sql, self.is_keyed, self.rng, self.count = sql, bool(key), random.Random(seed), 0
-        self.run(f"CREATE TABLE @ (id int {key}, kind int, body text, v vector(4)) "
-                 "WITH (partitions = 2, sql.row.ids = false)")
+        self.run(f"CREATE {'TABLE' if key else 'STREAM'} @ (id int {key}, kind int, body text, v vector(4)) "
+                 "WITH (partitions = 2)")
         self.insert(count)
         for name, definition in indexes.items():
             sql.execute(f"CREATE INDEX {name} ON indexed USING {definition}")

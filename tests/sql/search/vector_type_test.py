@@ -79,7 +79,7 @@ def test_a_column_accepts_only_finite_vectors_of_its_dimensions(sql, table, key)
 
 
 def test_a_produced_record_with_an_invalid_vector_is_null_and_has_an_error(node, sql):
-    sql.execute("CREATE TABLE produced (v vector(2))")
+    sql.execute("CREATE STREAM produced (v vector(2))")
     sql.execute("INSERT INTO produced VALUES ('[0.1,2]')")
     producer = Producer({"bootstrap.servers": node.bootstrap})
     invalid = [[1], [1, None], [1, 1e39], [[1, 2]], ["1", "2"], 7]

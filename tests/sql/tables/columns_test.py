@@ -38,7 +38,7 @@ def reads_no_record(node: Node) -> bool:
 
 
 def fill(node: Node, count: int, settings: str = "") -> None:
-    ask(node, f"CREATE TABLE events (id BIGINT, word VARCHAR) WITH (partitions = 1{settings})")
+    ask(node, f"CREATE STREAM events (id BIGINT, word VARCHAR) WITH (partitions = 1{settings})")
     # A bulk load would get its files at once, before the test has read or appended anything.
     for first in range(0, count, 120_000):
         end = min(first + 120_000, count)

@@ -392,7 +392,7 @@ def test_an_open_kafka_transaction_stays_invisible(node, sql):
 
 
 def test_a_key_in_the_wrong_partition_is_another_row(node, sql):
-    create(sql, "stray", 0, options="WITH (partitions = 2)")
+    create(sql, "stray", 0, options="WITH (partitions = 2, schema.validation = false)")
     add_indexes(sql, "stray")
     producer = Producer({"bootstrap.servers": node.bootstrap})
     for partition in (0, 1):

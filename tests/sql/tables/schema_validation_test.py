@@ -10,6 +10,7 @@ import kafka
 import psycopg
 import pytest
 from node import Node
+from sql_clients import connect
 from waiting import PATIENCE_S
 
 COLUMNS = {
@@ -120,6 +121,11 @@ WRITTEN = [
 ]  # fmt: skip
 
 
+def is_alias(table: str, key: str) -> bool:
+    """SQL can read these floats, but they equal 0.0 and nan."""
+    return table.startswith("share") and key in ("-0.0", "-nan", "[-0.0,1]", '["-nan",1]')
+
+
 def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
     quoted = [text for text in re.findall(r'"[^"]*"|\S+', ODD) + texts(150) if text != '""']
     plain = {text.strip('"') for text in quoted} | set(WRITTEN)
@@ -144,8 +150,8 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
             for form, keys in {"one": plain, "two": listed}.items():
                 columns = f"k {kind}, i INTEGER, PRIMARY KEY (k{', i' if form == 'two' else ''})"
                 tables[f"{column}_{form}"] = keys
-                connection.execute(f"CREATE TABLE {column}_{form} ({columns})")
-                connection.execute(f'CREATE TABLE {column}_{form}_strict ({columns}) WITH ("schema.validation" = true)')
+                connection.execute(f"CREATE TABLE {column}_{form} ({columns}) WITH (schema.validation = false)")
+                connection.execute(f'CREATE TABLE {column}_{form}_strict ({columns})')
         for table, keys in tables.items():
             for key in keys:
                 producer.produce(table, "{}", key)
@@ -157,9 +163,38 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
             errors = dict(connection.execute(f"SELECT _key, _error FROM {table}").fetchall())
             assert errors.keys() == keys
             wrong |= {(table, key): error for key, error in errors.items()
-                      if (error is not None) != ((f"{table}_strict", key) in refused)}  # fmt: skip
+                      if (error is not None or is_alias(table, key)) != ((f"{table}_strict", key) in refused)}
             assert table.startswith(("name", "more")) or 1 <= list(errors.values()).count(None) < len(keys) / 2
-        assert not wrong
+        assert not wrong, "\n".join(map(str, wrong.items()))
+
+
+# The leader knows the usual spellings of these types. SQL reads some more.
+RICH = {
+    "TIME": '"10:11:12.5"', "TIMETZ": '"10:11:12+02"', "INTERVAL": '"1 year -2 days 04:05:06"', "BYTEA": r'"a\\xFF"',
+    "HUGEINT": "123456789012345678901234567890", "BIT(3)": '"101"', "VARCHAR(3)": '"abc"', "CHAR(2)": '"a "',
+    "JSONB": '{"a":1e3}', "VECTOR(2)": "[1,2.5]", "INT[]": "[1,null]", "JSONB[]": '["{}"]', "DATE[]": '["2024-01-05"]',
+    "STRUCT(b INT, a TEXT)": '{"a":"x","b":1}', "MAP(INT, TEXT)": '{"1":"a"}', "NUMERIC(6,2)[]": "[1.25]",
+}  # fmt: skip
+
+
+def test_a_table_accepts_the_usual_spelling_of_each_type_and_nothing_that_sql_cannot_read(node):
+    odd = re.findall(r'"[^"]*"|\S+', ODD) + texts(100) + list(RICH.values()) + ['{"1":"a","01":"b"}', '["1e999999"]']
+    odd += [f"[{value}]" for value in odd] + [f'{{"b":{value}}}' for value in odd]
+    producer = confluent_kafka.Producer(
+        {"bootstrap.servers": node.bootstrap, "linger.ms": 0, "batch.num.messages": 1, "enable.idempotence": False}
+    )
+    with connect(node) as sql:
+        for number, kind in enumerate(RICH):
+            sql.execute(f"CREATE TABLE t{number} (v {kind})")
+            for value in odd:
+                producer.produce(f"t{number}", f'{{"v":{value}}}')
+        assert producer.flush(PATIENCE_S) == 0
+        wrong = {}
+        for number, (kind, usual) in enumerate(RICH.items()):
+            errors = dict(sql.execute(f"SELECT _value, _error FROM t{number}").fetchall())
+            assert f'{{"v":{usual}}}' in errors, kind
+            wrong |= {(kind, value): error for value, error in errors.items() if error}
+        assert not wrong, "\n".join(map(str, wrong.items()))
 
 
 def test_a_producer_is_told_the_record_and_the_reason(node):

@@ -60,7 +60,7 @@ def test_a_migration_takes_effect_at_commit(node, ann, bob):
 
 
 def test_wrong_settings_fail_at_their_statement(ann):
-    ann.execute("CREATE TABLE there (n BIGINT) WITH (\"cleanup.policy\" = 'compact')")
+    ann.execute("CREATE STREAM there (n BIGINT) WITH (\"cleanup.policy\" = 'compact')")
     for name in ("fresh", "there"):
         ann.execute("BEGIN")
         ann.execute("DROP TABLE there")

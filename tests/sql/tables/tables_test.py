@@ -94,7 +94,7 @@ def test_writers_at_the_same_time_lose_nothing(node):
 
 
 def test_records_of_others_stop_no_statement(node):
-    psql(node, "CREATE TABLE shared (id BIGINT PRIMARY KEY, n BIGINT)")
+    psql(node, "CREATE TABLE shared (id BIGINT PRIMARY KEY, n BIGINT) WITH (schema.validation = false)")
     psql(node, "INSERT INTO shared VALUES (1, 1)")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
     for key in (b"x", b"01", b"1.0", b"\xff"):

@@ -48,7 +48,8 @@ def test_transfers_stay_whole_beside_open_transactions_and_an_eager_cleaner(node
     producer.init_transactions(PATIENCE_S)
     with connect(node) as sql, ThreadPoolExecutor(3) as pool:
         sql.execute(
-            f"CREATE TABLE accounts (id INT PRIMARY KEY, n INT) WITH (partitions = 2, {EAGER_COMPACTION})"
+            f"CREATE TABLE accounts (id INT PRIMARY KEY, n INT)"
+            f" WITH (schema.validation = false, partitions = 2, {EAGER_COMPACTION})"
         )
         sql.execute("INSERT INTO accounts SELECT range, 100 FROM range(8)")
         for number in range(3):

@@ -129,7 +129,7 @@ def node():
 
 def test_records_of_another_partitioner_are_shown_and_can_be_moved(node):
     with connect(node) as sql:
-        sql.execute("CREATE TABLE mixed (id INT PRIMARY KEY, n INT) WITH (partitions = 4)")
+        sql.execute("CREATE TABLE mixed (id INT PRIMARY KEY, n INT) WITH (schema.validation = false, partitions = 4)")
         for first, partitioner in ((0, "murmur2_random"), (100, "consistent_random")):
             producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "partitioner": partitioner})
             for key in range(first, first + 50):

@@ -159,7 +159,7 @@ class Table:
         if not isinstance(value, Mapping if self._has_columns else str):
             expected = "a mapping of columns" if self._has_columns else "a string"
             raise UsageError(f"a value of {self.name!r} must be {expected}, not {type(value).__name__}")
-        self._reject_constraints("CHECK", "UNIQUE", "FOREIGN")
+        self._reject_constraints("UNIQUE", "FOREIGN")
         for column in self._required:
             if isinstance(value, Mapping) and value.get(column) is None:
                 raise UsageError(f"{self.name!r} needs a value for its NOT NULL column {column!r}")
@@ -197,20 +197,30 @@ class Table:
                 self._reject_misplaced_keys()
             self._is_sampled = True
         headers = None if version is None else {"dlog-expect": str(version)}
-        try:
-            with self._client._table_writers.borrow() as writer:
-                return writer.write(self.name, value, key, headers=headers).offset
-        except RequestError as error:
-            if version is None or error.code != "INVALID_RECORD":
-                raise
-            # Conflicts and schema violations share this code, and librdkafka drops the node's message.
-            validates = self._client.admin.settings(self.name).get("schema.validation") == "true"
-            if validates and self.get(key).version == version:
-                error.add_note("The value violates the schema, or an open transaction has written the key.")
-                raise
-            raise ConflictError(
-                f"key {key!r} of {self.name!r} is not at version {version}; read it again", error.code
-            ) from error
+        # Conflicts and invalid values share a code, and librdkafka drops the node's message. A conflict can end
+        # before it is seen, so only a second rejection proves that the value is invalid.
+        for is_last in False, True:
+            try:
+                with self._client._table_writers.borrow() as writer:
+                    return writer.write(self.name, value, key, headers=headers).offset
+            except RequestError as error:
+                if version is None or error.code != "INVALID_RECORD":
+                    raise
+                if self._may_conflict(key, version):
+                    raise ConflictError(
+                        f"key {key!r} of {self.name!r} is not at version {version}; read it again", error.code
+                    ) from error
+                if is_last:
+                    error.add_note("The value violates the table's columns, constraints or rule.")
+                    raise
+        raise AssertionError("unreachable")
+
+    def _may_conflict(self, key: str, version: int) -> bool:
+        """Whether the key has another version, or its partition has an open transaction."""
+        admin = self._client.admin
+        partition = partition_for(key, len(admin.partitions(self.name)))
+        high_watermark = admin._high_watermark(self.name, partition)
+        return admin.offsets(self.name)[partition] < high_watermark or self.get(key).version != version
 
     def watch(self, key: Key) -> Watch:
         """Yields the key's current entry, and then each committed change as it was written."""

@@ -137,6 +137,7 @@ std::string view_json(const ViewDescription& view) {
                         {"errors", number(view.number("errors"))},
                         {"options", text(view.options())},
                         {"late", number(view.number("late"))},
+                        {"misfits", number(view.number("misfits"))},
                         {"missed", number(view.number("missed"))},
                         {"query", json_string(view.query())}});
 }

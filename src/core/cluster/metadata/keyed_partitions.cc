@@ -15,14 +15,17 @@ bool is_keyed(const ConfigMap& topic) {
 
 std::string fault_of_keyed_partitions(const ConfigMap& topic, std::size_t partition_count) {
     if (partition_count <= kKeyedPartitionsMax || !is_keyed(topic)) return {};
-    return "A topic with a PRIMARY KEY can have at most " + std::to_string(kKeyedPartitionsMax) +
-           " partitions, not " + std::to_string(partition_count) + ".";
+    return "A table with a PRIMARY KEY or with changed rows can have at most " +
+           std::to_string(kKeyedPartitionsMax) + " partitions, not " +
+           std::to_string(partition_count) + ".";
 }
 
 std::string fault_of_more_partitions(const TopicState& topic, std::size_t count) {
     // A mirror topic must match the partition count of its source, which may have added partitions
     // before it got its primary key.
     if (!is_keyed(topic.configs) || !mirror_source_of(topic.configs).empty()) return {};
+    // A row id names its partition.
+    if (is_keyless_table(topic.configs)) return fault_of_keyed_partitions(topic.configs, count);
     return "Topic '" + topic.name +
            "' has a PRIMARY KEY, and adding partitions would remap its keys. Copy it with: dlog "
            "topic repartition " +

@@ -3,10 +3,12 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/lookup.h"
 #include "base/nearest.h"
 #include "base/system_topics.h"
 #include "base/trim.h"
 #include "cel/rules/record_rule.h"
+#include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "metadata/pipeline_settings.h"
@@ -24,9 +26,9 @@
 #include "schema/external.h"
 #include "schema/generated.h"
 #include "schema/indexes.h"
+#include "schema/kind.h"
 #include "schema/live.h"
 #include "schema/object.h"
-#include "schema/row_ids.h"
 #include "schema/sequence.h"
 #include "serde/cdc/topic_settings.h"
 
@@ -43,10 +45,15 @@ std::string scaled(std::string_view value, std::int64_t factor) {
     return std::to_string(number * factor);
 }
 
-/// Returns a setting's value as a string: the topic's, else the broker's, else the default.
+std::optional<std::string_view> implied_value(const ConfigMap& topic, std::string_view name);
+
+/// Returns a setting's value as a string: the topic's, else the one that its definition implies,
+/// else the broker's, else the default.
 std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
                      const ConfigMap& broker) {
     if (const auto own = topic.find(entry.definition.name); own != topic.end()) return own->second;
+    if (const auto implied = implied_value(topic, entry.definition.name))
+        return std::string(*implied);
     for (const BrokerSynonym& synonym : entry.synonyms) {
         if (synonym.name.empty()) break;
         const auto found = broker.find(synonym.name);
@@ -139,35 +146,88 @@ bool has_primary_key(const ConfigMap& topic) {
     return schema::has_key(columns_of(topic));
 }
 
+std::string_view own_kind(const ConfigMap& topic) {
+    return trim(value_or_empty(topic, schema::kKindSetting));
+}
+
 bool has_row_ids(const ConfigMap& topic) {
-    const auto found = topic.find(schema::kRowIdsSetting);
-    return found != topic.end() && parse_boolean(found->second).value_or(false) &&
-           model_of(topic) == "table" && !columns_of(topic).empty() && !has_primary_key(topic);
+    return is_keyless_table(topic) && model_of(topic) == "table";
 }
 
-/// Compaction would end the promises of these settings without an error.
-std::expected<void, std::string> check_row_ids(const ConfigMap& topic, const ConfigMap& broker) {
-    if (!has_row_ids(topic)) return {};
+/// Returns the setting that keeps a table without a key append-only, or an empty string.
+/// Compaction would end its promise without an error.
+std::string_view find_append_only_setting(const ConfigMap& topic, const ConfigMap& broker) {
     const TopicConfig config = effective_topic_config(topic, broker);
-    const bool expires = (topic.contains("retention.ms") && config.retention_ms >= 0) ||
-                         (topic.contains("retention.bytes") && config.retention_bytes >= 0);
-    if (config.cleanup_compact && !config.cleanup_delete && !expires && !config.verification)
-        return {};
-    return std::unexpected(
-        "A table with row ids needs cleanup.policy=compact, and can have neither a retention limit "
-        "nor verification=true.");
+    if (config.retention_ms >= 0) return "a retention.ms other than -1";
+    if (config.retention_bytes >= 0) return "a retention.bytes other than -1";
+    if (config.verification) return "verification=true";
+    if (config.encrypts_values) return "encryption=per-key";
+    if (config.spreads_records) return "replication.mode=record";
+    if (tiering_of(topic, broker).is_enabled) return "remote.storage.enable=true";
+    if (trim(value_or_empty(topic, "partitioning")) == "range") return "partitioning=range";
+    return {};
 }
 
-/// Whether the topic is a table that relies on the default cleanup policy. A node can restart with
-/// another default, under which retention would delete the table's rows.
-bool inherits_compaction(const ConfigMap& topic) {
-    return !topic.contains("cleanup.policy") && (topic.contains(schema::kLiveQuerySetting) ||
-                                                 has_primary_key(topic) || has_row_ids(topic));
+std::expected<void, std::string> check_kind(const ConfigMap& topic, const ConfigMap& broker) {
+    if (own_kind(topic) == schema::kStreamKind && model_of(topic) != "log") {
+        return std::unexpected(
+            "Configuration kind=stream allows no PRIMARY KEY and no model other than log, which "
+            "would make records replace each other. Set kind=table.");
+    }
+    if (!is_keyless_table(topic)) return {};
+    if (columns_of(topic).empty())
+        return std::unexpected("Configuration kind=table needs a schema that declares columns.");
+    if (effective_topic_config(topic, broker).cleanup_compact) {
+        return std::unexpected(
+            "A table without a PRIMARY KEY needs cleanup.policy=delete: each record is a row, "
+            "whatever its key. Declare a PRIMARY KEY, or set kind=stream.");
+    }
+    const std::string_view obstacle =
+        has_row_ids(topic) ? find_append_only_setting(topic, broker) : "";
+    if (obstacle.empty()) return {};
+    return std::unexpected("A table without a PRIMARY KEY cannot have both changed rows and " +
+                           std::string(obstacle) + '.');
+}
+
+std::expected<void, std::string> check_column_files(const ConfigMap& topic,
+                                                    const TopicConfig& config) {
+    if (trim(value_or_empty(topic, kColumnsSetting)) != "always") return {};
+    const char* const obstacle =
+        config.encrypts_values ? "encryption=per-key, because the files could not be erased"
+        : config.cleanup_compact && model_of(topic) == "log"
+            ? "cleanup.policy=compact, unless the schema declares a PRIMARY KEY"
+            : nullptr;
+    if (obstacle == nullptr) return {};
+    return std::unexpected(std::string("Configuration columns=always is not possible with ") +
+                           obstacle + '.');
+}
+
+/// Returns the default of a setting that depends on the topic's definition, or else nothing. A
+/// table does not inherit these from the node, which can restart with other defaults under which
+/// its rows would be deleted.
+std::optional<std::string_view> implied_value(const ConfigMap& topic, std::string_view name) {
+    if (name == "cleanup.policy") {
+        if (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic)) return "compact";
+        if (is_keyless_table(topic)) return "delete";
+    }
+    if ((name == "retention.ms" || name == "retention.bytes") && is_keyless_table(topic))
+        return "-1";
+    if (name == "min.compaction.lag.ms" && is_keyless_table(topic)) return "604800000";
+    if (name == kModel) return model_of(topic);
+    if (name == schema::kKindSetting && is_table(topic)) return schema::kTableKind;
+    if (name == schema::kValidationSetting && is_validated(topic)) return "true";
+    if (name == schema::kUndeclaredMembersSetting && rejects_undeclared_members(topic))
+        return "reject";
+    return std::nullopt;
 }
 
 /// Returns an error message if the settings conflict with the topic's SQL data model.
 std::expected<void, std::string> check_model(const ConfigMap& topic, const ConfigMap& broker) {
-    const std::string policy = Values(topic, broker).text("cleanup.policy");
+    // Retention must not end unnoticed, so the policy that a new PRIMARY KEY implies does not
+    // count.
+    const std::string policy = topic.contains("cleanup.policy")
+                                   ? topic.find("cleanup.policy")->second
+                                   : Values({}, broker).text("cleanup.policy");
     const bool only_compacts = list_has(policy, "compact") && !list_has(policy, "delete");
     const auto columns = columns_of(topic);
     const bool has_key = schema::has_key(columns);
@@ -249,6 +309,15 @@ std::string_view model_of(const ConfigMap& topic) {
     return has_primary_key(topic) ? "table" : "log";
 }
 
+bool is_table(const ConfigMap& topic) {
+    return own_kind(topic) == schema::kTableKind || model_of(topic) != "log";
+}
+
+bool is_keyless_table(const ConfigMap& topic) {
+    return own_kind(topic) == schema::kTableKind && !topic.contains(schema::kLiveQuerySetting) &&
+           !has_primary_key(topic);
+}
+
 std::string unknown_config_text(std::string_view kind, std::string_view name,
                                 std::span<const std::string> known) {
     constexpr std::size_t kShownMax = 128;
@@ -302,8 +371,9 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                ") > max.compaction.lag.ms (" +
                                std::to_string(config.max_compaction_lag_ms) + ")");
     }
+    if (auto check = check_kind(topic, broker); !check) return check;
     if (auto check = check_model(topic, broker); !check) return check;
-    if (auto check = check_row_ids(topic, broker); !check) return check;
+    if (auto check = check_column_files(topic, config); !check) return check;
     if (auto check = check_strategy(topic); !check) return check;
     if (const auto format = cdc::table_format_of(topic); !format)
         return std::unexpected("Configuration " + format.error() + '.');
@@ -314,7 +384,6 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     if (auto check = check_range_partitioning(topic, config.cleanup_compact); !check) return check;
     if (auto check = check_range_thresholds(topic); !check) return check;
     if (auto check = check_tiering(topic, broker); !check) return check;
-    if (const auto rules = value_rules_of(topic); !rules) return std::unexpected(rules.error());
     if (config.spreads_records && config.cleanup_compact) {
         return std::unexpected(
             "Configuration replication.mode=record needs cleanup.policy=delete: "
@@ -394,8 +463,16 @@ std::expected<void, std::string> check_immutable(const ConfigMap& present, const
     // A mirror may return to an earlier definition of its source.
     if (has_row_ids(present) && model_of(next) == "log" && mirror_source_of(next).empty()) {
         return std::unexpected(
-            "A table with row ids cannot become a log, which would show its deleted and replaced "
-            "rows again. Copy it with CREATE TABLE ... AS.");
+            "A table whose rows have changed cannot become a stream, which would show its deleted "
+            "and replaced rows again. Copy it with CREATE TABLE ... WITH (kind = 'stream') AS.");
+    }
+    if (has_row_ids(next) && !has_row_ids(present) && mirror_source_of(next).empty()) {
+        if (model_of(present) != "log")
+            return std::unexpected("A table cannot lose its PRIMARY KEY and keep its records.");
+        if (protected_age_ms(present) > 0)
+            return std::unexpected(
+                "A table without a PRIMARY KEY cannot have both changed rows "
+                "and a retention lock or a legal hold.");
     }
     std::string_view changed;
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
@@ -470,10 +547,11 @@ std::size_t group_quorum_of(const TopicConfig& config, std::size_t replicas) {
 TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker) {
     const Values values(topic, broker);
     TopicConfig config;
-    const std::string policy =
-        inherits_compaction(topic) ? "compact" : values.text("cleanup.policy");
+    const std::string policy = values.text("cleanup.policy");
+    const bool is_keyless = is_keyless_table(topic);
+    config.compacts_rows = is_keyless && model_of(topic) == "table";
     config.cleanup_compact = list_has(policy, "compact");
-    config.cleanup_delete = list_has(policy, "delete");
+    config.cleanup_delete = list_has(policy, "delete") && !config.compacts_rows;
     config.compression_type = compression_type_of(trim(values.text("compression.type")));
     values.read("compression.gzip.level", config.compression_gzip_level);
     values.read("compression.lz4.level", config.compression_lz4_level);
@@ -517,6 +595,7 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
         config.read_quorum = quorum_of(reads);
     }
     config.compaction_strategy = strategy_of(topic);
+    config.compaction_strategy.uses_row_ids = is_keyless;
     return config;
 }
 
@@ -525,10 +604,6 @@ DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
     DescribedConfig described;
     described.definition = &definition;
     described.value = value_of(definition, topic, broker.effective());
-    if (definition.definition.name == kModel) described.value = model_of(topic);
-    if (definition.definition.name == "cleanup.policy" && inherits_compaction(topic)) {
-        described.value = "compact";
-    }
     if (const auto own = topic.find(definition.definition.name); own != topic.end()) {
         described.synonyms.push_back({own->first, own->second, ConfigSource::kTopic});
     }

@@ -64,6 +64,12 @@ struct TopicConfigDefinition {
 /// its schema.
 [[nodiscard]] std::string_view model_of(const ConfigMap& topic);
 
+/// Whether the setting `kind` is table, or is implied by the model.
+[[nodiscard]] bool is_table(const ConfigMap& topic);
+/// Whether the topic is a table without a PRIMARY KEY, whose rows are identified by their position
+/// (base/row_id.h). Its model is log until SQL first changes a row, and then table.
+[[nodiscard]] bool is_keyless_table(const ConfigMap& topic);
+
 /// Returns an error message if the topic's write quorum or replication mode is invalid for this
 /// number of replicas.
 [[nodiscard]] std::expected<void, std::string> check_replication(const ConfigMap& topic,
@@ -93,6 +99,8 @@ enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
 struct TopicConfig {
     bool cleanup_compact = false;  ///< cleanup.policy contains "compact"
     bool cleanup_delete = true;    ///< cleanup.policy contains "delete"
+    /// Compaction removes the rows that SQL has replaced in a table without a PRIMARY KEY.
+    bool compacts_rows = false;
     CompressionType compression_type = CompressionType::kProducer;
     std::int32_t compression_gzip_level = -1;
     std::int32_t compression_lz4_level = 9;

@@ -114,21 +114,25 @@ TEST_CASE("documents are one column besides the key") {
           "Configuration model=document needs a PRIMARY KEY in schema.");
 }
 
-TEST_CASE("values are only validated by columns whose types can be checked") {
-    const auto check = [](const std::string& schema) {
-        return check_topic_configs({{"schema", schema}, {"schema.validation", "true"}}, {});
-    };
-    CHECK(check("").has_value());
-    CHECK(check("id BIGINT, name VARCHAR").has_value());
-    CHECK(check("id BIGINT, tags VARCHAR[]").error() ==
-          "Invalid value true for configuration schema.validation: values of the column tags "
-          "VARCHAR[] cannot be checked.");
-    CHECK(!check_topic_configs({{"schema", "id VARCHAR PRIMARY KEY, doc JSON"},
-                                {"schema.validation", "true"},
-                                {"cleanup.policy", "compact"},
-                                {"model", "document"}},
-                               {})
-               .has_value());
+TEST_CASE("a table without a key is never compacted by key, and keeps its rows by default") {
+    const ConfigMap broker = {{"log.cleanup.policy", "compact"}, {"log.retention.ms", "5"}};
+    ConfigMap table = {{"schema", "n INT"}, {"kind", "table"}};
+    CHECK(check_topic_configs(table, broker).has_value());
+    TopicConfig config = effective_topic_config(table, broker);
+    CHECK((config.retention_ms == -1 && !config.cleanup_compact && !config.compacts_rows));
+    table["model"] = "table";
+    config = effective_topic_config(table, broker);
+    CHECK((config.compacts_rows && config.compaction_strategy.uses_row_ids));
+    CHECK((!config.cleanup_compact && !config.cleanup_delete));
+    for (const auto& [name, value] : ConfigMap{{"cleanup.policy", "compact"},
+                                               {"kind", "stream"},
+                                               {"retention.ms", "5"},
+                                               {"schema", ""},
+                                               {"verification", "true"}}) {
+        ConfigMap changed = table;
+        changed[name] = value;
+        CHECK_MESSAGE(!check_topic_configs(changed, {}).has_value(), name);
+    }
 }
 
 TEST_CASE("a small segment is for tests only, by Kafka's internal name") {

@@ -1,5 +1,6 @@
 #include "metadata/value_rules.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
@@ -9,12 +10,12 @@
 #include "metadata/topic_config.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
+#include "schema/kind.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::metadata {
 
 namespace {
-
-constexpr std::string_view kValidation = "schema.validation";
 
 std::string_view rule_input(const ConfigMap& topic, std::string_view name) {
     return trim(value_or_empty(topic, name));
@@ -23,28 +24,30 @@ std::string_view rule_input(const ConfigMap& topic, std::string_view name) {
 }  // namespace
 
 bool is_validated(const ConfigMap& topic) {
-    const auto validation = topic.find(kValidation);
-    return validation != topic.end() && parse_boolean(validation->second).value_or(false);
+    if (topic.contains(schema::kValidationSetting)) return asks_for_validation(topic);
+    // Only SQL writes a view, whose columns may be changed for it.
+    if (topic.contains(schema::kLiveQuerySetting) || !topic.contains(schema::kSetting))
+        return false;
+    return is_table(topic) || !rule_input(topic, schema::kConstraintsSetting).empty() ||
+           std::ranges::any_of(rule_columns_of(topic), &schema::Column::is_required);
 }
 
-std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
-    const ConfigMap& topic) {
-    if (!is_validated(topic)) return {};
-    const auto text = topic.find(schema::kSetting);
-    if (text == topic.end()) return {};
-    if (model_of(topic) == "document") {
-        return std::unexpected(
-            "Invalid value true for configuration schema.validation: with model=document, values "
-            "have no columns to validate.");
-    }
-    const auto columns = schema::parse_columns(text->second);
-    if (!columns || columns->empty()) return {};
-    auto rules = schema::ValueRules::of(*columns);
-    if (!rules) {
-        return std::unexpected(
-            "Invalid value true for configuration schema.validation: " + rules.error() + ".");
-    }
-    return std::optional(*std::move(rules));
+bool rejects_undeclared_members(const ConfigMap& topic) {
+    if (topic.contains(schema::kUndeclaredMembersSetting))
+        return rule_input(topic, schema::kUndeclaredMembersSetting) == "reject";
+    return is_table(topic) && (model_of(topic) == "table" || model_of(topic) == "log") &&
+           rule_input(topic, cdc::kFormatSetting) != "debezium";
+}
+
+bool asks_for_validation(const ConfigMap& topic) {
+    return parse_boolean(rule_input(topic, schema::kValidationSetting)).value_or(false);
+}
+
+std::optional<schema::ValueRules> value_rules_of(const ConfigMap& topic) {
+    if (!is_validated(topic)) return std::nullopt;
+    const auto parsed = schema::parse_schema(rule_input(topic, schema::kSetting));
+    if (!parsed || parsed->columns.empty()) return std::nullopt;
+    return schema::ValueRules(*parsed, model_of(topic) == "document");
 }
 
 std::vector<schema::Column> rule_columns_of(const ConfigMap& topic) {
@@ -64,7 +67,7 @@ std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic) 
 }
 
 std::string fault_of_checks(const ConfigMap& topic) {
-    const auto rules = topic_rules_of(topic);
+    const auto rules = asks_for_validation(topic) ? topic_rules_of(topic) : nullptr;
     const std::string fault = rules ? rules->untranslated() : "";
     if (fault.empty()) return {};
     return "Configuration schema.validation=true makes each CHECK bind Kafka's writers, but " +

@@ -1,7 +1,6 @@
 /// The validation rules for record values that follow from a topic's settings.
 #pragma once
 
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,20 +18,21 @@ namespace dlog::metadata {
 
 inline constexpr std::string_view kRuleSetting = "rule";
 
-/// The setting schema.validation.
+/// The settings schema.validation and schema.undeclared.members, or their defaults for the topic.
 [[nodiscard]] bool is_validated(const ConfigMap& topic);
+[[nodiscard]] bool rejects_undeclared_members(const ConfigMap& topic);
+/// Whether the topic sets schema.validation=true itself.
+[[nodiscard]] bool asks_for_validation(const ConfigMap& topic);
 
-/// Returns no rules unless the topic has both schema.validation and a schema. Returns an error
-/// message if the topic's settings conflict.
-[[nodiscard]] std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
-    const ConfigMap& topic);
+/// Returns no rules unless the topic is validated, and has columns.
+[[nodiscard]] std::optional<schema::ValueRules> value_rules_of(const ConfigMap& topic);
 
 /// Returns the columns that give a rule's `value` its types. A document has none.
 [[nodiscard]] std::vector<schema::Column> rule_columns_of(const ConfigMap& topic);
 /// Returns null if the topic has no rule, and no constraint that binds Kafka's writers.
 [[nodiscard]] std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic);
-/// Returns an error message if the topic has a CHECK that validation cannot enforce, else an empty
-/// string.
+/// Returns an error message if the topic asks for validation, and has a CHECK that this cannot
+/// enforce. Else returns an empty string.
 [[nodiscard]] std::string fault_of_checks(const ConfigMap& topic);
 
 }  // namespace dlog::metadata

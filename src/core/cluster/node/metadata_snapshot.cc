@@ -5,7 +5,9 @@
 
 #include "access/tenant.h"
 #include "base/assert.h"
+#include "base/lookup.h"
 #include "base/system_topics.h"
+#include "base/trim.h"
 #include "metadata/config_definition.h"
 #include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
@@ -59,12 +61,10 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->log_config.tier = tier_config_of(metadata::tiering_of(topic->configs, settings));
     view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
     view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
-    // The settings were validated when they were set.
-    view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
-    view->is_validated = metadata::is_validated(topic->configs);
+    view->is_table = metadata::is_table(topic->configs);
+    view->set_rules(topic->configs);
     const std::string_view tenant = access::tenant_of(topic->catalog.current.name);
     if (state.tenants().contains(tenant)) view->tenant = tenant;
-    view->rules = metadata::topic_rules_of(topic->configs);
     view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
     view->undecided_key = cdc::undecided_key_of(topic->configs);
     view->is_internal = topic_properties(topic->name).is_internal;
@@ -77,6 +77,15 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
 }
 
 }  // namespace
+
+void TopicView::set_rules(const metadata::ConfigMap& settings) {
+    using enum schema::ValueRules::Undeclared;
+    value_rules = metadata::value_rules_of(settings);
+    undeclared = value_rules && metadata::rejects_undeclared_members(settings) ? kReject : kKeep;
+    is_validated = metadata::is_validated(settings);
+    rules = metadata::topic_rules_of(settings);
+    has_rule = !trim(value_or_empty(settings, metadata::kRuleSetting)).empty();
+}
 
 MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfigs broker,
                                    Viewer viewer, const MetadataSnapshot* previous)
@@ -181,7 +190,7 @@ storage::LogConfig log_config_of(const metadata::TopicConfig& config) {
     log.retention_ms = config.retention_ms;
     log.retention_bytes = config.retention_bytes;
     log.deletes_old = config.cleanup_delete;
-    log.compacts = config.cleanup_compact;
+    log.compacts = config.cleanup_compact || config.compacts_rows;
     log.strategy = config.compaction_strategy;
     log.delete_retention_ms = config.delete_retention_ms;
     log.min_compaction_lag_ms = config.min_compaction_lag_ms;

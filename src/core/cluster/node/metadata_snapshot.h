@@ -36,11 +36,17 @@ struct TopicView {
     metadata::TopicConfig config;
     storage::LogConfig log_config;
     record::ProduceLimits limits;
+    /// The setting `kind`.
+    bool is_table = false;
+    /// What the topic requires of its records. `set_rules` sets these five.
     std::optional<schema::ValueRules> value_rules = {};
+    schema::ValueRules::Undeclared undeclared = schema::ValueRules::Undeclared::kKeep;
     /// The setting `schema.validation`, which also applies to the topic's subjects in the registry.
     bool is_validated = false;
     /// Null if the topic has no rules.
     std::shared_ptr<const rules::TopicRules> rules = {};
+    /// The setting `rule`. Unlike the constraints in `rules`, it binds SQL's commits too.
+    bool has_rule = false;
     /// Null unless the topic has `format=debezium` or a `key.format`.
     std::shared_ptr<const cdc::TableFormat> cdc = {};
     /// The key columns, if the table may still adopt a `key.format`.
@@ -59,6 +65,9 @@ struct TopicView {
     /// Empty unless the topic is in the namespace of an existing tenant.
     std::string tenant = {};
 
+    void set_rules(const metadata::ConfigMap& settings);
+    /// See `metadata::is_keyless_table`.
+    [[nodiscard]] bool uses_row_ids() const { return config.compaction_strategy.uses_row_ids; }
     [[nodiscard]] std::int32_t partition_count() const {
         return static_cast<std::int32_t>(topic->partitions.size());
     }

@@ -404,7 +404,9 @@ bool is_timestamp(std::string_view text, bool has_zone) {
     if (!is_digit(text.front())) return is_special_date(text);
     const auto date = take_date(text, is_negative);
     if (!date || *date < kFirstMoment || *date > kLastMoment) return false;
-    return text.empty() || is_time_of_date(text, has_zone);
+    // A time or an offset could leave the range.
+    const bool is_at_limit = date->year == kFirstMoment.year || date->year == kLastMoment.year;
+    return text.empty() || (!is_at_limit && is_time_of_date(text, has_zone));
 }
 
 bool is_uuid(std::string_view text) {

@@ -1,293 +1,314 @@
 #include "schema/value_rules.h"
 
 #include <algorithm>
-#include <charconv>
-#include <cmath>
 #include <cstddef>
-#include <cstdint>
-#include <limits>
-#include <nlohmann/json.hpp>
+#include <numeric>
+#include <ranges>
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/assert.h"
+#include "base/json.h"
+#include "base/json_cursor.h"
 #include "base/row_key.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "schema/generated.h"
-#include "schema/text_cast.h"
-#include "schema/written_text.h"
+#include "schema/key_text.h"
+#include "schema/value_checks.h"
 
 namespace dlog::schema {
 
 namespace {
 
-constexpr std::size_t kShownBytes = 100;
+constexpr std::size_t kShownCharacters = 100;
+/// SQL does not read a longer key (tables/keyed_rows.cc).
+constexpr std::size_t kKeyBytesMax = std::size_t{2} << 20;
+constexpr std::string_view kOptOut = "use INSERT, or set schema.validation=false";
 
-bool is_in_range(std::int64_t number, const ColumnType& type) {
-    return number >= type.least &&
-           (number < 0 || static_cast<std::uint64_t>(number) <= type.greatest);
-}
-
-/// Returns true if the number neither overflows nor underflows the type.
-template <class T>
-bool has_room(std::string_view number) {
-    T value = 0;
-    const auto read = std::from_chars(number.data(), number.data() + number.size(), value);
-    return read.ec == std::errc() && std::isfinite(value);
-}
-
-/// `number` has a fraction, an exponent, or more than 64 bits.
-bool fits_real(std::string_view number, const ColumnType& type) {
-    switch (type.kind) {
-        case TypeKind::kInteger:
-            return is_whole_number(number, type.least, type.greatest);
-        case TypeKind::kFloat:
-            return type.name == "FLOAT" ? has_room<float>(number) : has_room<double>(number);
-        case TypeKind::kText:
-            return true;
-        case TypeKind::kDecimal:
-            return fits_text(number, type);
-        default:
-            return false;
-    }
-}
-
-/// `number` is an integer in text form.
-bool fits_whole(std::string_view number, bool is_in_type_range, const ColumnType& type) {
-    switch (type.kind) {
-        case TypeKind::kInteger:
-            return is_in_type_range;
-        case TypeKind::kFloat:
-        case TypeKind::kText:
-            return true;
-        default:
-            return fits_text(number, type);
-    }
-}
-
-bool is_number(const ColumnType& type) {
-    return type.kind == TypeKind::kBoolean || type.kind == TypeKind::kInteger ||
-           type.kind == TypeKind::kFloat || type.kind == TypeKind::kDecimal;
-}
-
+/// `text` must be UTF-8.
 std::string shown_text(std::string_view text) {
-    std::string shown = "\"";
-    append_json_text(shown, text.substr(0, kShownBytes));
-    return shown + (text.size() > kShownBytes ? "..." : "\"");
+    const std::size_t end = character_position(text, kShownCharacters);
+    return std::string(text.substr(0, end)) + (end < text.size() ? "..." : "");
+}
+
+std::string shown_string(std::string_view text) {
+    return json_string(shown_text(text));
+}
+
+std::string type_name(const ValueType& type) {
+    if (type.is_padded) return "CHAR";
+    return type.kind == ValueType::Kind::kScalar ? type.scalar.name : shown_text(type.declared);
+}
+
+/// `shown` describes the value.
+std::string misfit_text(Fit fit, const ValueType& column, const std::string& shown) {
+    const std::string start = shown_text(column.member) + ": ";
+    switch (fit) {
+        case Fit::kHasUndeclared:
+            return start + "the value has a member that its STRUCT lacks: remove it, or set " +
+                   "schema.undeclared.members=keep";
+        case Fit::kTooLong:
+            return start + "the value is too long for " + shown_text(column.declared);
+        case Fit::kOpaque:
+            return start + "only SQL can check a value of type " + shown_text(column.declared) +
+                   ": " + std::string(kOptOut);
+        default:
+            return start + shown + " is not a valid " + type_name(column);
+    }
+}
+
+bool holds_documents(const ValueType& type) {
+    return type.kind == ValueType::Kind::kJson || type.kind == ValueType::Kind::kJsonb;
+}
+
+/// Returns nothing if only SQL can tell. `text` must fit the type.
+std::optional<bool> is_canonical_key(std::string_view text, const ValueType& type) {
+    using enum ValueType::Kind;
+    if (type.kind == kEnum) return true;
+    if (type.kind == kOpaque || type.kind >= kVector) return std::nullopt;
+    return key_text(text, type.key_type) == text;
+}
+
+std::string text_of_scalar(std::string_view json) {
+    return json.starts_with('"') ? string_in(json) : std::string(json);
+}
+
+std::string invalid_json(const JsonCursor& cursor) {
+    return "the value is not valid JSON: " +
+           (cursor.is_too_deep()
+                ? "it is nested too deeply"
+                : "byte " + std::to_string(cursor.position() + 1) + " is not expected");
 }
 
 }  // namespace
 
-/// A SAX handler for nlohmann's parser (json_sax). Columns are the elements of an array or the
-/// members of the top-level object. If a member name repeats, the first one is used, as in SQL.
-class ValueRules::Reader {
+/// Validates one JSON object in a single pass. If several columns are invalid, it reports the first
+/// in column order, as SQL does.
+class ValueRules::Row {
   public:
-    Reader(const std::vector<TypedColumn>& columns, bool is_list)
-        : columns_(columns), is_list_(is_list), was_met_(columns.size()) {}
+    Row(const ValueRules& rules, Undeclared undeclared, std::optional<std::string_view> key)
+        : rules_(rules),
+          columns_(rules.columns_),
+          is_strict_(undeclared == Undeclared::kReject),
+          key_(key),
+          is_present_(columns_.size(), false) {}
 
-    [[nodiscard]] std::optional<std::string> misfit() const {
-        // The parser closes every object and array that it opens, unless it reports an error.
-        DLOG_ASSERT(depth_ == 0 || !error_.empty(), depth_);
-        if (is_list_ && (!error_.empty() || !is_well_ || next_ != columns_.size())) {
-            return "the key is not a JSON array of length " + std::to_string(columns_.size());
-        }
-        if (!error_.empty()) return "the value is not valid JSON: " + error_;
-        if (!is_well_) return "the value is not a JSON object";
-        if (!misfit_.empty()) return misfit_;
-        for (std::size_t i = 0; i < columns_.size(); ++i) {
-            if (columns_[i].is_required && !was_met_[i])
-                return columns_[i].name + ": the column is NOT NULL, and the member is missing";
+    std::optional<std::string> find_error(std::string_view value) {
+        JsonCursor cursor(value);
+        const bool is_object = cursor.peek() == '{';
+        const auto take_member = [&](std::string_view quoted) {
+            const std::size_t column = cursor.has_escapes()
+                                           ? place_of(string_in(quoted))
+                                           : place_of(quoted.substr(1, quoted.size() - 2));
+            const std::string_view json = cursor.take_value(kValueDepthMax);
+            if (!json.empty() && column < columns_.size()) check_member(column, json);
+            has_undeclared_ |= column == columns_.size();
+            return !json.empty();
+        };
+        const bool is_valid = is_object ? cursor.take_children(take_member)
+                                        : !cursor.take_value(kValueDepthMax).empty();
+        if (!is_valid || !cursor.is_at_end()) return invalid_json(cursor);
+        if (!is_object) return "the value is not a JSON object";
+        if (!misfit_.empty()) return std::move(misfit_);
+        if (auto error = has_undeclared_ ? find_undeclared(value) : std::nullopt) return error;
+        for (const std::size_t i : rules_.required_) {
+            if (!is_present_[i])
+                return shown_text(columns_[i].member) +
+                       ": the column is NOT NULL, and the member is missing";
         }
         return std::nullopt;
     }
 
-    /// The array in SQL's canonical form. Non-canonical elements are omitted, so it then differs
-    /// from the input.
-    [[nodiscard]] std::string written() const { return written_ + ']'; }
-
-    // NOLINTBEGIN(readability-identifier-naming): the library's names
-    bool null() {
-        begin_value();
-        // A JSON column reads this as the JSON value null.
-        if (has_column() && column().is_required && !column().type.name.starts_with("JSON"))
-            judge(false, "null", " NOT NULL");
-        return end_value();
-    }
-    bool boolean(bool value) {
-        begin_value();
-        const std::string_view text = value ? "true" : "false";
-        if (has_column()) {
-            const ColumnType& type = column().type;
-            judge(type.kind == TypeKind::kText || type.kind == TypeKind::kBoolean, text);
-            write(text);
-        }
-        return end_value();
-    }
-    bool number_integer(std::int64_t value) {
-        begin_value();
-        const std::string text = std::to_string(value);
-        if (has_column()) {
-            judge(fits_whole(text, is_in_range(value, column().type), column().type), text);
-            write(text);
-        }
-        return end_value();
-    }
-    bool number_unsigned(std::uint64_t value) {
-        begin_value();
-        const std::string text = std::to_string(value);
-        if (has_column()) {
-            judge(fits_whole(text, value <= column().type.greatest, column().type), text);
-            write(text);
-        }
-        return end_value();
-    }
-    bool number_float(double /*value*/, const std::string& text) {
-        begin_value();
-        if (has_column()) judge(fits_real(text, column().type), text);
-        write(text);
-        return end_value();
-    }
-    bool string(std::string& value) {
-        begin_value();
-        if (has_column()) judge(fits_text(value, column().type), shown_text(value));
-        write(value);
-        return end_value();
-    }
-    bool binary(std::vector<std::uint8_t>& /*value*/) { return false; }
-    bool start_object(std::size_t /*size*/) { return begin("an object", true); }
-    bool end_object() { return end(); }
-    bool start_array(std::size_t /*size*/) { return begin("a list", false); }
-    bool end_array() { return end(); }
-    bool key(std::string& name) {
-        if (depth_ != 1 || is_list_) return true;
-        const auto found = std::ranges::find(columns_, name, &TypedColumn::name);
-        const auto at = static_cast<std::size_t>(found - columns_.begin());
-        column_ = found == columns_.end() || was_met_[at] ? kNone : at;
-        if (column_ != kNone) was_met_[at] = true;
-        return true;
-    }
-    bool parse_error(std::size_t position, const std::string& /*token*/,
-                     const nlohmann::detail::exception& /*error*/) {
-        error_ = "byte " + std::to_string(position) + " is not expected";
-        return false;
-    }
-    // NOLINTEND(readability-identifier-naming)
-
   private:
-    static constexpr std::size_t kNone = std::numeric_limits<std::size_t>::max();
-
-    [[nodiscard]] bool has_column() const { return depth_ == 1 && column_ != kNone; }
-    [[nodiscard]] const TypedColumn& column() const {
-        DLOG_ASSERT(has_column());
-        return columns_[column_];
+    /// Producers mostly write the members in the order of the columns.
+    std::size_t place_of(std::string_view member) {
+        const bool is_next = next_ < columns_.size() && columns_[next_].member == member;
+        const std::size_t column = is_next ? next_ : rules_.find_member(member);
+        if (column < columns_.size()) next_ = column + 1;
+        return column;
     }
 
-    /// If several columns are invalid, only the first in column order is reported.
-    void judge(bool fits, std::string_view shown, const char* constraint = "") {
-        if (fits || column_ >= misfit_at_) return;
-        misfit_at_ = column_;
-        misfit_ = column().name + ": " + std::string(shown.substr(0, 2 * kShownBytes)) +
-                  " is not a valid " + column().type.name + constraint;
-    }
-    void write(std::string_view element) {
-        if (!is_list_ || !has_column() || !is_written(element, column().type)) return;
-        append_key_column(written_, element, is_number(column().type));
-    }
-    void begin_value() {
-        if (depth_ != 1 || !is_list_) return;
-        column_ = next_ < columns_.size() ? next_ : kNone;
-        ++next_;
-    }
-    bool begin(std::string_view what, bool is_object) {
-        if (depth_ == 0) is_well_ = is_object != is_list_;
-        begin_value();
-        if (has_column()) judge(column().type.kind == TypeKind::kText, what);
-        ++depth_;
-        return true;
-    }
-    bool end() {
-        DLOG_ASSERT(depth_ > 0);
-        --depth_;
-        return end_value();
-    }
-    bool end_value() {
-        if (depth_ == 1) column_ = kNone;
-        return true;
+    void check_member(std::size_t place, std::string_view json) {
+        const ValueType& column = columns_[place];
+        const bool is_repeated = std::exchange(is_present_[place], true);
+        if (place >= misfit_at_) return;
+        // SQL reads the first of repeated members.
+        if (is_repeated && is_strict_) note(place, ": the value has this member twice");
+        if (is_repeated) return;
+        if (json == "null") {
+            // A JSON column reads this as the JSON value null.
+            if (column.is_required && !column.key_index && !holds_documents(column))
+                note(place, ": null is not a valid " + type_name(column) + " NOT NULL");
+            return;
+        }
+        const Fit fit = fit_of_json(json, column);
+        if (fit > (is_strict_ ? Fit::kFits : Fit::kHasUndeclared)) {
+            misfit_at_ = place;
+            misfit_ = misfit_text(fit, column,
+                                  json[0] == '['   ? "a list"
+                                  : json[0] == '{' ? "an object"
+                                                   : shown_text(json));
+        } else if (key_ && column.key_index && !agrees_with_key(column, json)) {
+            note(place, ": the value has " + shown_text(json) + ", but the record key is " +
+                            shown_string(*key_));
+        }
     }
 
-    const std::vector<TypedColumn>& columns_;
-    const bool is_list_;
-    std::size_t next_ = 0;  ///< the index of the next array element
-    std::vector<bool> was_met_;
-    std::size_t depth_ = 0;
-    std::size_t column_ = kNone;  ///< the column of the next value
-    bool is_well_ = false;        ///< The top-level value is the expected object or array.
-    std::string written_;         ///< the array without its closing bracket
-    std::string error_;
+    bool agrees_with_key(const ValueType& column, std::string_view json) {
+        if (rules_.key_.size() > 1 && key_parts_.empty()) {
+            for (JsonChildren parts(*key_); const auto part = parts.next();)
+                key_parts_.push_back(part->value);
+        }
+        const std::string_view part = key_parts_.empty() ? *key_ : key_parts_[*column.key_index];
+        const bool is_quoted = json[0] == '"' && rules_.key_.size() == 1;
+        if (holds_documents(column) || (!is_quoted && part == json) ||
+            (is_quoted && !part.contains('\\') && part == json.substr(1, json.size() - 2)))
+            return true;
+        const std::string text = text_of_scalar(json);
+        const std::string wanted =
+            rules_.key_.size() > 1 ? text_of_scalar(part) : std::string(part);
+        return text == wanted || key_text(text, column.key_type) == wanted;
+    }
+
+    void note(std::size_t place, const std::string& reason) {
+        misfit_at_ = place;
+        misfit_ = shown_text(columns_[place].member) + reason;
+    }
+
+    std::optional<std::string> find_undeclared(std::string_view object) const {
+        for (JsonChildren members(object); const auto each = members.next();) {
+            const std::string member = string_in(each->key);
+            if (rules_.find_member(member) < columns_.size() ||
+                std::ranges::binary_search(rules_.generated_, member))
+                continue;
+            const bool is_dropped = std::ranges::binary_search(rules_.dropped_, member);
+            if (is_dropped && !is_strict_) continue;
+            const auto [first, last] = rules_.by_lowercase_.equal_range(lower_ascii(member));
+            for (const auto& [name, i] : std::ranges::subrange(first, last)) {
+                if (!is_present_[i])
+                    return misspelled_member_text(columns_[i].name, columns_[i].member, member);
+            }
+            // Producers may still write a dropped column, whose values stay in `_rest`.
+            if (is_strict_ && !is_dropped)
+                return shown_text(member) + ": the table has no such column: add it with ALTER " +
+                       "TABLE, or set schema.undeclared.members=keep";
+        }
+        return std::nullopt;
+    }
+
+    const ValueRules& rules_;
+    const std::vector<ValueType>& columns_;
+    const bool is_strict_;
+    const std::optional<std::string_view> key_;
+    std::vector<std::string_view> key_parts_;
+    /// By column. A string needs no allocation for a narrow table.
+    std::string is_present_;
+    std::size_t next_ = 0;
+    bool has_undeclared_ = false;
     std::string misfit_;
-    std::size_t misfit_at_ = kNone;
+    std::size_t misfit_at_ = SIZE_MAX;
 };
 
-std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>& columns) {
-    ValueRules rules;
-    for (const Column& column : columns) {
-        // SQL ignores the member of a generated column. With NOT NULL it cannot be checked here.
-        if (is_generated(column) && !column.is_required) continue;
-        auto type = parse_type(column.type);
-        if (!type || is_generated(column)) {
-            return std::unexpected("values of the column " + column.name + " " + column.type +
-                                   " cannot be checked");
-        }
-        rules.columns_.push_back({.name = column.member(),
-                                  .type = *std::move(type),
-                                  .is_required = column.is_required && !column.is_key});
-        if (!column.is_key) continue;
-        rules.key_.push_back(rules.columns_.back());
-        // Column types treat `char(n)` like other string types, but record keys must handle it
-        // separately.
-        const std::string declared = lower_ascii(column.type);
-        if (declared.starts_with("char") || declared.starts_with("bpchar"))
-            rules.key_.back().type.name = "CHAR";
+ValueRules::ValueRules(const Schema& schema, bool is_document)
+    : columns_(value_types_of(without_generated(schema.columns))),
+      by_member_(columns_.size()),
+      is_document_(is_document) {
+    for (const Column& column : schema.columns) {
+        if (!is_generated(column)) continue;
+        generated_.push_back(column.member());
+        if (column.is_required)
+            obstacle_ = shown_text(column.name) + ": only SQL can check that a generated column " +
+                        "is NOT NULL: " + std::string(kOptOut);
     }
-    return rules;
+    for (const auto& [id, member] : schema.dropped) dropped_.push_back(member);
+    std::ranges::sort(generated_);
+    std::ranges::sort(dropped_);
+    for (std::size_t i = 0; i < columns_.size(); ++i) {
+        const ValueType& column = columns_[i];
+        if (column.key_index) {
+            key_.push_back(i);
+            continue;
+        }
+        if (column.is_required) required_.push_back(i);
+        by_lowercase_.emplace(lower_ascii(column.name), i);
+        if (column.member != column.name) by_lowercase_.emplace(lower_ascii(column.member), i);
+    }
+    std::iota(by_member_.begin(), by_member_.end(), 0);
+    std::ranges::sort(by_member_, {},
+                      [&](std::size_t i) -> std::string_view { return columns_[i].member; });
 }
 
-std::optional<std::string> ValueRules::find_value_error(std::string_view value) const {
-    // The JSON library would skip a byte order mark and stop at a zero byte.
-    if (value.starts_with("\xEF\xBB\xBF") || value.contains('\0')) {
-        return "the value is not valid JSON: byte " +
-               std::to_string(value.starts_with("\xEF\xBB\xBF") ? 1 : value.find('\0') + 1) +
-               " is not expected";
-    }
-    Reader reader(columns_, false);
-    (void)nlohmann::json::sax_parse(value.begin(), value.end(), &reader);
-    return reader.misfit();
+std::size_t ValueRules::find_member(std::string_view member) const {
+    const auto member_at = [&](std::size_t i) -> std::string_view { return columns_[i].member; };
+    const auto found = std::ranges::lower_bound(by_member_, member, {}, member_at);
+    return found != by_member_.end() && member_at(*found) == member ? *found : columns_.size();
+}
+
+std::optional<std::string> ValueRules::find_value_error(std::string_view value,
+                                                        Undeclared undeclared,
+                                                        std::optional<std::string_view> key) const {
+    if (!obstacle_.empty()) return obstacle_;
+    if (!is_document_) return Row(*this, undeclared, key).find_error(value);
+    const auto column =
+        std::ranges::find_if(columns_, [](const ValueType& type) { return !type.key_index; });
+    if (column == columns_.end() || !holds_documents(*column)) return std::nullopt;
+    JsonCursor cursor(value);
+    const std::string_view json = cursor.take_value(kValueDepthMax);
+    if (json.empty() || !cursor.is_at_end())
+        return shown_text(column->member) + ": " + invalid_json(cursor);
+    const Fit fit = fit_of_json(json, *column);
+    if (fit == Fit::kFits) return std::nullopt;
+    return misfit_text(fit, *column, "the value");
 }
 
 std::optional<std::string> ValueRules::find_key_error(std::string_view key) const {
     if (key_.empty()) return std::nullopt;
+    if (key.size() > kKeyBytesMax) return "the key is longer than 2 MiB";
     if (!is_utf8(key)) return "the key is not valid UTF-8";
     if (key_.size() == 1) {
-        const TypedColumn& column = key_.front();
-        const bool fits = fits_text(key, column.type);
-        if (fits && is_written(key, column.type)) return std::nullopt;
-        return column.name + ": the key " + shown_text(key) + " is not a valid " +
-               column.type.name + (fits ? " in canonical form" : "");
+        const ValueType& column = columns_[key_.front()];
+        const Fit fit = fit_of_text(key, column);
+        const auto is_canonical = fit == Fit::kFits ? is_canonical_key(key, column) : false;
+        if (is_canonical.value_or(false)) return std::nullopt;
+        return misfit_text(!is_canonical ? Fit::kOpaque : fit, column,
+                           "the key " + shown_string(key)) +
+               (is_canonical && fit == Fit::kFits ? " in canonical form" : "");
     }
-    Reader reader(key_, true);
-    (void)nlohmann::json::sax_parse(key.begin(), key.end(), &reader);
-    auto misfit = reader.misfit();
-    if (!misfit && reader.written() != key) misfit = "the key is not a canonical JSON array";
-    return misfit;
+    std::vector<std::string_view> parts;
+    JsonCursor cursor(key);
+    const auto take_part = [&](std::string_view) {
+        return parts.size() < key_.size() && !parts.emplace_back(cursor.take_value(8)).empty();
+    };
+    if (cursor.peek() != '[' || !cursor.take_children(take_part) || !cursor.is_at_end() ||
+        parts.size() != key_.size())
+        return "the key is not a JSON array of length " + std::to_string(key_.size());
+    std::string written;
+    for (std::size_t i = 0; i < key_.size(); ++i) {
+        const ValueType& column = columns_[key_[i]];
+        const std::string text = text_of_scalar(parts[i]);
+        const Fit fit = fit_of_text(text, column);
+        if (fit != Fit::kFits) return misfit_text(fit, column, shown_text(parts[i]));
+        const auto is_canonical = is_canonical_key(text, column);
+        if (!is_canonical) return misfit_text(Fit::kOpaque, column, {});
+        if (*is_canonical) append_key_column(written, text, column.key_type.is_number());
+    }
+    if (written + ']' != key) return "the key is not a canonical JSON array";
+    return std::nullopt;
+}
+
+std::string misspelled_member_text(std::string_view column, std::string_view member,
+                                   std::string_view found) {
+    return shown_text(member) + ": the value has the member " + shown_string(found) +
+           ", but the column " + shown_text(column) + " is stored as " + shown_string(member);
 }
 
 const Column* find_null_violation(const std::vector<Column>& columns, std::string_view object) {
-    if (std::ranges::none_of(columns, &Column::is_required)) return nullptr;
-    const auto members = nlohmann::json::parse(object, nullptr, /*allow_exceptions=*/false);
     for (const Column& column : columns) {
-        const auto member = members.find(column.member());
         if (!column.is_required || is_generated(column)) continue;
-        if (member == members.end() || member->is_null()) return &column;
+        JsonChildren members(object);
+        std::optional<JsonChild> member = members.next();
+        while (member && string_in(member->key) != column.member()) member = members.next();
+        if (!member || member->value == "null") return &column;
     }
     return nullptr;
 }

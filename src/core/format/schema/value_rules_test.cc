@@ -8,13 +8,14 @@
 namespace dlog::schema {
 namespace {
 
+ValueRules rules_of(std::string_view columns) {
+    return ValueRules(parse_schema(columns).value());
+}
+
 /// Returns the validation error, or an empty string if the value is valid.
 std::string misfit(std::string_view value) {
     static const ValueRules rules =
-        ValueRules::of(parse_columns("id BIGINT DEFAULT 0, price DECIMAL(6,2), sold BOOLEAN, "
-                                     "name VARCHAR, day DATE")
-                           .value())
-            .value();
+        rules_of("id BIGINT DEFAULT 0, price DECIMAL(6,2), sold BOOLEAN, name VARCHAR, day DATE");
     return rules.find_value_error(value).value_or("");
 }
 
@@ -23,7 +24,7 @@ TEST_CASE("a value fits if each column is absent, null or of its type") {
          {"{}", R"({"id":7,"price":12.5,"sold":true,"name":"x","day":"2024-01-05"})",
           R"({"id":null,"other":["id"],"name":{"id":"x"}})", R"({"id":"7","price":"12.345"})",
           R"({"id":7.0,"sold":1,"name":[1]})", R"({"id":7,"id":"x"})", R"({"other":{"id":"x"}})",
-          R"({"ID":"x"})", " {} "}) {
+          R"({"ID":"x","id":1})", " {} "}) {
         CAPTURE(value);
         CHECK(misfit(value) == "");
     }
@@ -42,9 +43,8 @@ TEST_CASE("the first column that does not fit is told, with its value and type")
 }
 
 TEST_CASE("a NOT NULL column needs a member, unless the key has its value") {
-    const auto columns = parse_columns(
-        "id INT NOT NULL, n INT DEFAULT 1 NOT NULL, j JSON NOT NULL, PRIMARY KEY (id)");
-    const ValueRules rules = ValueRules::of(columns.value()).value();
+    const ValueRules rules =
+        rules_of("id INT NOT NULL, n INT DEFAULT 1 NOT NULL, j JSON NOT NULL, PRIMARY KEY (id)");
     CHECK(rules.find_value_error(R"({"n":1,"j":null})").value_or("") == "");
     CHECK(rules.find_value_error(R"({"n":null,"j":1})").value_or("") ==
           "n: null is not a valid INTEGER NOT NULL");
@@ -54,8 +54,8 @@ TEST_CASE("a NOT NULL column needs a member, unless the key has its value") {
 }
 
 TEST_CASE("a value that is not a JSON object is rejected") {
-    for (const char* const value : {"", "{", "{} {}", "{\"id\":01}", "{\"id\":1e999}",
-                                    "{\"name\":\"\xff\"}", "\xEF\xBB\xBF{}", "{'id':1}"}) {
+    for (const char* const value :
+         {"", "{", "{} {}", "{\"id\":01}", "{\"name\":\"\xff\"}", "\xEF\xBB\xBF{}", "{'id':1}"}) {
         CAPTURE(value);
         CHECK(misfit(value).starts_with("the value is not valid JSON: "));
     }
@@ -69,8 +69,7 @@ TEST_CASE("a value that is not a JSON object is rejected") {
 
 TEST_CASE("the records' keys are checked by the columns of a PRIMARY KEY") {
     const auto judge = [](std::string_view columns, std::string_view key) {
-        const ValueRules rules = ValueRules::of(parse_columns(columns).value()).value();
-        return rules.find_key_error(key).value_or("");
+        return rules_of(columns).find_key_error(key).value_or("");
     };
     CHECK(judge("id BIGINT, name VARCHAR", "x") == "");
     CHECK(judge("id BIGINT PRIMARY KEY, name VARCHAR", "7") == "");
@@ -103,9 +102,43 @@ TEST_CASE("the records' keys are checked by the columns of a PRIMARY KEY") {
     }
 }
 
-TEST_CASE("a column whose type cannot be checked is named") {
-    const auto rules = ValueRules::of({{.name = "tags", .type = "VARCHAR[]"}});
-    CHECK(rules.error() == "values of the column tags VARCHAR[] cannot be checked");
+TEST_CASE("a string is limited to the length of its column") {
+    const ValueRules rules = rules_of("k VARCHAR(1) PRIMARY KEY, v VARCHAR(2), c CHAR(1)");
+    CHECK(!rules.find_value_error(R"({"v":"éé","c":"a  "})"));
+    CHECK(rules.find_value_error(R"({"v":"ab "})") == "v: the value is too long for VARCHAR(2)");
+    CHECK(rules.find_value_error(R"({"c":10})").value_or("").contains("too long"));
+    CHECK(rules.find_key_error("kk").value_or("").contains("too long"));
+}
+
+TEST_CASE("a table rejects a member that SQL would not show, and says what to do") {
+    const ValueRules rules = rules_of(
+        "id INT PRIMARY KEY, amount INT MEMBER 'amt', DROPPED MEMBER 'note', s STRUCT(a INT), "
+        "twice INT GENERATED ALWAYS AS (amount * 2) STORED");
+    const auto error = [&](std::string_view value, ValueRules::Undeclared undeclared) {
+        return rules.find_value_error(value, undeclared, "7").value_or("");
+    };
+    using enum ValueRules::Undeclared;
+    CHECK(error(R"({"id":7,"amt":1,"s":{"a":1},"twice":2})", kReject) == "");
+    CHECK(error(R"({"id":"7","note":1})", kReject) == "");
+    for (const char* const value : {R"({"other":1})", R"({"s":{"b":1}})"}) {
+        CAPTURE(value);
+        CHECK(error(value, kReject).ends_with("set schema.undeclared.members=keep"));
+        CHECK(error(value, kKeep) == "");
+    }
+    CHECK(error(R"({"amt":1,"amt":2})", kReject) == "amt: the value has this member twice");
+    CHECK(error(R"({"Amount":1})", kKeep) ==
+          R"(amt: the value has the member "Amount", but the column amount is stored as "amt")");
+    CHECK(error(R"({"id":8})", kKeep) == R"(id: the value has 8, but the record key is "7")");
+}
+
+TEST_CASE("a type that only SQL can check takes no value from a producer") {
+    const ValueRules rules =
+        rules_of("n INT DOMAIN ('positive' 'INTEGER' CHECK 'c' 'VALUE > 0'), u UNION(a INT)");
+    CHECK(rules.find_value_error(R"({"n":null})") == std::nullopt);
+    CHECK(rules.find_value_error(R"({"n":1})") ==
+          "n: only SQL can check a value of type positive: use INSERT, or set "
+          "schema.validation=false");
+    CHECK(rules.find_value_error(R"({"u":{"a":1}})").has_value());
 }
 
 }  // namespace

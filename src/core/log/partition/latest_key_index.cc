@@ -65,7 +65,8 @@ LogKeys::~LogKeys() = default;
 
 LogKeys::History LogKeys::history() const {
     return {.epoch = state_.leadership.is_here ? state_.leadership.epoch : kNoEpoch,
-            .generation = log_.generation()};
+            .generation = log_.generation(),
+            .uses_row_ids = log_.config().strategy.uses_row_ids};
 }
 
 bool LogKeys::is_ready() const {
@@ -109,7 +110,8 @@ std::vector<storage::Unmet> LogKeys::judge(const storage::BatchKeys& keys) const
 
 storage::KeyStatus LogKeys::status_of(ByteView key) {
     DLOG_ASSERT(is_ready());
-    return records_->status_of(storage::hash_key(key, secret()), log_.log_start_offset());
+    const auto hash = history_.uses_row_ids ? storage::hash_row_id : storage::hash_key;
+    return records_->status_of(hash(key, secret()), log_.log_start_offset());
 }
 
 Task<Result<void>> LogKeys::learn(Instant deadline) {

@@ -54,6 +54,7 @@ class LogKeys {
     struct History {
         LeaderEpoch epoch;
         std::uint64_t generation = 0;
+        bool uses_row_ids = false;  ///< ADD PRIMARY KEY changes it.
         bool operator==(const History&) const = default;
     };
     struct Walk;

@@ -25,6 +25,16 @@ bool is_filler(const record::BatchHeader& header) {
     return header.record_count == 0 && !header.has_producer();
 }
 
+/// Whether compaction can tell which records the record replaces.
+bool has_identity(const OffsetMap& map, const record::Record& record) {
+    return record.key || map.strategy().uses_row_ids;
+}
+
+/// With row ids, any other record without a value is a row of NULLs.
+bool is_tombstone(const OffsetMap& map, const record::Record& record) {
+    return !record.value && (!map.strategy().uses_row_ids || has_row_id(record.key));
+}
+
 std::optional<Rank> rank_unless_deletion(const OffsetMap& map, const record::Record& record) {
     if (!record.value) return std::nullopt;
     return record::rank_of(map.strategy(), record);
@@ -165,7 +175,11 @@ void KeyedRecords::fill() {
             reader_.reset();
             return;
         }
-        if (item.record.key && has_keys_) item.key = map_.hash(*item.record.key);
+        if (has_keys_ && map_.strategy().uses_row_ids) {
+            item.key = map_.hash_row(item.record.key, item.record.offset);
+        } else if (has_keys_ && item.record.key) {
+            item.key = map_.hash(*item.record.key);
+        }
         ++count_;
     }
 }
@@ -214,7 +228,7 @@ bool DirtyScan::add(const BatchWalker::Item& batch) {
     KeyedRecords records(batch.bytes, map_, scratch_);
     while (const KeyedRecords::Item* const item = records.next()) {
         const record::Record& record = item->record;
-        if (record.offset < from_ || !record.key) continue;
+        if (record.offset < from_ || !has_identity(map_, record)) continue;
         const bool has_room =
             map_.strategy().is_ranked()
                 ? map_.put_ranked(item->key, record.offset, rank_unless_deletion(map_, record))
@@ -280,7 +294,7 @@ bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool k
     // A record that the map does not cover may be the latest of its key.
     if (record.offset >= rules_.map_end) return true;
     // A keyless record predates cleanup.policy=compact. Kafka drops it too.
-    if (!record.key) return false;
+    if (!has_identity(map_, record)) return false;
     if (has_bits) {
         if (!map_.is_latest(record.offset)) return false;
     } else if (map_.strategy().is_ranked()) {
@@ -292,7 +306,7 @@ bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool k
     } else if (const auto latest = map_.find(item.key); latest && record.offset < *latest) {
         return false;
     }
-    const bool is_expired = !record.value && !keeps_tombstones;
+    const bool is_expired = is_tombstone(map_, record) && !keeps_tombstones;
     if (is_expired) purged_end_ = record.offset + 1;
     return !is_expired;
 }
@@ -365,7 +379,7 @@ void GroupCleaner::clean_records(const BatchWalker::Item& batch) {
     while (const KeyedRecords::Item* const item = records.next()) {
         if (is_aborted || !is_kept(*item, has_bits, keeps_tombstones)) continue;
         kept_.push_back(item->record);
-        has_tombstones |= !item->record.value.has_value();
+        has_tombstones |= is_tombstone(map_, item->record);
     }
     if (records.is_corrupt()) return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     const auto count = static_cast<std::size_t>(header.record_count);

@@ -104,7 +104,7 @@ class KeyedRecords {
   public:
     struct Item {
         record::Record record;
-        KeyHash key;  ///< set if the record has a key and `has_keys` is true
+        KeyHash key;  ///< set if the record has a key or a row, and `has_keys` is true
     };
 
     KeyedRecords(ByteView batch, const OffsetMap& map, record::ReaderScratch& scratch,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/row_id.h"
 #include "storage/testing_compaction.h"
 #include "storage/testing_partition.h"
 
@@ -76,6 +77,28 @@ TEST_CASE("of each key the latest record is kept at its offset") {
     CHECK(records.at(Offset{1}).value == "1");
     CHECK(records.at(kept).value == "3");
     CHECK(partition.log().cleaned_to() == partition.log().sealed_segments().back().end_offset);
+}
+
+TEST_CASE("with row ids, only a record with a row's id replaces it, whatever the other keys are") {
+    LogConfig config = compacted();
+    config.strategy.uses_row_ids = true;
+    config.delete_retention_ms = 0;
+    TestPartition partition(config);
+    const auto none = std::nullopt;
+    put(partition, {{"a", "0"}, {"a", "1"}, {none, "2"}, {"a", none}, {none, none}, {"b", "5"}});
+    put(partition, {{row_id(0, 1), "6"}, {row_id(0, "new"), "7"}});
+    // The second round finds the rows that it changes among the compacted records.
+    for (const KeyedRecord& change : {KeyedRecord{row_id(0, "new"), "8"}, {row_id(0, 2), none}}) {
+        put(partition, {change});
+        roll(partition);
+        (void)testing::compact(partition);
+    }
+    roll(partition);
+    (void)testing::compact(partition);
+    std::string kept;
+    for (const auto& [offset, record] : contents(partition))
+        if (record.key != "roll") kept += record.value.value_or("-");
+    CHECK(kept == "0--568");
 }
 
 TEST_CASE("a batch keeps its offsets, epoch, producer and codec when records go out of it") {

@@ -9,9 +9,14 @@
 
 namespace dlog::storage {
 
-void BatchKeys::add(std::int32_t index, const record::Record& record, HashKey secret) {
+void BatchKeys::add(std::int32_t index, const record::Record& record, HashKey secret,
+                    bool uses_row_ids) {
+    if (uses_row_ids && !has_row_id(record.key)) {
+        written.push_back({.key = {}, .index = index, .is_new_row = true});
+        return;
+    }
     if (!record.key) return;
-    written.push_back({.key = hash_key(*record.key, secret),
+    written.push_back({.key = (uses_row_ids ? hash_row_id : hash_key)(*record.key, secret),
                        .index = index,
                        .is_deletion = !record.value.has_value()});
 }
@@ -39,7 +44,7 @@ Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratc
         if (!*has_record) return keys;
         // Compaction leaves gaps, so derive the index from the offset.
         keys.add(static_cast<std::int32_t>(record.offset.since(header->base_offset)), record,
-                 secret);
+                 secret, strategy.uses_row_ids);
         if (strategy.is_ranked() && record.key)
             keys.ranks.push_back(record::rank_of(strategy, record));
     }
@@ -58,7 +63,9 @@ void LatestRecords::add(const BatchKeys& batch, Offset base, Timestamp append_ti
     } else if (!batch.written.empty()) {
         KeyTable& table = batch.transaction == kNoProducer ? settled_ : open_[batch.transaction];
         for (const BatchKeys::Written& one : batch.written) {
-            table.put(one.key, {.offset = base + one.index, .is_deletion = one.is_deletion});
+            const Offset offset = base + one.index;
+            table.put(one.is_new_row ? hash_new_row(offset) : one.key,
+                      {.offset = offset, .is_deletion = one.is_deletion});
         }
     }
     settle_some();

@@ -28,6 +28,8 @@ struct BatchKeys {
         KeyHash key;
         std::int32_t index = 0;  ///< the record's position in the batch
         bool is_deletion = false;
+        /// It adds a row to a table with row ids. `key` is unset, because it depends on the offset.
+        bool is_new_row = false;
     };
     struct Expected {
         KeyHash key;
@@ -43,8 +45,9 @@ struct BatchKeys {
     /// For an end marker, whether it commits `transaction`. Unset for other batches.
     std::optional<bool> ends;
 
-    /// Adds the record at `index` of the batch, unless it has no key.
-    void add(std::int32_t index, const record::Record& record, HashKey secret);
+    /// Adds the record at `index` of the batch, unless it has no key and the topic no row ids.
+    void add(std::int32_t index, const record::Record& record, HashKey secret,
+             bool uses_row_ids = false);
 };
 
 /// Extracts the keys of a batch that is in the log or about to be appended. Omits its conditions,

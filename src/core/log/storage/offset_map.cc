@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/row_id.h"
 #include "base/siphash.h"
 
 namespace dlog::storage {
@@ -25,6 +26,20 @@ constexpr std::uint64_t words_for(std::uint64_t bits) {
 KeyHash hash_key(ByteView key, HashKey secret) {
     const auto [low, high] = SipHash<2, 4>::wide(key, secret.low, secret.high);
     return {.low = low, .high = high};
+}
+
+KeyHash hash_new_row(Offset origin) {
+    // No client can choose an offset freely, so this needs no secret.
+    return hash_key(as_bytes(std::to_string(origin.value)), {});
+}
+
+KeyHash hash_row_id(ByteView key, HashKey secret) {
+    const auto origin = offset_in_row_id(as_text(key));
+    return origin ? hash_new_row(Offset(*origin)) : hash_key(key, secret);
+}
+
+bool has_row_id(const std::optional<ByteView>& key) {
+    return key && is_row_id(as_text(*key));
 }
 
 void OffsetMap::Free::operator()(void* memory) const {
@@ -114,6 +129,10 @@ KeyHash OffsetMap::hash(ByteView key) const {
     __builtin_prefetch(&home);
     __builtin_prefetch(&home.offset_plus_one);  // often in the next cache line
     return hash;
+}
+
+KeyHash OffsetMap::hash_row(const std::optional<ByteView>& key, Offset offset) const {
+    return has_row_id(key) ? hash_row_id(*key, secret_) : hash_new_row(offset);
 }
 
 inline OffsetMap::Slot* OffsetMap::claim(const KeyHash& key) {

@@ -26,6 +26,12 @@ struct KeyHash {
 
 /// SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012).
 [[nodiscard]] KeyHash hash_key(ByteView key, HashKey secret);
+/// For `CompactionStrategy::uses_row_ids`: the hash of the row that the record at `origin` adds,
+/// and that of a row id. They are equal for the same row.
+[[nodiscard]] KeyHash hash_new_row(Offset origin);
+[[nodiscard]] KeyHash hash_row_id(ByteView key, HashKey secret);
+/// Whether a record with this key replaces a row of such a table.
+[[nodiscard]] bool has_row_id(const std::optional<ByteView>& key);
 
 /// An open-addressing table of 128-bit hashes, 24 bytes per key. It starts small and doubles, which
 /// keeps a few hot keys in the CPU cache. If two tables would not fit in memory while it grows, it
@@ -49,6 +55,8 @@ class OffsetMap {
     /// Hashes `key` and prefetches its slot. Hash several keys before using the first, so that
     /// their cache misses overlap.
     [[nodiscard]] KeyHash hash(ByteView key) const;
+    /// Like `hash`, for the row of a record under `CompactionStrategy::uses_row_ids`.
+    [[nodiscard]] KeyHash hash_row(const std::optional<ByteView>& key, Offset offset) const;
     /// Keeps the key's greatest offset. Returns false and changes nothing if the key is new and the
     /// map is full.
     [[nodiscard]] bool put(const KeyHash& key, Offset offset);

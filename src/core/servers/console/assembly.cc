@@ -34,9 +34,10 @@ std::string model_of(const metadata::ConfigMap& settings) {
     if (const auto text = settings.find(schema::kObjectSetting); text != settings.end())
         return std::string(schema::object_kind(text->second));
     const auto view = settings.find("view");
-    return view != settings.end() && !view->second.empty()
-               ? "view"
-               : std::string(metadata::model_of(settings));
+    if (view != settings.end() && !view->second.empty()) return "view";
+    const std::string_view model = metadata::model_of(settings);
+    if (model != "log") return std::string(model);
+    return metadata::is_table(settings) ? "table" : "stream";
 }
 
 bool declares_columns(const metadata::ConfigMap& settings) {

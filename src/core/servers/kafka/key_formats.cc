@@ -242,19 +242,6 @@ port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::str
     }
 }
 
-bool misses_key_format(const node::MetadataSnapshot& view, const node::TopicView& checked) {
-    const node::TopicView* const present =
-        checked.undecided_key.empty() ? nullptr : view.find(checked.topic->id);
-    if (present == nullptr) return false;
-    const metadata::TopicState& topic = *present->topic;
-    if (!topic.catalog.is_pending()) return present->cdc != nullptr && present->cdc->keys;
-    const auto& changed =
-        view.state().pending_changes().find(topic.catalog.pending)->second->topics;
-    return std::ranges::any_of(changed, [&](const metadata::PendingTopic& one) {
-        return one.id == topic.id && !cdc::format_settings_of(one.next.configs).key_format.empty();
-    });
-}
-
 port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource* resource,
                                      bool replaces_all) {
     const metadata::State& state = core->view->state();

@@ -54,11 +54,6 @@ class KeyChecks {
                                                                std::string foreign_key,
                                                                const access::Caller* producer);
 
-/// Whether `checked` lacks a `key.format` that the topic has or is about to get. A batch that was
-/// checked against it must not be appended.
-[[nodiscard]] bool misses_key_format(const node::MetadataSnapshot& view,
-                                     const node::TopicView& checked);
-
 /// Adds `key.format` to the changes, if they give a PRIMARY KEY to a topic with foreign keys, or
 /// replace all settings of a table that has adopted one.
 [[nodiscard]] port::Task<metadata::Rejection> add_key_format(node::Core* core,

@@ -1,24 +1,34 @@
 #include "kafka/record_checks.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/key_partition.h"
+#include "base/lookup.h"
 #include "base/rank.h"
+#include "base/row_id.h"
 #include "cel/rules/rank_rule.h"
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
 #include "record/expectation.h"
 #include "record/rank.h"
+#include "schema/kind.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::kafka {
 
 namespace {
 
-bool places_keys(const node::TopicView& topic) {
-    return topic.value_rules && topic.partition_count() > 1 &&
-           metadata::model_of(topic.topic->configs) != "log";
+/// Whether a record that is valid with one set of settings is valid with the other.
+bool validates_alike(const metadata::ConfigMap& one, const metadata::ConfigMap& other) {
+    const auto stays = [&](std::string_view name) {
+        return value_or_empty(one, name) == value_or_empty(other, name);
+    };
+    if (!stays(cdc::kKeyFormatSetting) || !stays(schema::kKindSetting)) return false;
+    return (stays(schema::kSetting) && stays(schema::kConstraintsSetting)) ||
+           !(metadata::is_validated(other) || metadata::is_table(other));
 }
 
 /// In a table with a `key.format`, an embedded schema with a null payload deletes the row too.
@@ -37,23 +47,27 @@ std::uint64_t rank_steps(const RankRule& rule, const record::Record& record) {
 }  // namespace
 
 RecordChecks::RecordChecks(const node::TopicView& topic, std::int32_t partition,
-                           std::size_t batch_bytes, std::optional<storage::HashKey> secret)
+                           std::size_t batch_bytes, std::optional<storage::HashKey> secret,
+                           bool is_from_sql)
     : topic_(topic),
       partition_(partition),
-      is_key_placed_(places_keys(topic)),
+      is_from_sql_(is_from_sql),
       secret_(secret),
       errors_(batch_bytes) {
+    if (topic.value_rules && subjects::is_validated(topic, is_from_sql))
+        value_rules_ = &*topic.value_rules;
+    if (subjects::has_rules(topic, is_from_sql)) rules_ = topic.rules.get();
     if (secret_) keys_ = std::make_unique<storage::BatchKeys>();
 }
 
-void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
+void RecordChecks::check_rules_with(std::uint64_t steps_max,
                                     const decoding::TopicSchemas* schemas) {
     rule_check_ = {.partition = partition_,
                    .is_compacted = topic_.config.cleanup_compact,
-                   .is_from_sql = is_from_sql,
+                   .uses_row_ids = topic_.uses_row_ids(),
+                   .is_from_sql = is_from_sql_,
                    .steps_left = steps_max};
-    if (!topic_.rules || topic_.rules->has_columns() || !schemas || !schemas->value.exists())
-        return;
+    if (rules_ == nullptr || rules_->has_columns() || !schemas || !schemas->value.exists()) return;
     // The columns are those that SQL derives from the schema.
     const decoding::SchemaVersion& latest = schemas->value.latest();
     if (!rule_check_.charge(latest.compiled->size()) || latest.codec.messages().size() > 1) return;
@@ -62,8 +76,8 @@ void RecordChecks::check_rules_with(std::uint64_t steps_max, bool is_from_sql,
 }
 
 bool RecordChecks::are_costly() const {
-    return topic_.is_internal || topic_.ranges || topic_.value_rules || topic_.rules || decoder_ ||
-           key_checks_ || have_keys() || capability_ != nullptr ||
+    return topic_.is_internal || topic_.ranges || value_rules_ != nullptr || rules_ != nullptr ||
+           decoder_ || key_checks_ || have_keys() || capability_ != nullptr ||
            topic_.config.compaction_strategy.kind == CompactionStrategy::Kind::kValue ||
            topic_.config.compaction_strategy.rule != nullptr;
 }
@@ -83,8 +97,11 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
                 ", not " + std::to_string(partition_) +
                 ": the topic has partitioning=range, so write it with one of DLog's clients");
     }
-    auto [decoded, undecodable] =
+    if (reserves_row_ids() && storage::has_row_id(record.key))
+        return errors_.add(index, std::string(kReservedKeyText));
+    const auto checked =
         decoder_ ? decoder_->check(record) : subjects::BatchDecoder::Checked{record};
+    const record::Record& decoded = checked.decoded;
     if (capability_ != nullptr && may_be_change_event(topic_, decoded)) {
         denial_ =
             "A capability that is limited to keys cannot write change events or rows with an "
@@ -93,16 +110,11 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     }
     if (auto reason = key_checks_ ? key_checks_->check(record, decoded) : std::nullopt)
         return errors_.add(index, *std::move(reason));
-    if (undecodable) return errors_.add(index, *std::move(undecodable));
-    // Tombstones are not checked. They may go to any partition, to remove a misplaced record.
-    if (const auto& rules = topic_.value_rules; rules && decoded.value) {
-        auto misfit = rules->find_value_error(as_text(*decoded.value));
-        if (!misfit) misfit = rules->find_key_error(as_text(decoded.key.value_or(ByteView())));
-        if (!misfit && is_key_placed_ && record.key) misfit = find_misplaced(*record.key);
-        if (misfit) return errors_.add(index, *std::move(misfit));
-    }
+    if (checked.error) return errors_.add(index, *checked.error);
+    if (auto misfit = value_rules_ != nullptr ? find_misfit(record, checked) : std::nullopt)
+        return errors_.add(index, *std::move(misfit));
     if (auto violation =
-            topic_.rules ? topic_.rules->find_violation(decoded, rule_check_) : std::nullopt) {
+            rules_ != nullptr ? rules_->find_violation(decoded, rule_check_) : std::nullopt) {
         ++violations_;
         return errors_.add(index, *std::move(violation));
     }
@@ -119,7 +131,7 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
         if (!rank) errors_.add(index, "compaction.strategy.rule gives no rank: " + rank.error());
     }
     if (!secret_) return;
-    keys_->add(index, record, *secret_);
+    keys_->add(index, record, *secret_, topic_.uses_row_ids());
     if (record.headers.count() > 0) check_expectation(index, record);
 }
 
@@ -130,7 +142,29 @@ bool RecordChecks::is_in_hash_range(ByteView key) const {
            topic_.ranges->at(partition_).contains(range_hash(key));
 }
 
+/// A tombstone with an invalid key would delete no row, so it is rejected too.
+std::optional<std::string> RecordChecks::find_misfit(
+    const record::Record& stored, const subjects::BatchDecoder::Checked& checked) const {
+    std::optional<std::string_view> key;
+    if (value_rules_->has_key()) {
+        if (!stored.key) return "the table has a PRIMARY KEY, which must be the record's key";
+        // Without a key.format, SQL reads the stored key even if it has a schema id.
+        key = as_text(topic_.cdc && topic_.cdc->keys ? *checked.decoded.key : *stored.key);
+        auto error = value_rules_->find_key_error(*key);
+        if (!error) error = find_misplaced(*stored.key);
+        if (error && !stored.value) *error += ". To delete a row with such a key, use DELETE";
+        if (error) return error;
+    }
+    if (!checked.decoded.value && topic_.uses_row_ids())
+        return "the record has no value, but the table has no PRIMARY KEY to delete by: use DELETE";
+    if (!checked.decoded.value) return std::nullopt;
+    return value_rules_->find_value_error(
+        as_text(*checked.decoded.value),
+        checked.has_schema ? schema::ValueRules::Undeclared::kKeep : topic_.undeclared, key);
+}
+
 std::optional<std::string> RecordChecks::find_misplaced(ByteView key) const {
+    if (topic_.partition_count() == 1) return std::nullopt;
     const std::int32_t right = partition_for_key(key, topic_.partition_count());
     if (right == partition_) return std::nullopt;
     return "the key belongs in partition " + std::to_string(right) + ", not " +
@@ -142,7 +176,7 @@ void RecordChecks::check_expectation(std::int32_t index, const record::Record& r
     auto expected = record::read_expectation(record.headers);
     if (!expected) return errors_.add(index, std::move(expected.error()));
     if (!*expected) return;
-    if (!topic_.config.cleanup_compact) {
+    if (!topic_.config.cleanup_compact && !(is_from_sql_ && topic_.config.compacts_rows)) {
         return errors_.add(index,
                            "The header " + std::string(record::kExpectHeader) +
                                " is for topics with cleanup.policy=compact: " + topic_.topic->name +
@@ -158,6 +192,22 @@ void RecordChecks::check_expectation(std::int32_t index, const record::Record& r
 std::unique_ptr<storage::BatchKeys> RecordChecks::take_keys(const record::BatchHeader& batch) {
     if (keys_ != nullptr && batch.is_transactional()) keys_->transaction = batch.producer_id;
     return std::move(keys_);
+}
+
+bool misses_definition(const node::MetadataSnapshot& view, const node::TopicView& checked) {
+    const node::TopicView* const present = view.find(checked.topic->id);
+    if (present == nullptr) return false;
+    const metadata::TopicState& topic = *present->topic;
+    const metadata::ConfigMap& settings = checked.topic->configs;
+    if (topic.catalog.current.version != checked.topic->catalog.current.version &&
+        !validates_alike(settings, topic.configs))
+        return true;
+    if (!topic.catalog.is_pending()) return false;
+    const auto& changed =
+        view.state().pending_changes().find(topic.catalog.pending)->second->topics;
+    return std::ranges::any_of(changed, [&](const metadata::PendingTopic& one) {
+        return one.id == topic.id && !validates_alike(settings, one.next.configs);
+    });
 }
 
 void reject_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,

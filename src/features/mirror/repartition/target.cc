@@ -38,8 +38,7 @@ bool needs_other_topics(const schema::Constraint& constraint) {
 
 bool has_primary_key(const transfer::Settings& settings) {
     const auto columns = schema::parse_columns(value_in(settings, schema::kSetting));
-    // The records of a table with row ids have keys too.
-    return (columns && schema::has_key(*columns)) || value_in(settings, "model") == "table";
+    return columns && schema::has_key(*columns);
 }
 
 std::string_view cleanup_policy_of(const transfer::TopicDefinition& topic) {
@@ -72,6 +71,10 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     if (source.is_pipeline()) return "it stores a function or trigger";
     if (!value_in(settings, "partition.ranges").empty())
         return "it has partitioning=range\n  use `dlog topic split` and `dlog topic merge`";
+    if (value_in(settings, "model") == "table" && !has_primary_key(settings)) {
+        return "its changed rows refer to their offsets\n  add partitions with `dlog topic alter "
+               "--partitions`, or copy it with CREATE TABLE ... AS";
+    }
     if (source.is_encrypted()) return "its encryption keys are bound to this topic";
     if (source.is_verified()) return "its proofs depend on its offsets, which would change";
     const auto constraints =
@@ -110,6 +113,7 @@ client::NewTopic target_of(const transfer::TopicDefinition& source, std::string 
 
 std::string copy_problem(const transfer::TopicDefinition& source, const transfer::Settings& copy) {
     // The partitions of the records already copied depend on whether there is a PRIMARY KEY.
+    if (std::string problem = source_problem(source); !problem.empty()) return problem;
     if (has_primary_key(source.settings) == has_primary_key(copy)) return {};
     return "only one of them has a PRIMARY KEY";
 }

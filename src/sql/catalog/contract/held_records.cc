@@ -72,6 +72,18 @@ std::vector<BufferedRecords::Batch> BufferedRecords::take() {
     return taken;
 }
 
+std::vector<NewRecord> BufferedRecords::copy(std::uint64_t first) const {
+    std::vector<NewRecord> records;
+    for (const auto& batch : batches_) {
+        if (batch->number < first) continue;
+        for (NewRecord record : batch->records) {
+            if (!record.timestamp_ms) record.timestamp_ms = batch->time_ms;
+            records.push_back(std::move(record));
+        }
+    }
+    return records;
+}
+
 RecordsPtr BufferedRecords::read(std::uint64_t first, std::int32_t partition, std::int64_t base,
                                  const OffsetRange& wanted) const {
     auto shown = std::make_shared<ShownRecords>();

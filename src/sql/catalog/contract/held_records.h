@@ -37,6 +37,9 @@ class BufferedRecords {
     /// Removes and returns all batches. Open cursors keep their records.
     [[nodiscard]] std::vector<Batch> take();
 
+    /// Returns copies of the records, with their provisional timestamps.
+    [[nodiscard]] std::vector<NewRecord> copy(std::uint64_t first) const;
+
     [[nodiscard]] bool is_empty() const { return batches_.empty(); }
     [[nodiscard]] bool has_shown() const { return shown_ > 0; }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }

@@ -37,7 +37,10 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         if (name == "model") topic.model = value;
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
             topic.secrecy = "0";
-        if (name == "sql.row.ids") topic.allows_row_ids = equal_ignoring_case(trim(value), "true");
+        if (name == "kind") topic.kind = trim(value);
+        if (name == "schema.undeclared.members") topic.undeclared_members = trim(value);
+        if (name == "schema.validation")
+            topic.allows_validation = !equal_ignoring_case(trim(value), "false");
         if (name == "view") topic.view = value;
         if (name == "external.definition") topic.external = value;
         if (name == "sql.authors") topic.authors = value;

@@ -66,8 +66,8 @@ bool outdates_rows(const Topic& before, const Topic& after) {
         return was == nullptr ? field.is_required || field.is_stored || !field.default_value.empty()
                               : field.is_required && !was->is_required;
     };
-    return before.constraints != after.constraints || before.is_keyed() != after.is_keyed() ||
-           before.has_row_ids() != after.has_row_ids() ||
+    return before.constraints != after.constraints ||
+           before.has_primary_key() != after.has_primary_key() ||
            !std::ranges::all_of(before.fields, stays) ||
            std::ranges::any_of(after.fields, asks_more);
 }
@@ -144,12 +144,16 @@ class StagedLog::Commit {
             return CatalogChange{.topic = there, .removal = topic.is_purged ? kPurge : kDrop};
         }
         const Topic& now = *topic.now;
-        CatalogChange change{.topic = there, .alteration = topic.change};
+        const bool is_omitted =
+            topic.is_change_optional && !staged_.sent_counts_.contains(there->id);
+        CatalogChange change{.topic = there,
+                             .alteration = is_omitted ? TopicChange() : topic.change};
         if (there->address() != now.name) change.name = now.name;
         if (!now.owner.empty() && now.owner != there->owner) change.owner = now.owner;
         if (topic.committed && topic.is_truncated)
             change.start_offsets = staged_.ends_of(there).ends;
-        if (!change.name && !change.owner && change.start_offsets.empty() && !topic.is_altered())
+        if (!change.name && !change.owner && change.start_offsets.empty() &&
+            (is_omitted || !topic.is_altered()))
             return std::nullopt;
         return change;
     }

@@ -323,6 +323,25 @@ Result<void> StagedLog::alter(const TopicPtr& topic, TopicChange change) {
     return {};
 }
 
+Result<std::vector<NewRecord>> StagedLog::give_row_ids(const TopicPtr& topic, bool is_optional) {
+    std::vector<NewRecord> appended;
+    std::unique_lock lock(mutex_);
+    is_optional = is_optional && staged_.find(topic->id) == nullptr;
+    if (const auto own = own_.find(topic->id); own != own_.end()) {
+        if (own->second.has_sent)
+            return std::unexpected(
+                too_many_rows("change rows of \"" + topic->name + '"', "COMMIT first."));
+        appended = own->second.held.copy(first_batch(*topic));
+    }
+    lock.unlock();
+    DLOG_TRY(alter(topic, {.settings = {{"model", "table"}}}));
+    lock.lock();
+    StagedTopic staged = *staged_.find(topic->id);
+    staged.is_change_optional = is_optional;
+    put(std::move(staged));
+    return appended;
+}
+
 Result<void> StagedLog::truncate(const TopicPtr& topic) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));

@@ -90,6 +90,10 @@ class StagedLog final : public Log {
     Result<void> create(NewTopic topic) override;
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> alter(const TopicPtr& topic, TopicChange change) override;
+    /// Gives row ids to a keyless table that has none. Returns the records that the transaction has
+    /// appended to it, which the caller must write again with row ids. If `is_optional`, the commit
+    /// leaves the table as it was unless it writes to it.
+    Result<std::vector<NewRecord>> give_row_ids(const TopicPtr& topic, bool is_optional);
     Result<void> truncate(const TopicPtr& topic) override;
     /// Always fails: a transaction can truncate a topic, but cannot delete records up to an offset.
     Result<void> delete_before(const TopicEnds& ends) override;

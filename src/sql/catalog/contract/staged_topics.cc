@@ -54,6 +54,7 @@ bool StagedTopic::is_new(const Topic& topic) {
 }
 
 void StagedTopic::alter(const TopicChange& more) {
+    is_change_optional = false;
     if (more.fields) {
         change.fields = more.fields;
         change.dropped = more.dropped;

@@ -21,6 +21,8 @@ struct StagedTopic {
     NewTopic created = {};
     /// All subsequent alterations, merged.
     TopicChange change = {};
+    /// `change` only gives the table row ids, and is omitted unless the transaction writes to it.
+    bool is_change_optional = false;
     bool is_truncated = false;
     bool is_dropped = false;
     bool is_purged = false;  ///< implies `is_dropped`

@@ -7,6 +7,8 @@
 #include "base/key_partition.h"
 #include "base/reserved_name.h"
 #include "base/result.h"
+#include "base/row_id.h"
+#include "contract/row_id_cursor.h"
 #include "contract/topic_name.h"
 
 namespace dlog::contract {
@@ -30,6 +32,22 @@ std::string new_id() {
 }  // namespace
 
 /// Returns the records that were in the range when the cursor was opened.
+std::int32_t route(const Topic& topic, std::string_view key) {
+    return (topic.is_keyless_table() ? partition_for_row_id : partition_for_key)(
+        as_bytes(key), topic.partition_count);
+}
+
+/// Returns the key or the row id by which a record replaces others.
+std::optional<std::string> identity_of(const Topic& topic, const NewRecord& record,
+                                       std::int64_t offset) {
+    if (!topic.is_keyless_table() || is_row_id(record.key.value_or(""))) return record.key;
+    return row_id(*record.partition, offset);
+}
+
+bool is_deletion(const Topic& topic, const NewRecord& record) {
+    return !record.value && (!topic.is_keyless_table() || is_row_id(record.key.value_or("")));
+}
+
 class TestingCursor : public Cursor {
   public:
     TestingCursor(TestingLog& log, std::vector<TestingLog::StoredPtr> records)
@@ -188,12 +206,15 @@ std::int64_t TestingLog::now_ns() {
 void TestingLog::compact(std::string_view topic, std::int32_t partition, std::int64_t end) {
     std::lock_guard lock(mutex_);
     auto& cleaned = topics_.find(topic)->second.partitions[static_cast<std::size_t>(partition)];
+    const auto row_of = [&](const StoredPtr& record) {
+        return identity_of(*topics_.find(topic)->second.topic, record->source, record->view.offset);
+    };
     std::map<std::optional<std::string>, std::int64_t> latest;
     for (const StoredPtr& record : cleaned.records)
         if (record->view.offset < end && record->is_committed())
-            latest[record->source.key] = record->view.offset;
+            latest[row_of(record)] = record->view.offset;
     std::erase_if(cleaned.records, [&](const StoredPtr& record) {
-        const auto found = latest.find(record->source.key);
+        const auto found = latest.find(row_of(record));
         return found != latest.end() && record->view.offset < found->second;
     });
     cleaned.compacted_end = std::max(cleaned.compacted_end, end);
@@ -265,7 +286,7 @@ std::vector<TestingLog::StoredPtr> TestingLog::append_locked(std::vector<NewReco
         auto& partitions = found->second.partitions;
         const auto count = static_cast<std::int32_t>(partitions.size());
         if (!record.partition)
-            record.partition = record.key ? partition_for_key(as_bytes(*record.key), count)
+            record.partition = record.key ? route(*found->second.topic, *record.key)
                                           : static_cast<std::int32_t>(next_partition_++ % count);
         Partition& partition = partitions[static_cast<std::size_t>(*record.partition)];
         if (!record.timestamp_ms) record.timestamp_ms = kStartMs + partition.end * 1000;
@@ -303,15 +324,16 @@ Result<void> TestingLog::check_locked(const std::vector<NewRecord>& records) {
         if (!record.expected || topic == topics_.end()) continue;
         const auto& partitions = topic->second.partitions;
         const std::string key = record.key.value_or("");
-        const std::int32_t number = record.partition.value_or(
-            partition_for_key(as_bytes(key), static_cast<std::int32_t>(partitions.size())));
+        const Topic& table = *topic->second.topic;
+        const std::int32_t number = record.partition.value_or(route(table, key));
         const auto [known, is_new] = newest.try_emplace({topic->first, number});
         auto& keys = known->second;
         if (is_new) {
             for (const auto& stored : partitions.at(static_cast<std::size_t>(number)).records)
-                if (stored->source.key && !stored->is_aborted())
-                    keys[*stored->source.key] =
-                        stored->source.value ? stored->view.offset : kNoRecord;
+                if (const auto row = identity_of(table, stored->source, stored->view.offset);
+                    row && !stored->is_aborted())
+                    keys[*row] =
+                        is_deletion(table, stored->source) ? kNoRecord : stored->view.offset;
         }
         const auto found = keys.find(key);
         if ((found == keys.end() ? kNoRecord : found->second) != *record.expected)
@@ -329,14 +351,15 @@ Result<std::vector<std::int64_t>> TestingLog::find_latest(const Topic& topic,
     if (keys.empty()) return {};
     std::map<std::string_view, std::int64_t> latest;
     for (const std::string& key : keys) latest.emplace(key, kNoRecord);
-    const auto count = static_cast<std::int32_t>((*state)->partitions.size());
+    const Topic& table = *(*state)->topic;
     for (const Partition& partition : (*state)->partitions) {
         for (const auto& stored : partition.records) {
             const NewRecord& record = stored->source;
-            const auto found = record.key ? latest.find(*record.key) : latest.end();
+            const auto row = identity_of(table, record, stored->view.offset);
+            const auto found = row ? latest.find(*row) : latest.end();
             if (found != latest.end() && stored->is_committed() &&
-                partition_for_key(as_bytes(*record.key), count) == record.partition)
-                found->second = record.value ? stored->view.offset : kNoRecord;
+                route(table, *row) == record.partition)
+                found->second = is_deletion(table, record) ? kNoRecord : stored->view.offset;
         }
     }
     std::vector<std::int64_t> offsets;
@@ -493,7 +516,7 @@ std::unique_ptr<Cursor> TestingLog::read(Scan scan) {
                 chosen.push_back(record);
         }
     }
-    return std::make_unique<TestingCursor>(*this, std::move(chosen));
+    return with_row_ids(std::make_unique<TestingCursor>(*this, std::move(chosen)), scan);
 }
 
 Result<bool> TestingLog::still_has(const TopicPtr& topic, std::int32_t partition,

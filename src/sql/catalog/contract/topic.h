@@ -162,8 +162,11 @@ struct Topic {
     /// The raw setting `sql.object` (schema/object.h) of a database, schema, enum, domain or
     /// function. Such a topic has no records, and is not a relation.
     std::string object = {};
-    /// The setting `sql.row.ids`: SQL may key the rows by hidden ids if there is no PRIMARY KEY.
-    bool allows_row_ids = false;
+    /// The raw settings `kind` and `schema.undeclared.members`, or empty strings.
+    std::string kind = {};
+    std::string undeclared_members = {};
+    /// False if the topic sets `schema.validation=false`.
+    bool allows_validation = true;
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
@@ -182,15 +185,21 @@ struct Topic {
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
     /// A materialized view is keyed, although none of its columns is part of the key.
     [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }
-    /// The record keys are generated row ids, which no column shows (docs/decisions/0066).
-    [[nodiscard]] bool has_row_ids() const {
-        return allows_row_ids && model == "table" && !is_live() &&
-               std::ranges::none_of(fields, &Field::is_key);
+    [[nodiscard]] bool has_primary_key() const {
+        return std::ranges::any_of(fields, &Field::is_key);
     }
+    /// A table whose rows are identified by row ids (base/row_id.h).
+    [[nodiscard]] bool is_keyless_table() const {
+        return kind == "table" && !is_live() && !has_primary_key();
+    }
+    /// Rows of a keyless table have changed. From then on, cursors show each record's row id as its
+    /// key. Before, the table is read as a stream is (docs/decisions/0066).
+    [[nodiscard]] bool has_row_ids() const { return model == "table" && is_keyless_table(); }
     /// If true, the latest record of each key is a row. Otherwise every record is a row.
     [[nodiscard]] bool is_keyed() const {
-        return std::ranges::any_of(fields, &Field::is_key) || is_materialized() || has_row_ids();
+        return has_primary_key() || is_materialized() || has_row_ids();
     }
+    [[nodiscard]] bool is_stream() const { return !is_keyed() && !is_keyless_table(); }
     /// The single non-key column holds the whole record value, rather than one JSON member.
     [[nodiscard]] bool is_document() const { return model == "document"; }
     /// Finds a field by case-insensitive name. Returns null if there is none.

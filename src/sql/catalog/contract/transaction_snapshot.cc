@@ -19,8 +19,7 @@ bool describes_rows_of(const Topic& now, const Topic& then) {
                was->generation == field.generation && was->domain == field.domain;
     };
     return now.id == then.id && now.start_offsets == then.start_offsets &&
-           now.has_row_ids() == then.has_row_ids() && now.constraints == then.constraints &&
-           std::ranges::all_of(now.fields, existed);
+           now.constraints == then.constraints && std::ranges::all_of(now.fields, existed);
 }
 
 }  // namespace

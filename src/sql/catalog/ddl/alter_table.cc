@@ -57,7 +57,7 @@ class Alteration {
             DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
             const bool had_row_ids = table_.topic->has_row_ids();
             DLOG_TRY(save_table(database_, table_, std::move(settings)));
-            // Without a rewrite, the records would no longer be the table's rows.
+            // The transaction's own rows would be lost.
             if (table_.topic->has_row_ids() != had_row_ids)
                 return reject(
                     "a setting cannot add or remove the row ids of " + quoted(table_.name),

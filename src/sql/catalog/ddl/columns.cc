@@ -111,7 +111,10 @@ Result<std::string> choose_member(Database& database, const Table& table,
         return fail(sqlstate::kDuplicateColumn, "the member " + quoted(column.member) +
                                                     " already holds column " + quoted(other->name));
     }
+    // The columns of a stream show its records as they were written, also those of the past.
+    const bool is_stream = table.topic != nullptr && table.topic->is_stream();
     const auto was_used = [&](const std::string& member) {
+        if (is_stream) return field_in_member(table, member) != nullptr;
         return field_in_member(table, member) != nullptr ||
                std::ranges::any_of(table.dropped,
                                    [&](const auto& dropped) { return dropped.second == member; });

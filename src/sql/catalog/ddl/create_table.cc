@@ -13,6 +13,7 @@
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "schema/authors.h"
+#include "schema/kind.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
@@ -112,14 +113,15 @@ Done create_defined(Database& database, Table& table, Definition& definition) {
     table.comments = std::move(definition.comments);
     Settings& settings = definition.settings;
     if (table.key_columns().empty()) {
-        // Tables retain rows forever, whereas a topic's default retention is one week.
+        // Unlike a topic that a Kafka client creates, a stream of SQL retains its rows forever.
         settings.emplace("retention.ms", "-1");
-        allow_row_ids(settings);
-        if (const auto model = settings.find("model");
-            model != settings.end() && model->second == "table")
-            settings.merge(keyed_settings());
+        settings.emplace(schema::kKindSetting, schema::kTableKind);
         return save_table(database, table, std::move(settings));
     }
+    if (const auto kind = settings.find(std::string(schema::kKindSetting));
+        kind != settings.end() && kind->second == schema::kStreamKind)
+        return fail(sqlstate::kInvalidTableDefinition, "a stream cannot have a PRIMARY KEY",
+                    "Use CREATE TABLE.");
     DLOG_TRY(check_document_column(table, settings));
     // Compaction by timestamp needs CreateTime: with LogAppendTime, a key's last record would
     // always win.
@@ -129,6 +131,32 @@ Done create_defined(Database& database, Table& table, Definition& definition) {
     settings.merge(keyed_settings());
 
     return save_table(database, table, std::move(settings));
+}
+
+Done create_relation(Database& database, SqlReader& reader, bool is_stream) {
+    const bool is_optional = reader.take({"if", "not", "exists"});
+    Table table;
+    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
+    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
+    if (definition.drops_at_commit)
+        return fail(sqlstate::kInvalidTableDefinition,
+                    "ON COMMIT can only be used on temporary tables");
+    if (is_stream) definition.settings[std::string(schema::kKindSetting)] = schema::kStreamKind;
+    DLOG_TRY(check_not_reserved(table.name));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
+    DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
+                                               existing != nullptr, is_optional));
+    if (!creates) return {};
+    const Done created = create_defined(database, table, definition);
+    if (created) {
+        for (schema::Index& index : definition.indexes)
+            DLOG_TRY(add_index(database, table, std::move(index)));
+        return definition.indexes.empty() ? Done() : save_table(database, table);
+    }
+    if (!is_optional || created.error().sqlstate != sqlstate::kDuplicateTable) return created;
+    // If another session has just created the table, the statement runs again and skips it.
+    DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(table.name));
+    return other ? Failure(contract::outdated_definition(table.name)) : created;
 }
 
 }  // namespace
@@ -158,28 +186,11 @@ Result<Settings> read_settings(Database& database, SqlReader& reader) {
 }
 
 Done create_table(Database& database, SqlReader& reader) {
-    const bool is_optional = reader.take({"if", "not", "exists"});
-    Table table;
-    DLOG_TRY_ASSIGN(table.name, read_relation(reader));
-    DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
-    if (definition.drops_at_commit)
-        return fail(sqlstate::kInvalidTableDefinition,
-                    "ON COMMIT can only be used on temporary tables");
-    DLOG_TRY(check_not_reserved(table.name));
-    DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
-    DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
-                                               existing != nullptr, is_optional));
-    if (!creates) return {};
-    const Done created = create_defined(database, table, definition);
-    if (created) {
-        for (schema::Index& index : definition.indexes)
-            DLOG_TRY(add_index(database, table, std::move(index)));
-        return definition.indexes.empty() ? Done() : save_table(database, table);
-    }
-    if (!is_optional || created.error().sqlstate != sqlstate::kDuplicateTable) return created;
-    // If another session has just created the table, the statement runs again and skips it.
-    DLOG_TRY_ASSIGN(const contract::TopicPtr other, database.find(table.name));
-    return other ? Failure(contract::outdated_definition(table.name)) : created;
+    return create_relation(database, reader, false);
+}
+
+Done create_stream(Database& database, SqlReader& reader) {
+    return create_relation(database, reader, true);
 }
 
 /// DuckDB stores temporary tables and checks their constraints, but has no serial columns.

@@ -46,6 +46,10 @@ class Database {
     [[nodiscard]] virtual Done create(contract::NewTopic topic) = 0;
     [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
                                      contract::TopicChange change) = 0;
+    /// See `LogTransaction::give_row_ids`.
+    [[nodiscard]] virtual Done give_row_ids(const contract::TopicPtr& topic) = 0;
+    /// Whether any record of a table with row ids has a key of its producer, which SQL cannot see.
+    [[nodiscard]] virtual Result<bool> has_producer_keys(const contract::TopicPtr& topic) = 0;
     [[nodiscard]] virtual Done drop(const contract::TopicPtr& topic) = 0;
     // See `StagedLog` for these.
     [[nodiscard]] virtual Done purge(const contract::TopicPtr& topic) = 0;

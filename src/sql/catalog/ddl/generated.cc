@@ -89,11 +89,11 @@ Done alter_generation(Database& database, SqlReader& reader, Table& table, std::
     }
     if (!table.find_field(column)->is_stored)
         return reject("DROP EXPRESSION is not supported for virtual generated columns");
-    if (!table.topic->is_keyed() && !table.topic->allows_row_ids) {
+    if (table.topic->is_stream()) {
         DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
         if (is_filled)
             return reject("DROP EXPRESSION must rewrite the rows of " + quoted(table.name) +
-                              ", which has no PRIMARY KEY",
+                              ", which is a stream",
                           "Create a new table, and fill it with INSERT INTO ... SELECT.");
     }
     // Produced records may lack the member or have a wrong one, so all rows are written again.

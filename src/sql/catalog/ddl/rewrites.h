@@ -17,9 +17,11 @@ namespace dlog::ddl {
 /// values yet.
 [[nodiscard]] Done add_primary_key(Database& database, Table& table, schema::Constraint key,
                                    const std::string& serial = {});
-/// Keys the rows by hidden ids, unless the table has a key. Fails if its topic must remain
-/// append-only. Unlike the other functions, it does not save pending changes of `table`.
+/// Lets SQL change the rows of a table without a key, without writing them again. Fails for a
+/// stream. Unlike the other functions, it does not save pending changes of `table`.
 [[nodiscard]] Done add_row_ids(Database& database, Table& table);
+/// Returns the hint for a statement that would change the rows of a stream.
+[[nodiscard]] std::string conversion_hint(const std::string& stream);
 [[nodiscard]] Done drop_primary_key(Database& database, Table& table, bool cascades);
 
 }  // namespace dlog::ddl

@@ -192,9 +192,14 @@ Done drop_views_of_kind(const Call& call) {
     return drop_views(call.database, call.reader, kKind);
 }
 
+Done alter_relation(const Call& call) {
+    return alter_table(call.database, call.reader, call.text);
+}
+
 std::optional<Form> read_create(SqlReader& reader) {
     if (reader.take({"database"})) return Form{{"CREATE DATABASE"}, with_reader<create_database>};
     if (reader.take({"type"})) return Form{{"CREATE TYPE"}, with_reader<create_enum>};
+    if (reader.take({"stream"})) return Form{{"CREATE STREAM"}, with_reader<create_stream>};
     if (reader.take({"domain"})) return Form{{"CREATE DOMAIN"}, with_reader<create_domain>};
     if (reader.take({"view"})) return Form{{"CREATE VIEW"}, create_stored_view<false>};
     if (reader.take({"or", "replace", "view"}))
@@ -238,10 +243,9 @@ std::optional<Form> read_form(SqlReader& reader) {
     const SqlToken first = reader.peek();
     if (first.is("select") || first.is("insert") || first.is("update")) return std::nullopt;
     if (reader.take({"create"})) return read_create(reader);
-    if (reader.take({"alter", "table"}))
-        return Form{{"ALTER TABLE"}, [](const Call& call) {
-                        return alter_table(call.database, call.reader, call.text);
-                    }};
+    if (reader.take({"alter", "table"})) return Form{{"ALTER TABLE"}, alter_relation};
+    if (reader.take({"alter", "stream"})) return Form{{"ALTER STREAM"}, alter_relation};
+    if (reader.take({"drop", "stream"})) return Form{{"DROP STREAM"}, with_reader<drop_tables>};
     if (reader.take({"alter", "type"})) return Form{{"ALTER TYPE"}, with_reader<alter_type>};
     if (reader.take({"alter", "domain"})) return Form{{"ALTER DOMAIN"}, with_reader<alter_type>};
     if (reader.take({"drop", "type"})) return Form{{"DROP TYPE"}, with_reader<drop_types>};

@@ -10,7 +10,6 @@
 #include "ddl/syntax.h"
 #include "schema/columns.h"
 #include "schema/generated.h"
-#include "schema/row_ids.h"
 
 namespace dlog::ddl {
 
@@ -169,18 +168,6 @@ Settings keyed_settings() {
             {"message.timestamp.type", "LogAppendTime"},
             {"min.compaction.lag.ms", kHistoryMs},
             {"partitions", "1"}};
-}
-
-void allow_row_ids(Settings& settings) {
-    static const Settings plain = {
-        {"retention.ms", "-1"},  {"retention.bytes", "-1"},         {"verification", "false"},
-        {"encryption", "none"},  {"replication.mode", "partition"}, {"cleanup.policy", "delete"},
-        {"partitioning", "hash"}};
-    const auto is_plain = [&](const auto& usual) {
-        const auto given = settings.find(usual.first);
-        return given == settings.end() || given->second == usual.second;
-    };
-    if (std::ranges::all_of(plain, is_plain)) settings.emplace(schema::kRowIdsSetting, "true");
 }
 
 std::string conflict_table_name(std::string_view table) {

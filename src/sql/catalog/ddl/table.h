@@ -52,9 +52,6 @@ struct Table {
 
 /// The default topic settings for a table with a primary key.
 [[nodiscard]] Settings keyed_settings();
-/// Lets a new table without a primary key get row ids, unless its settings describe a log that must
-/// remain append-only.
-void allow_row_ids(Settings& settings);
 [[nodiscard]] std::string conflict_table_name(std::string_view table);
 /// Fails with 42939 for the name of a conflict table.
 [[nodiscard]] Done check_not_reserved(const std::string& name);

@@ -1,5 +1,5 @@
-/// Table statements. Each reader is positioned after the keyword TABLE or TRUNCATE. `text` is the
-/// whole statement, which the engine runs directly for a temporary table.
+/// Table statements. Each reader is positioned after the keyword TABLE, STREAM or TRUNCATE. `text`
+/// is the whole statement, which the engine runs directly for a temporary table.
 #pragma once
 
 #include <string>
@@ -9,6 +9,8 @@
 namespace dlog::ddl {
 
 [[nodiscard]] Done create_table(Database& database, SqlReader& reader);
+/// Like `create_table`, with the setting `kind=stream`.
+[[nodiscard]] Done create_stream(Database& database, SqlReader& reader);
 [[nodiscard]] Done create_temporary_table(Database& database, SqlReader& reader);
 [[nodiscard]] Done alter_table(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_tables(Database& database, SqlReader& reader);

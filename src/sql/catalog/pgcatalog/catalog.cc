@@ -311,6 +311,8 @@ class CatalogMaker {
             relation.options = source.options;
             relation.qualified_query =
                 schema::self_contained(source.qualified_view).value_or(relation.query);
+        } else if (topic.is_stream() && !relation.topic.empty() && !topic.is_live()) {
+            relation.options = {"kind=stream"};
         }
         relation.query = catalog_.unbind(relation.query);
         relation.qualified_query = catalog_.unbind(relation.qualified_query, true);

@@ -160,7 +160,7 @@ struct Relation {
     std::string query = {};
     std::string qualified_query = {};
     Oid rule = 0;
-    /// The options of a materialized view or a foreign table, each as `name=value`.
+    /// The options of a stream, a materialized view or a foreign table, each as `name=value`.
     Texts options = {};
     Numbers reads = {};
     std::optional<schema::Sequence> sequence = {};

@@ -6,8 +6,8 @@
 
 #include "base/assert.h"
 #include "base/sqlstate.h"
-#include "ddl/table.h"
 #include "duck/errors.h"
+#include "schema/kind.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -57,7 +57,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
     }
     // A table keeps its rows forever, while a topic's default retention is one week.
     topic.settings.emplace("retention.ms", "-1");
-    if (!topic.settings.contains("model")) ddl::allow_row_ids(topic.settings);
+    topic.settings.emplace(schema::kKindSetting, schema::kTableKind);
     value_or_raise(transaction.log().create(std::move(topic)));
 
     const auto created = transaction.find(info.table);

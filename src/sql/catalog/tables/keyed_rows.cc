@@ -1,13 +1,18 @@
 #include "tables/keyed_rows.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <random>
 
 #include <duckdb/common/type_visitor.hpp>
 #include <duckdb/common/types/hash.hpp>
 
 #include "base/assert.h"
+#include "base/hex.h"
 #include "base/key_partition.h"
 #include "base/parse_number.h"
+#include "base/row_id.h"
 #include "base/row_key.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
@@ -115,10 +120,28 @@ void require_key_schema(const contract::Topic& topic) {
 std::int32_t home_of(const contract::Topic& topic, std::string_view key) {
     require_key_schema(topic);
     if (topic.partition_count == 1) return 0;
+    if (topic.is_keyless_table()) return partition_for_row_id(as_bytes(key), topic.partition_count);
     std::optional<std::string> stored;
     if (topic.cdc && topic.cdc->keys)
         stored = decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), key);
     return partition_for_key(as_bytes(stored ? *stored : key), topic.partition_count);
+}
+
+std::string new_row_id(const contract::Topic& topic, std::optional<std::int32_t> partition) {
+    // A time in microseconds that increases with each call, and a random number of this process.
+    static const std::uint64_t process = [] {
+        std::random_device entropy;
+        return std::uniform_int_distribution<std::uint64_t>(0, (1ULL << 48) - 1)(entropy);
+    }();
+    static std::atomic<std::int64_t> last = 0;
+    const std::int64_t now =
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
+    std::int64_t seen = last;
+    while (!last.compare_exchange_weak(seen, std::max(seen + 1, now))) continue;
+    const auto time = static_cast<std::uint64_t>(std::max(seen + 1, now));
+    const auto count = static_cast<std::uint64_t>(topic.partition_count);
+    return row_id(partition.value_or(static_cast<std::int32_t>(duckdb::Hash(time) % count)),
+                  's' + hex(time, 14) + hex(process, 12));
 }
 
 std::optional<std::int32_t> misplaced_in(const contract::Topic& topic, std::int32_t partition,
@@ -173,6 +196,7 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
       partition_(shape.partition),
       json_(context) {
     chunk_.Initialize(duckdb::Allocator::DefaultAllocator(), shape.types, capacity);
+    if (!shape.is_graph && !shape.is_facts) json_.report_misspellings(topic_);
     for (std::size_t i = 0; i < own_count_; ++i) {
         const contract::Field& field = shape.fields[i];
         if (field.is_generated()) {
@@ -181,7 +205,13 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
         }
         fields_.push_back({field.member(), chunk_.data[i].GetType(), &chunk_.data[i]});
         fields_.back().is_padded = ddl::is_padded(field.type);
-        if (field.is_key) key_.push_back(fields_.back());
+        if (field.is_key) {
+            key_.push_back(fields_.back());
+            continue;
+        }
+        // An UPDATE of other columns must keep a value that does not fit.
+        fields_.back().in_rest = JsonFields::InRest::kIfMisfit;
+        fields_.back().column = field.name;
     }
     const auto is_computed = [](const auto& one) {
         return one.is_generated() || !one.domain.empty();

@@ -44,6 +44,10 @@ struct RowShape {
 
 /// Returns the partition that a record with this key belongs in.
 [[nodiscard]] std::int32_t home_of(const contract::Topic& topic, std::string_view key);
+/// Returns an id for a row that SQL inserts into a table with row ids (base/row_id.h). The ids of a
+/// partition sort roughly in insertion order.
+[[nodiscard]] std::string new_row_id(const contract::Topic& topic,
+                                     std::optional<std::int32_t> partition = {});
 /// Returns `partition` if a record with this key belongs in another partition, and otherwise
 /// nothing. See `RowChange::misplaced`.
 [[nodiscard]] std::optional<std::int32_t> misplaced_in(const contract::Topic& topic,

@@ -30,8 +30,9 @@ duckdb::virtual_column_map_t KeyedTable::GetVirtualColumns() const {
 }
 
 duckdb::vector<duckdb::column_t> KeyedTable::GetRowIdColumns() const {
-    return {hidden_column(Source::kOffset), hidden_column(Source::kKey),
-            hidden_column(Source::kRest), hidden_column(Source::kPartition)};
+    return {hidden_column(Source::kOffset),    hidden_column(Source::kKey),
+            hidden_column(Source::kRest),      hidden_column(Source::kPartition),
+            hidden_column(Source::kTimestamp), hidden_column(Source::kError)};
 }
 
 duckdb::TableFunction KeyedTable::GetScanFunction(
@@ -117,6 +118,7 @@ void KeyedTable::BindUpdateConstraints(duckdb::Binder& /*binder*/, duckdb::Logic
             duckdb::ColumnBinding(projection.table_index, projection.expressions.size()));
         projection.expressions.push_back(update.bound_defaults[update.columns[i].index]->Copy());
     }
+    for (auto& value : update.expressions) value->SetAlias(kAssignedAlias);
     duckdb::physical_index_set_t all;
     for (const auto& column : GetColumns().Physical()) all.insert(column.Physical());
     duckdb::LogicalUpdate::BindExtraColumns(*this, get, projection, update, all);

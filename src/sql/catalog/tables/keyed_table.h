@@ -17,8 +17,11 @@ class KeyedTable : public LogTable {
     using LogTable::LogTable;
 
     /// The number of row id columns by which UPDATE and DELETE identify a row. They are, in order:
-    /// the record's offset, its key, the undeclared members of its value, and its partition.
-    static constexpr std::size_t kRowIds = 4;
+    /// the record's offset, its key, the undeclared members of its value, its partition, its
+    /// timestamp, and its `_error`.
+    static constexpr std::size_t kRowIds = 6;
+
+    static constexpr const char* kAssignedAlias = "dlog_assigned";
 
     duckdb::virtual_column_map_t GetVirtualColumns() const override;
     duckdb::vector<duckdb::column_t> GetRowIdColumns() const override;
@@ -30,7 +33,8 @@ class KeyedTable : public LogTable {
     duckdb::TableFunction GetScanFunction(duckdb::ClientContext& context,
                                           duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
                                           const duckdb::EntryLookupInfo& lookup) override;
-    /// An UPDATE needs all columns: a record holds the whole row.
+    /// An UPDATE needs all columns: a record holds the whole row. The expressions of those that it
+    /// assigns get the alias `kAssignedAlias`.
     void BindUpdateConstraints(duckdb::Binder& binder, duckdb::LogicalGet& get,
                                duckdb::LogicalProjection& projection, duckdb::LogicalUpdate& update,
                                duckdb::ClientContext& context) override;

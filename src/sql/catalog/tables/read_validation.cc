@@ -37,7 +37,7 @@ contract::NewRecord locking_copy_of(const TopicPtr& topic, const contract::Recor
                              .value = std::string(record.value),
                              .expected = record.offset};
     // The timestamp decides which record of a key wins, so the rewritten record must keep it.
-    if (topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
+    if (topic->strategy.kind == CompactionStrategy::Kind::kTimestamp || topic->has_row_ids())
         copy.timestamp_ms = record.timestamp_ms;
     for (const auto& [name, value] : record.headers)
         if (name != kExpectHeader) copy.headers.emplace_back(name, value);
@@ -184,10 +184,14 @@ void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::i
 }
 
 std::vector<std::vector<contract::NewRecord>> ReadValidation::rewrite_locked_rows(
-    contract::Log& log, const WrittenOver& written_over) const {
+    contract::StagedLog& log, const WrittenOver& written_over) const {
     std::vector<std::vector<contract::NewRecord>> lists;
     for (const auto& [id, use] : topics_) {
         if (use.row_locks.empty()) continue;
+        // A table whose rows have never changed is locked as a whole.
+        if (const TopicPtr committed = log.committed(use.topic);
+            committed && !committed->is_keyed())
+            continue;
         std::vector<contract::NewRecord> records;
         const auto add = [&](const contract::Record& record) {
             const auto expected = written_over(*use.topic, std::string(record.key));

@@ -59,7 +59,7 @@ class ReadValidation {
     /// locked rows unchanged. The transaction then conflicts with any other that locked or changed
     /// one of those rows. Each list is for one topic.
     [[nodiscard]] std::vector<std::vector<contract::NewRecord>> rewrite_locked_rows(
-        contract::Log& log, const WrittenOver& written_over) const;
+        contract::StagedLog& log, const WrittenOver& written_over) const;
     /// Throws if a row with a shared lock has changed. A rewrite would fail the lock's other
     /// holders.
     void check_shared_rows(contract::StagedLog& log, contract::Log& present) const;

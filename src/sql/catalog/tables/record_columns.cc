@@ -133,6 +133,7 @@ RecordColumns::RecordColumns(duckdb::ClientContext& context, contract::TopicPtr 
       generations_(topic_->fields.size()),
       is_input_(topic_->fields.size()),
       json_(context) {
+    json_.report_misspellings(topic_);
     for (const DeclaredColumn& column : declared_) {
         const std::size_t field = field_index(column.source);
         const auto needs_it = [&](Source one) {
@@ -268,8 +269,10 @@ std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
                 targets.push_back({name, type, &out.data[place], JsonFields::InRest::kIfMisfit});
         if ((needs_all || is_input_[field_index(source)]) && targets.size() == count_before)
             targets.push_back({name, type, &unseen_.data[i], JsonFields::InRest::kAlways});
-        for (JsonFields::Target& target : std::span(targets).subspan(count_before))
+        for (JsonFields::Target& target : std::span(targets).subspan(count_before)) {
             target.is_padded = ddl::is_padded(topic_->fields[field_index(source)].type);
+            target.column = topic_->fields[field_index(source)].name;
+        }
     }
     return targets;
 }
@@ -286,12 +289,13 @@ void RecordColumns::fill_fields(DataChunk& out) {
         const contract::Record& record = chosen_[row];
         if (may_keep_frames && record.decoding == nullptr && serde::read_frame(record.value)) {
             if (!frames_) frames_.emplace(topic_->subjects.schemas, targets);
-            frames_->read(record.value, json_, targets, row);
+            if (!frames_->read(record.value, json_, targets, row)) ++misfit_count_;
             continue;
         }
         error.clear();
-        json_.read(record.value, targets, row, errors == nullptr ? nullptr : &error,
-                   rests == nullptr ? nullptr : &rest);
+        if (!json_.read(record.value, targets, row, errors == nullptr ? nullptr : &error,
+                        rests == nullptr ? nullptr : &rest))
+            ++misfit_count_;
         if (record.decoding && !record.decoding->error.empty())
             error = text_of_bytes(record.decoding->error);
         set_text_if_selected(errors, row, error);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "contract/log.h"
@@ -40,6 +41,9 @@ class RecordColumns {
     void open(std::int32_t partition, std::unique_ptr<contract::Cursor> cursor, Bounds timestamps);
     /// Fills `out` with the next rows. Returns false if the cursor has none left.
     bool read(duckdb::DataChunk& out);
+    /// Returns the number of records since the last call that had a value for an output column, but
+    /// got NULL there.
+    std::int64_t take_misfit_count() { return std::exchange(misfit_count_, 0); }
 
   private:
     /// Fills `chosen_` with up to one vector of records. It stays empty at the end of the cursor.
@@ -65,6 +69,7 @@ class RecordColumns {
     duckdb::DataChunk
         unseen_;  ///< the declared columns that only `_error` or a generated column needs
 
+    std::int64_t misfit_count_ = 0;
     std::int32_t partition_ = 0;
     Bounds timestamps_;
     std::unique_ptr<contract::Cursor> cursor_;

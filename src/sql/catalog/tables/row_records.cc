@@ -3,11 +3,14 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/row_id.h"
 #include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/types/json_values.h"
+#include "schema/generated.h"
+#include "schema/user_types.h"
 
 namespace dlog::duck {
 namespace {
@@ -104,7 +107,31 @@ void JsonRows::write(idx_t row, std::string& to) const {
     if (to.size() > begin) to += '}';
 }
 
-RowRecords::RowRecords(const LogTable& table) : table_(table), json_(table) {
+void RawRecordCheck::check_key(std::string_view key) const {
+    if (topic_->is_keyless_table() && is_row_id(key))
+        raise(sqlstate::kCheckViolation, std::string(kReservedKeyText));
+}
+
+void RawRecordCheck::check_value(std::string_view value) {
+    using enum schema::ValueRules::Undeclared;
+    if (!topic_->is_keyless_table() || !topic_->allows_validation) return;
+    if (!rules_) {
+        schema::Schema declared{.columns = {}, .dropped = topic_->dropped};
+        for (const contract::Field& field : topic_->fields)
+            declared.columns.push_back(
+                {field.name,
+                 schema::with_generation(schema::with_domain(field.type, field.domain),
+                                         {field.generation, field.is_stored}),
+                 field.is_key, field.is_required, field.default_value, field.member_clause});
+        rules_.emplace(declared);
+    }
+    const bool keeps = topic_->undeclared_members == "keep" || topic_->subjects.encodes_values;
+    if (const auto error = rules_->find_value_error(value, keeps ? kKeep : kReject))
+        raise(sqlstate::kCheckViolation,
+              "new row for relation \"" + topic_->name + "\" is invalid: " + *error);
+}
+
+RowRecords::RowRecords(const LogTable& table) : table_(table), json_(table), raw_(table.topic()) {
     const auto& sources = table.sources();
     for (std::size_t i = 0; i < sources.size(); ++i) {
         if (sources[i] >= Source::kField) continue;
@@ -124,8 +151,8 @@ void RowRecords::read(duckdb::ClientContext& context, duckdb::DataChunk& rows) {
 contract::NewRecord RowRecords::record(idx_t row) {
     contract::NewRecord record{.topic = table_.topic()};
     for (const Column& column : columns_) set(record, column, row);
-    // An explicit `_value` is not checked against NOT NULL, like a value from a Kafka producer.
-    if (!record.value) json_.check(row);
+    if (record.key) raw_.check_key(*record.key);
+    record.value ? raw_.check_value(*record.value) : json_.check(row);
     buffer_.clear();
     json_.write(row, buffer_);
     if (buffer_.empty()) return record;

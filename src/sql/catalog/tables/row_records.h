@@ -2,12 +2,14 @@
 /// for each cell would dominate the cost.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "duck/duckdb.h"
 #include "duck/types/json_column.h"
+#include "schema/value_rules.h"
 #include "tables/table.h"
 
 namespace dlog::duck {
@@ -50,6 +52,21 @@ class JsonRows {
     std::vector<Column> columns_;
 };
 
+/// The leader does not validate SQL's writes to a table. This checks the records whose key or value
+/// is not built from the table's columns.
+class RawRecordCheck {
+  public:
+    explicit RawRecordCheck(contract::TopicPtr topic) : topic_(std::move(topic)) {}
+
+    /// Each throws 23514 (check_violation).
+    void check_key(std::string_view key) const;
+    void check_value(std::string_view value);
+
+  private:
+    contract::TopicPtr topic_;
+    std::optional<schema::ValueRules> rules_;  ///< built at the first value
+};
+
 /// Converts rows to records, one chunk at a time.
 class RowRecords {
   public:
@@ -70,6 +87,7 @@ class RowRecords {
 
     const LogTable& table_;
     JsonRows json_;
+    RawRecordCheck raw_;
     std::vector<Column> columns_;
     duckdb::DataChunk* rows_ = nullptr;
     std::string buffer_;

@@ -14,6 +14,7 @@
 #include "duck/errors.h"
 #include "duck/spilled_inserts.h"
 #include "tables/catalog.h"
+#include "tables/keyed_rows.h"
 #include "tables/read_validation.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
@@ -49,7 +50,7 @@ bool needs_rewrite(const contract::Topic& now, const contract::Topic& then) {
         return was != nullptr &&
                (was->type != field.type || (was->is_generated() && !field.is_generated()));
     };
-    return now.is_keyed() != then.is_keyed() || now.has_row_ids() != then.has_row_ids() ||
+    return now.has_primary_key() != then.has_primary_key() ||
            std::ranges::any_of(now.fields, has_other_type);
 }
 
@@ -345,6 +346,10 @@ std::vector<contract::OffsetRange> LogTransaction::ranges_at(const TopicPtr& top
                   "Use the name that it had then.");
         if (past->second) return *past->second;
     }
+    if (!at.is_offset && topic->has_row_ids())
+        reject("cannot read \"" + topic->name +
+                   "\" by record time: an updated row keeps its _timestamp",
+               "Read it by commit time, or AT an offset.");
     std::vector<std::int64_t> ends;
     if (!at.is_offset) ends = first_at(topic, milliseconds_before(at.value) + 1);
     for (std::size_t i = 0; i < cuts.size(); ++i) {
@@ -421,7 +426,7 @@ const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr&
     if (!topic->is_keyed() && !contract::is_past(*topic) && !is_staged(*topic) &&
         session().block != nullptr && session().block->is_open() && !state_->is_read_committed()) {
         const TopicPtr now = value_or_raise(state_->shared_log.find(topic->address()));
-        if (now && now->id == topic->id && now->is_keyed())
+        if (now && now->id == topic->id && now->has_primary_key())
             raise(contract::outdated_definition(topic->name));
     }
     state_->checks.note_read(topic);
@@ -500,6 +505,25 @@ void LogTransaction::change_rows(const TopicPtr& topic, std::vector<RowChange> r
             locks().request_row(topic, {locking::kNoKeyExclusive}, row.key,
                                 {row.expected, is_insert});
     all.add(std::move(rows));
+}
+
+void LogTransaction::give_row_ids(const TopicPtr& topic, bool is_optional) {
+    auto appended = staged().give_row_ids(topic, is_optional);
+    if (!appended && appended.error().sqlstate == sqlstate::kInvalidParameterValue)
+        reject("cannot change rows of \"" + topic->name + "\": " + appended.error().message,
+               "Add a PRIMARY KEY, or copy the rows with CREATE TABLE ... AS.");
+    const TopicPtr keyed = find(topic->name);
+    std::vector<RowChange> rows;
+    for (contract::NewRecord& record : value_or_raise(std::move(appended))) {
+        if (record.key || !record.headers.empty())
+            reject("cannot change rows of \"" + topic->name +
+                       "\" in a transaction that has inserted a _key or _headers",
+                   "COMMIT first.");
+        rows.push_back({.key = new_row_id(*keyed, record.partition),
+                        .value = std::move(record.value).value_or("{}"),
+                        .timestamp_ms = record.timestamp_ms});
+    }
+    if (!rows.empty()) change_rows(keyed, std::move(rows), true);
 }
 
 void LogTransaction::write(std::vector<contract::NewRecord> records) {

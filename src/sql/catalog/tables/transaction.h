@@ -232,6 +232,9 @@ class LogTransaction : public duckdb::Transaction {
     /// Adds rows to the write set, and requests their locks. For `is_insert`, see `SeenRow`.
     void change_rows(const contract::TopicPtr& topic, std::vector<RowChange> rows,
                      bool is_insert = false);
+    /// Lets the transaction change rows of a keyless table, and moves the rows that it has inserted
+    /// into the write set. For `is_optional`, see `StagedLog::give_row_ids`.
+    void give_row_ids(const contract::TopicPtr& topic, bool is_optional);
 
     /// Stages records, which later statements can read. Unlike `commit`, it is thread-safe.
     void write(std::vector<contract::NewRecord> records);

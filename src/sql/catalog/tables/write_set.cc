@@ -78,6 +78,7 @@ std::vector<contract::NewRecord> Changes::take(const contract::TopicPtr& topic) 
         if (needs_no_record(change)) continue;
         records.push_back({.topic = topic,
                            .partition = change.misplaced,
+                           .timestamp_ms = change.timestamp_ms,
                            .key = change.key,
                            .value = change.value,
                            .expected = change.expected});

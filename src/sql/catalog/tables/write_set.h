@@ -25,6 +25,8 @@ struct RowChange {
     /// For a misplaced record, the partition that it is in. A record is misplaced if a client wrote
     /// it to a partition other than its key's. It can only be deleted.
     std::optional<std::int32_t> misplaced = {};
+    /// A row of a table without a PRIMARY KEY keeps its `_timestamp`, which may be an event time.
+    std::optional<std::int64_t> timestamp_ms = {};
 };
 
 /// Holds one change per key, however often the key changed, in order of first change.

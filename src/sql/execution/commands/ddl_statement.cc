@@ -23,6 +23,7 @@
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
+#include "session/row_ids.h"
 #include "session/sequences.h"
 #include "session/session.h"
 #include "session/statement.h"
@@ -96,6 +97,15 @@ class SessionDatabase : public ddl::Database {
     Done alter(const TopicPtr& topic, contract::TopicChange change) override {
         return in_transaction(
             [&] { value_or_raise(transaction().log().alter(topic, std::move(change))); });
+    }
+    Done give_row_ids(const TopicPtr& topic) override {
+        return in_transaction([&] {
+            expect_no_row_ids(transaction(), topic);
+            transaction().give_row_ids(topic, false);
+        });
+    }
+    Result<bool> has_producer_keys(const TopicPtr& topic) override {
+        return in_transaction([&] { return duck::has_producer_keys(transaction(), topic); });
     }
     Done drop(const TopicPtr& topic) override {
         return in_transaction([&] {

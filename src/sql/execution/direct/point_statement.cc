@@ -213,8 +213,8 @@ class PointStatementReader {
         if (!action) return true;
         // Read the columns in the order that `change_row` expects.
         for (idx_t i = 0; i < types_.size(); ++i) to_.columns.push_back(i);
-        for (const RowPart part :
-             {RowPart::kOffset, RowPart::kKey, RowPart::kRest, RowPart::kPartition})
+        for (const RowPart part : {RowPart::kOffset, RowPart::kKey, RowPart::kRest,
+                                   RowPart::kPartition, RowPart::kTimestamp, RowPart::kError})
             to_.columns.push_back(types_.size() + static_cast<idx_t>(part));
         return true;
     }
@@ -550,12 +550,14 @@ std::optional<DirectResult> PointStatement::run(ClientContext& context,
                                : sum_of(context, given, found.row->GetValue(column, 0), parameters);
         if (!value) return std::nullopt;
         const std::string& type = fields[field_index(from->sources()[column])].type;
-        // Round here, because the writer does not know which columns an UPDATE assigns.
+        // The writer does not round the values of an UPDATE.
         const bool is_rounded = action == Action::kUpdate && ddl::precision_of(type);
         found.row->SetValue(column, 0, is_rounded ? fit_value(*value, type) : *value);
     }
+    std::vector<bool> is_assigned(row_types.size());
+    for (const auto& [column, given] : values) is_assigned[column] = true;
     if (is_keyed(*from))
-        change_row(context, from->Cast<KeyedTable>(), *action, *found.row);
+        change_row(context, from->Cast<KeyedTable>(), *action, *found.row, std::move(is_assigned));
     else
         append_rows(context, *from, *found.row);
     return DirectResult{.changed = from->topic()};

@@ -27,8 +27,7 @@ struct TwoSessions {
     TwoSessions() {
         run_all(ann, {"CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)",
                       "INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)",
-                      "CREATE TABLE l (n BIGINT) WITH (sql.row.ids = false)",
-                      "INSERT INTO l VALUES (1), (2)"});
+                      "CREATE STREAM l (n BIGINT)", "INSERT INTO l VALUES (1), (2)"});
     }
 
     std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();

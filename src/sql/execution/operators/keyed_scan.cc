@@ -111,7 +111,9 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
     while (state.changes != nullptr && state.next < state.changes->size() &&
            !state.rows.is_full()) {
         const RowChange& change = (*state.changes)[state.next++];
-        contract::Record record{.offset = change.expected, .key = change.key};
+        contract::Record record{.offset = change.expected,
+                                .timestamp_ms = change.timestamp_ms.value_or(0),
+                                .key = change.key};
         if (change.value) record.value = *change.value;
         state.rows.add(record, change.misplaced);
     }

@@ -3,14 +3,10 @@
 #include "operators/keyed_write.h"
 
 #include <array>
-#include <atomic>
-#include <chrono>
-#include <cstdio>
 #include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
-#include <random>
 #include <unordered_set>
 #include <utility>
 
@@ -81,24 +77,6 @@ class MergedRows {
     duckdb::ColumnDataCollection* returned_ = nullptr;
 };
 
-/// Returns a record key for a table with hidden row ids: a time in microseconds that increases with
-/// each call, and a random number of this process. So keys sort roughly in insertion order.
-std::string new_row_key() {
-    static const unsigned long long process = [] {
-        std::random_device entropy;
-        return std::uniform_int_distribution<unsigned long long>(0, (1ULL << 48) - 1)(entropy);
-    }();
-    static std::atomic<long long> last = 0;
-    const long long now =
-        std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds(1);
-    long long seen = last;
-    while (!last.compare_exchange_weak(seen, std::max(seen + 1, now))) continue;
-    std::array<char, 40> key{};
-    (void)std::snprintf(key.data(), key.size(), "%014llx%012llx",
-                        static_cast<unsigned long long>(std::max(seen + 1, now)), process);
-    return key.data();
-}
-
 /// The changes of one write action.
 struct RowChanges {
     std::vector<RowChange> removed;
@@ -119,6 +97,8 @@ struct Layout {
     Action action = Action::kInsert;
     /// The position of each table column. kNoColumn means that the value is NULL.
     std::vector<idx_t> columns;
+    /// For an UPDATE, whether it assigns each table column.
+    std::vector<bool> is_assigned = {};
     /// The position of each of `KeyedTable::kRowIds`.
     RowIds row_ids = {};
     bool is_returning = false;
@@ -240,7 +220,7 @@ class RowWriter {
                 update(context, state, chunk, row, std::move(keys[row]), std::move(value));
                 continue;
             }
-            if (has_row_ids_) keys[row] = new_row_key();
+            if (has_row_ids_) keys[row] = new_row_id(*table_.topic());
             if (!keys[row]) state.keys.reject_null(state.rows, row);
             if (layout_.original == kNoColumn) state.keys.check_new(state.rows, row);
             if (layout_.original != kNoColumn) {
@@ -382,12 +362,19 @@ class RowWriter {
     void update(ClientContext& context, WriteState& state, DataChunk& chunk, idx_t row,
                 std::optional<std::string> key, std::string value) const {
         const duckdb::Value rest = chunk.GetValue(layout_.row_ids[2], row);
-        if (!table_.topic()->is_document())
-            value = with_rest(context, state, row, std::move(value),
-                              rest.IsNull() ? "" : rest.ToString());
+        if (!table_.topic()->is_document()) {
+            const std::string members = rest.IsNull() ? "" : rest.ToString();
+            if (const duckdb::Value error = chunk.GetValue(layout_.row_ids[5], row);
+                !error.IsNull())
+                expect_no_loss(duckdb::StringValue::Get(error), members);
+            value = with_rest(context, state, row, std::move(value), members);
+        }
         RowChange old = deletion_of(context, chunk, row);
         if (layout_.merged) layout_.merged->add(context, old.key, old.misplaced);
-        if (has_row_ids_) key = old.misplaced ? new_row_key() : old.key;
+        if (has_row_ids_) key = old.misplaced ? new_row_id(*table_.topic()) : old.key;
+        if (has_row_ids_ && old.expected != contract::kNoRecord)
+            old.timestamp_ms = milliseconds_before(
+                chunk.GetValue(layout_.row_ids[4], row).GetValueUnsafe<std::int64_t>());
         if (!key && (old.misplaced || decode(context, state, {.key = old.key}).error().empty()))
             state.keys.reject_null(state.rows, row);
         if (!old.misplaced && (!key || *key == old.key)) {
@@ -400,19 +387,41 @@ class RowWriter {
         state.inserted.push_back({*std::move(key), contract::kNoRecord, std::move(value)});
     }
 
-    /// Adds the old record's undeclared members to an updated row. A STRUCT with undeclared members
-    /// is stored whole in `rest`, and is preserved unless the statement changes its value.
+    /// Throws if the row's `_error` is about a value that is neither assigned nor kept in `rest`.
+    void expect_no_loss(const std::string& error, std::string_view rest) const {
+        const bool is_unreadable = error.starts_with("the value ");
+        for (std::size_t i = 0; i < layout_.is_assigned.size(); ++i) {
+            const contract::Field& field = table_.topic()->fields[field_index(table_.sources()[i])];
+            if (layout_.is_assigned[i] || field.is_key || field.is_generated()) continue;
+            const bool violates_domain =
+                !field.domain.empty() && error.starts_with(field.member() + ": ") &&
+                !error.contains("the value has the member") &&
+                (rest.empty() || !builtins::member_of(rest, field.member()));
+            if (!is_unreadable && !violates_domain) continue;
+            raise(sqlstate::kDataException,
+                  "cannot update a row of \"" + table_.name + "\" without losing a value: " + error,
+                  is_unreadable ? "Assign all columns of the row, or delete it."
+                                : "Assign that column too, or delete the row.");
+        }
+    }
+
+    /// Adds the old record's undeclared members to an updated row. `rest` also has the values that
+    /// do not fit their columns, which are preserved unless the statement assigns them, and the
+    /// STRUCTs with undeclared members, which are preserved unless the statement changes them.
     std::string with_rest(ClientContext& context, WriteState& state, idx_t row, std::string value,
                           std::string rest) const {
         for (idx_t i = 0; !rest.empty() && i < state.rows.ColumnCount(); ++i) {
-            if (!state.rows.data[i].GetType().IsNested()) continue;
             const std::string& name =
                 table_.topic()->fields[field_index(table_.sources()[i])].member();
             if (!builtins::member_of(rest, name)) continue;
             const duckdb::Value old =
                 decode(context, state, {.value = rest}).chunk().GetValue(i, 0);
+            const bool is_cleared =
+                old.IsNull() && !layout_.is_assigned.empty() && layout_.is_assigned[i];
             std::string& outdated =
-                duckdb::Value::NotDistinctFrom(old, state.rows.GetValue(i, row)) ? value : rest;
+                !is_cleared && duckdb::Value::NotDistinctFrom(old, state.rows.GetValue(i, row))
+                    ? value
+                    : rest;
             outdated = without_member(outdated, name);
         }
         return join_objects(std::move(value), rest);
@@ -575,6 +584,15 @@ std::vector<idx_t> updated_columns(
     return found;
 }
 
+std::vector<bool> assigned_columns(
+    const KeyedTable& table, const duckdb::vector<duckdb::PhysicalIndex>& columns,
+    const duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& expressions) {
+    std::vector<bool> is_assigned(table.sources().size());
+    for (idx_t i = 0; i < columns.size(); ++i)
+        is_assigned.at(columns[i].index) = expressions[i]->GetAlias() == KeyedTable::kAssignedAlias;
+    return is_assigned;
+}
+
 duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context,
                                                           duckdb::PhysicalPlanGenerator& planner,
                                                           duckdb::LogicalMergeInto& op,
@@ -591,6 +609,7 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
         case duckdb::MergeActionType::MERGE_UPDATE:
             layout.action = Action::kUpdate;
             layout.columns = updated_columns(table, action.columns, action.expressions);
+            layout.is_assigned = assigned_columns(table, action.columns, action.expressions);
             break;
         case duckdb::MergeActionType::MERGE_DELETE:
             if (op.return_chunk) reject("MERGE with a DELETE action does not support RETURNING");
@@ -640,9 +659,11 @@ RowChange deletion_at(LogTransaction& transaction, const contract::TopicPtr& top
     return old;
 }
 
-void change_row(ClientContext& context, KeyedTable& table, Action action, DataChunk& row) {
+void change_row(ClientContext& context, KeyedTable& table, Action action, DataChunk& row,
+                std::vector<bool> is_assigned) {
     const RowWriter writer(table, {.action = action,
                                    .columns = columns_in_order(table),
+                                   .is_assigned = std::move(is_assigned),
                                    .row_ids = row_ids_from(table.sources().size())});
     WriteState state(context, table);
     writer.take(context, row, state);
@@ -688,6 +709,7 @@ duckdb::PhysicalOperator& plan_keyed_update(duckdb::PhysicalPlanGenerator& plann
         op.types, op.estimated_cardinality, table,
         Layout{.action = Action::kUpdate,
                .columns = updated_columns(table, op.columns, op.expressions),
+               .is_assigned = assigned_columns(table, op.columns, op.expressions),
                .row_ids = row_ids_from(rows.types.size() - KeyedTable::kRowIds),
                .is_returning = op.return_chunk});
     write.children.push_back(rows);

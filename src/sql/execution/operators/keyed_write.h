@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "duck/duckdb.h"
 #include "tables/keyed_table.h"
@@ -14,7 +15,7 @@ enum class Action : std::uint8_t { kInsert, kUpdate, kDelete };
 /// Inserts, updates or deletes one row without a plan. `row` has the table's columns, followed for
 /// an existing row by the row ids with which it was read (`KeyedTable::kRowIds`).
 void change_row(duckdb::ClientContext& context, KeyedTable& table, Action action,
-                duckdb::DataChunk& row);
+                duckdb::DataChunk& row, std::vector<bool> is_assigned);
 
 /// Returns the change that deletes a row, given the row ids with which it was read.
 [[nodiscard]] RowChange deletion_at(LogTransaction& transaction, const contract::TopicPtr& topic,

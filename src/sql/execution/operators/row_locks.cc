@@ -333,11 +333,11 @@ class ClauseReader {
             (keyed != nullptr && keyed->topic()->is_materialized()))
             reject(clause.strength + " cannot be applied to a view",
                    "Select from the view's tables, or list only the other tables after OF.");
-        // Temporary tables are private, and topics that allow no row ids are append-only.
+        // Temporary tables are private, and streams are append-only.
         if (keyed == nullptr) {
             const auto* const log = dynamic_cast<const LogTable*>(entry.get());
             if (log != nullptr) keyless_table_ = log->name;
-            if (log == nullptr || !log->topic()->allows_row_ids) return;
+            if (log == nullptr || log->topic()->is_stream()) return;
             unlocked_.push_back(log->name);
             has_keyed_table_ = true;
             return;

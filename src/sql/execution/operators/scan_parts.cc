@@ -99,6 +99,9 @@ ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
     if (may_have_files(topic) && !contract::StagedTopic::is_new(topic) && !request_.data.ends &&
         request_.benefits_from_files())
         store_ = SessionState::of(context)->columns;
+    const auto is_declared = [](Source source) { return source >= Source::kField; };
+    if (std::ranges::any_of(request_.sources, is_declared) && !request_.has(Source::kError))
+        misfit_count_ = MisfitCounts::of(context).add_scan(topic.name);
     for (const Piece& partition : ranges_to_read(context, request_.data)) add_partition(partition);
 }
 
@@ -153,6 +156,9 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
         store_->remove_corrupt(file);
     }
     if (!scan) return nullptr;
+    // The errors in a file with other columns may no longer apply.
+    if (misfit_count_ && scan->has_rows() && file->name().columns == hash_of_columns(*topic))
+        *misfit_count_ += scan->count_errors(context, *file, request_.data, offsets);
     file->touch();
     log_.charge(scan->bytes());
     ++file_count_;
@@ -193,6 +199,7 @@ ScanParts::Worker::Read ScanParts::Worker::read(duckdb::DataChunk& out) {
     if (has_records_) {
         has_records_ = records_.read(out);
         parts_.record_count_ += static_cast<std::int64_t>(out.size());
+        if (parts_.misfit_count_) *parts_.misfit_count_ += records_.take_misfit_count();
         // Record demand only for a fully read range, not if the statement stops early, as with
         // LIMIT.
         if (!has_records_)

@@ -13,6 +13,7 @@
 #include "columnstore/column_store.h"
 #include "columnstore/file_scan.h"
 #include "duck/duckdb.h"
+#include "tables/misfit_counts.h"
 #include "tables/record_columns.h"
 #include "tables/scan_plan.h"
 
@@ -105,6 +106,8 @@ class ScanParts {
     const std::vector<std::int64_t> stable_ends_;
     /// Null if the scan cannot use column files.
     std::shared_ptr<ColumnStore> store_;
+    /// Null if the statement reads no declared column, or reads `_error` itself.
+    MisfitCounts::Count misfit_count_;
     std::deque<Part> parts_;
     std::size_t threads_max_ = 0;
     std::atomic<std::int64_t> file_count_ = 0;

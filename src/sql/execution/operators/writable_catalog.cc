@@ -1,5 +1,6 @@
 #include "operators/writable_catalog.h"
 
+#include "ddl/rewrites.h"
 #include "duck/errors.h"
 #include "operators/keyed_write.h"
 #include "operators/truncation.h"
@@ -15,14 +16,14 @@ using duckdb::ClientContext;
 
 namespace {
 
-/// The session gives row ids to a table that allows them, unless the statement is nested in another
+/// The session gives row ids to a table without a key, unless the statement is nested in another
 /// one, such as EXPLAIN.
 [[noreturn]] void reject_append_only(duckdb::TableCatalogEntry& table, const std::string& what) {
-    reject("table \"" + table.name + "\" has no PRIMARY KEY and is append-only: " + what,
-           table.Cast<LogTable>().topic()->allows_row_ids
-               ? "Run ALTER TABLE ... SET WITH ROWID first."
-               : "Add a PRIMARY KEY, or allow hidden row ids with ALTER TABLE ... SET (sql.row.ids "
-                 "= true). Both make the topic compacted.");
+    if (table.Cast<LogTable>().topic()->is_stream())
+        reject('"' + table.name + "\" is a stream, and so append-only: " + what,
+               ddl::conversion_hint(table.name));
+    reject("table \"" + table.name + "\" has no row ids yet: " + what,
+           "Run ALTER TABLE ... SET WITH ROWID first.");
 }
 
 }  // namespace

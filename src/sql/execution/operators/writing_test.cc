@@ -18,8 +18,9 @@ TEST_CASE("a table is a topic from its creation to its end") {
     CHECK(topic->fields == std::vector<Field>{{"user_id", "BIGINT"},
                                               {"made", "TIMESTAMP"},
                                               {"price", "DECIMAL(18,2)"}});
-    CHECK(log->settings("events") == std::map<std::string, std::string>{
-                                         {"retention.ms", "60000"}, {"cleanup.policy", "delete"}});
+    CHECK(log->settings("events") ==
+          std::map<std::string, std::string>{
+              {"kind", "table"}, {"retention.ms", "60000"}, {"cleanup.policy", "delete"}});
     CHECK(sql("CREATE TABLE events (a INTEGER)").substr(0, 5) == "42P07");
     CHECK(sql("CREATE TABLE IF NOT EXISTS events (a INTEGER)") == "");
     CHECK(sql("ALTER TABLE events ADD COLUMN country VARCHAR") == "");
@@ -51,6 +52,7 @@ TEST_CASE("settings are constant expressions, or bare words") {
                                                                    {"retention.ms", "7000"},
                                                                    {"retention.bytes", "-1"},
                                                                    {"model", "log"},
+                                                                   {"kind", "table"},
                                                                    {"compression.type", "lz4"}});
     CHECK(sql.run("CREATE TABLE v (id BIGINT) WITH (\"retention.ms\" = 1 + one)").error);
 }

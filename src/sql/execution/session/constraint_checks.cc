@@ -442,7 +442,7 @@ class Checker {
         // A table without a key needs row ids for every UPDATE and DELETE, even of zero rows.
         if (const contract::TopicPtr topic = find_topic(context_, table); !topic->is_keyed()) {
             if (find_referring(context_, table, key, removed).empty()) return;
-            if (topic->allows_row_ids) give_row_ids(session_, table);
+            if (!topic->is_stream()) give_row_ids(session_, table);
         }
         const std::vector<std::string> columns = all_quoted(key.columns);
         const bool is_moved = action == KeyAction::kCascade && !moves.empty();

@@ -1,5 +1,6 @@
 #include "session/row_ids.h"
 
+#include <functional>
 #include <utility>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/basetableref.hpp>
 
+#include "base/row_id.h"
 #include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
@@ -16,14 +18,11 @@
 #include "operators/keyed_scan.h"
 #include "session/session.h"
 #include "tables/catalog.h"
+#include "tables/transaction.h"
 #include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
-
-std::string row_ids_statement(const std::string& table) {
-    return "ALTER TABLE public." + ddl::quoted(table) + " SET WITH ROWID";
-}
 
 /// Recognizes `true` and `1 = 1`, which query builders write for "all rows".
 bool is_literally_true(const duckdb::ParsedExpression& condition) {
@@ -38,6 +37,23 @@ bool deletes_all_rows(const duckdb::SQLStatement& statement) {
     const auto& remove = statement.Cast<duckdb::DeleteStatement>();
     return remove.returning_list.empty() && remove.using_clauses.empty() &&
            (!remove.condition || is_literally_true(*remove.condition));
+}
+
+/// Whether a stored record has a key that matches.
+bool has_matching_key(LogTransaction& transaction, const contract::TopicPtr& table,
+                      const std::function<bool(std::string_view)>& matches) {
+    if (contract::StagedTopic::is_new(*table)) return false;
+    const std::vector<contract::OffsetRange> ranges = transaction.snapshot(table);
+    const auto stored = std::make_shared<contract::Topic>(*table);
+    stored->kind.clear();
+    for (std::size_t i = 0; i < ranges.size(); ++i) {
+        const auto cursor = transaction.log().read(
+            {.topic = stored, .partition = static_cast<std::int32_t>(i), .range = ranges[i]});
+        while (const contract::RecordsPtr records = value_or_raise(cursor->next()))
+            for (const contract::Record& record : records->all())
+                if (record.key.data() != nullptr && matches(record.key)) return true;
+    }
+    return false;
 }
 
 }  // namespace
@@ -73,7 +89,7 @@ std::optional<std::string> target_needing_row_ids(duckdb::ClientContext& context
     const WriteTarget target = write_target_of(statement);
     if (target.table.empty()) return std::nullopt;
     const contract::TopicPtr topic = value_or_raise(log_of(context).find(target.table));
-    if (!topic || topic->is_keyed() || !topic->allows_row_ids) return std::nullopt;
+    if (!topic || topic->is_keyed() || topic->is_stream()) return std::nullopt;
     if (may_truncate && deletes_all_rows(statement) && !is_referenced(context, *topic))
         return std::nullopt;
     // A temporary table may hide the topic.
@@ -83,32 +99,37 @@ std::optional<std::string> target_needing_row_ids(duckdb::ClientContext& context
     return is_topic ? std::optional(topic->name) : std::nullopt;
 }
 
-void expect_no_record_fields(const contract::Topic& table, std::string_view sql,
-                             bool has_plain_names) {
-    for (const char* const field : {"_offset", "_partition", "_timestamp", "_key"}) {
-        const auto is_read = [&](const char* name) {
-            return ddl::mentions(sql, name) && table.find_field(name) == nullptr;
-        };
-        if (is_read(field) || (has_plain_names && is_read(field + 1)))
-            reject("cannot use " + std::string(field) + " in the first statement that changes " +
-                       "rows of \"" + table.name + "\", which has no PRIMARY KEY",
-                   "That statement writes all rows again, with new offsets, timestamps and keys. "
-                   "Select the rows by their columns.");
-    }
+void expect_no_record_key(const contract::Topic& table, std::string_view sql,
+                          bool has_plain_names) {
+    const auto is_read = [&](const char* name) {
+        return ddl::mentions(sql, name) && table.find_field(name) == nullptr;
+    };
+    if (is_read("_key") || (has_plain_names && is_read("key")))
+        reject("cannot use _key in a statement that changes rows of \"" + table.name +
+                   "\", which has no PRIMARY KEY",
+               "Select the rows by their columns, or by _partition and _offset.");
 }
 
 void give_row_ids(DuckSession& session, const std::string& table) {
     duckdb::ClientContext& context = session.context();
-    // The rewrite would discard the rows that await their constraint checks.
-    std::vector<WrittenRows> unchecked;
-    while (auto rows = take_written(context)) unchecked.push_back(*std::move(rows));
-    const std::string sql = row_ids_statement(table);
-    auto done = value_or_raise(session.prepare_resolved(sql))->run({});
-    if (!done && done.error().sqlstate == sqlstate::kInsufficientPrivilege)
-        done.error().hint =
-            "The table has no PRIMARY KEY, so its owner must first run " + sql + '.';
-    value_or_raise(std::move(done));
-    for (WrittenRows& rows : unchecked) add_written(context, std::move(rows));
+    context.RunFunctionInTransaction([&] {
+        LogTransaction& transaction = LogTransaction::of(context);
+        const contract::TopicPtr topic = transaction.locks().lock_definition(transaction, table);
+        if (!topic || topic->is_keyed() || topic->is_stream()) return;
+        expect_no_row_ids(transaction, topic);
+        transaction.give_row_ids(topic, true);
+    });
+}
+
+void expect_no_row_ids(LogTransaction& transaction, const contract::TopicPtr& table) {
+    if (has_matching_key(transaction, table, is_row_id))
+        reject("cannot change rows of \"" + table->name +
+                   "\": it was a stream, and has keys that start with " + std::string(kRowIdPrefix),
+               "Copy its rows with CREATE TABLE ... AS.");
+}
+
+bool has_producer_keys(LogTransaction& transaction, const contract::TopicPtr& table) {
+    return has_matching_key(transaction, table, std::not_fn(is_row_id));
 }
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Gives hidden row ids to a table without a PRIMARY KEY before a statement first changes its rows
+/// Gives row ids to a table without a PRIMARY KEY before a statement first changes its rows
 /// (docs/decisions/0066-row-ids-and-writes-in-with.md).
 #pragma once
 
@@ -12,6 +12,7 @@
 namespace dlog::duck {
 
 class DuckSession;
+class LogTransaction;
 
 struct WriteTarget {
     std::string schema = {};
@@ -25,12 +26,18 @@ struct WriteTarget {
 [[nodiscard]] std::optional<std::string> target_needing_row_ids(
     duckdb::ClientContext& context, const duckdb::SQLStatement& statement, bool may_truncate);
 
-/// Throws 0A000 if the SQL may read a record field of a table that has no key yet, such as
-/// `_offset`. The rewrite that adds row ids would change the field first.
-void expect_no_record_fields(const contract::Topic& table, std::string_view sql,
-                             bool has_plain_names);
+/// Throws 0A000 if the SQL may read `_key`, which is about to show row ids instead of record keys.
+void expect_no_record_key(const contract::Topic& table, std::string_view sql, bool has_plain_names);
 
-/// Does nothing if the table has a key. Call it within a statement of a transaction. Throws.
+/// Does nothing if the table has a key. The table keeps its row ids only if the transaction writes
+/// to it. Call it within a statement of a transaction. Throws.
 void give_row_ids(DuckSession& session, const std::string& table);
+
+/// Throws 0A000 if a table that is about to get row ids has records with such keys, which would
+/// then replace other rows.
+void expect_no_row_ids(LogTransaction& transaction, const contract::TopicPtr& table);
+
+/// See `ddl::Database::has_producer_keys`.
+[[nodiscard]] bool has_producer_keys(LogTransaction& transaction, const contract::TopicPtr& table);
 
 }  // namespace dlog::duck

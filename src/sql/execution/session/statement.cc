@@ -7,6 +7,7 @@
 
 #include "base/sqlstate.h"
 #include "columnstore/result_file.h"
+#include "ddl/rewrites.h"
 #include "direct/deferred_lock.h"
 #include "direct/direct_select.h"
 #include "duck/errors.h"
@@ -201,10 +202,12 @@ void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& i
         insert.schema.empty() || insert.schema == "main" || insert.schema == "public";
     const auto topic = is_topic ? value_or_raise(log_of(context).find(insert.table)) : nullptr;
     if (!topic || !topic->view.empty()) return;
-    if (topic->allows_row_ids && cannot_conflict(context, insert)) insert.on_conflict_info.reset();
+    if (topic->is_keyless_table() && cannot_conflict(context, insert))
+        insert.on_conflict_info.reset();
     if (topic->is_keyed()) return;
-    if (insert.on_conflict_info && !topic->allows_row_ids)
-        reject("ON CONFLICT is not possible: the table has no PRIMARY KEY");
+    if (insert.on_conflict_info && topic->is_stream())
+        reject("ON CONFLICT is not possible: \"" + topic->name + "\" is a stream",
+               ddl::conversion_hint(topic->name));
     const auto is_field = [&](const std::string& name) {
         return topic->find_field(name) != nullptr;
     };
@@ -524,7 +527,7 @@ void DuckStatement::add_row_ids(std::string_view whole) {
     for (const std::string& table : tables) {
         const contract::TopicPtr topic = value_or_raise(log_of(context).find(table));
         if (!topic || topic->is_keyed()) continue;
-        expect_no_record_fields(*topic, whole, has_plain_names_);
+        expect_no_record_key(*topic, whole, has_plain_names_);
         give_row_ids(session_, table);
     }
 }

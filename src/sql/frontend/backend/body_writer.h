@@ -24,6 +24,8 @@ class BodyWriter {
     virtual void begin(std::span<const contract::Column> columns, wire::Output& output) = 0;
     /// Writes rows, or the end of the response if `rows` is null. Returns false when finished.
     [[nodiscard]] virtual bool add(const contract::Chunk* rows, wire::Output& output) = 0;
+    /// Called before `end`, with the warnings that came too late for the response's header.
+    virtual void warn(std::string_view /*lines*/) {}
     /// Called after the statement succeeds. For the arguments, see `contract::Statement` and
     /// `contract::Rows`.
     virtual void end(std::string_view /*tag*/, std::uint64_t /*affected*/,

@@ -175,6 +175,7 @@ class HttpConversation final : public Conversation {
                     .bytes = output.take(), .next = wire::Next::kOutput, .pause = *rows_->pause()};
             }
         } while (has_more && output.empty());
+        if (!has_more && !is_first) writer_->warn(take_warnings());
         if (!has_more) writer_->end(statement_->tag(), rows_->affected(), output);
         return wire::Response{.bytes = output.take(),
                               .next = has_more ? wire::Next::kOutput : wire::Next::kEnd};

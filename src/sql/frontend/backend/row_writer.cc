@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/json.h"
+#include "base/trim.h"
 #include "wire/rows/printer.h"
 
 namespace dlog::backend {
@@ -139,16 +140,22 @@ class LinesWriter final : public BodyWriter {
         return true;
     }
 
+    void warn(std::string_view lines) override { warning_ = trim(lines); }
+
     void end(std::string_view tag, std::uint64_t affected, wire::Output& output) override {
         const std::uint64_t count = columns_.empty() ? affected : count_;
-        output.text(json_object({{"rows", std::to_string(count)}, {"command", json_string(tag)}}) +
-                    '\n');
+        std::string line =
+            json_object({{"rows", std::to_string(count)}, {"command", json_string(tag)}});
+        if (!warning_.empty())
+            line.insert(line.size() - 1, ",\"warning\":" + json_string(warning_));
+        output.text(line + '\n');
     }
 
   private:
     std::optional<RowTexts> texts_;
     std::vector<rows::Column> columns_;
     std::uint64_t count_ = 0;
+    std::string warning_;
 };
 
 /// Writes `wire::RowFormat::kEvents` (HTML Living Standard §9.2). If the statement fails, the node

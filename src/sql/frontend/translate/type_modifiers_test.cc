@@ -243,7 +243,7 @@ TEST_CASE("a change from char(n) to text does not show the padding of records") 
         {{"ALTER TABLE t ALTER c TYPE text", ""},
          {"ALTER TABLE t ALTER k TYPE text", ""},
          {"SELECT k, c FROM t", "k|a\n"},
-         {"CREATE TABLE l (c char(3), d char(3), a char(3)[])", ""},
+         {"CREATE STREAM l (c char(3), d char(3), a char(3)[])", ""},
          {R"(INSERT INTO l (_value) VALUES ('{"c":"a  ","d":"b","a":["x ", "y"]}'), ('?'))", ""},
          {"ALTER TABLE l ALTER d TYPE text", ""},
          // The records of a table without a key cannot be rewritten.
@@ -348,7 +348,7 @@ TEST_CASE("ALTER COLUMN TYPE applies the new length or precision") {
 TEST_CASE("a record's date does not fit if its column would lose a part of it") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
-    REQUIRE(sql("CREATE TABLE t (d date, s timestamp, m time, a date[], c char(3))") == "");
+    REQUIRE(sql("CREATE STREAM t (d date, s timestamp, m time, a date[], c char(3))") == "");
     const auto read = [&](const std::string& json) {
         REQUIRE(sql("INSERT INTO t (_value) VALUES ($1)", {json}) == "");
         return sql(

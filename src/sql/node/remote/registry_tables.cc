@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/json_text.h"
+#include "base/row_id.h"
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "schema/authors.h"
@@ -113,14 +114,15 @@ contract::Result<void> RowEncoder::encode(contract::NewRecord& record) const {
                                   "\" has a ruleSet, which only serializers can apply",
                               "Write the rows with a Kafka producer.");
     }
-    if (record.key && schemas.key.exists() && !serde::read_frame(*record.key)) {
-        if (topic_->is_keyed() && record.value) {
+    const bool has_row_id = record.key && topic_->is_keyless_table() && is_row_id(*record.key);
+    if (record.key && !has_row_id && schemas.key.exists() && !serde::read_frame(*record.key)) {
+        if (topic_->has_primary_key() && record.value) {
             return contract::fail(sqlstate::kFeatureNotSupported,
                                   "cannot write keys of subject " + schemas.key.name +
                                       " to a table with a PRIMARY KEY",
                                   "Write the rows with a Kafka producer.");
         }
-        if (!topic_->is_keyed()) {
+        if (!topic_->has_primary_key()) {
             auto key = decoding::encode_key(schemas, *record.key);
             if (!key) return std::unexpected(schema_violation(*topic_, key.error()));
             record.key = *std::move(key);

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
+#include "contract/row_id_cursor.h"
 #include "remote/decoding_cursor.h"
 #include "remote/remote_cursor.h"
 #include "remote/remote_writer.h"
@@ -405,14 +406,14 @@ std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {
     // Row stores watch compaction themselves.
     if (scan.must_be_complete && !scan.topic->is_keyed() && scan.range.compacted_end != INT64_MAX)
         cursor = std::make_unique<CompactionCheckCursor>(*this, scan, std::move(cursor));
-    if (!may_need_decoding(*scan.topic)) return cursor;
+    if (!may_need_decoding(*scan.topic)) return contract::with_row_ids(std::move(cursor), scan);
     const auto find_current =
         [this, topic = scan.topic]() -> contract::Result<decoding::TopicSchemasPtr> {
         DLOG_TRY_ASSIGN(const auto now, request_subjects(topic->id, topic->subjects, true));
         if (now.digest != topic->subjects.digest) forget_topics();
         return now.schemas;
     };
-    return decode_records(std::move(cursor), scan, find_current);
+    return contract::with_row_ids(decode_records(std::move(cursor), scan, find_current), scan);
 }
 
 contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std::int32_t partition,

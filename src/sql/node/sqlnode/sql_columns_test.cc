@@ -199,11 +199,8 @@ TEST_CASE("an engine runs without sessions as long as a topic always has column 
 TEST_CASE("no engine starts for column files that cannot be") {
     ColumnNode node(stay_quiet, {.has_columns = false});
     node.create("t", {{"columns", "always"}});
-    ColumnNode other;
-    other.create("t", {{"columns", "always"}, {"cleanup.policy", "compact,delete"}});
     node.wait(60);
-    other.wait(60);
-    CHECK(node.starts + other.starts == 0);
+    CHECK(node.starts == 0);
 }
 
 TEST_CASE("an engine for column files that ends is started again, less and less often") {

@@ -24,10 +24,10 @@ TEST_CASE("what SQL writes keeps to NOT NULL and DEFAULT, and what other clients
           null_in("user_id", "events"));
     CHECK(sql("INSERT INTO events (key) VALUES ('k')") == null_in("user_id", "events"));
     CHECK(sql("INSERT INTO events (key, user_id) VALUES ('k', 8)") == "");
-    CHECK(sql("INSERT INTO events (value) VALUES ('{}')") == "");
+    CHECK(sql("INSERT INTO events (value) VALUES ('{}')").starts_with("23514"));
     log->append("events", 0, R"({"action":"buy"})");
-    CHECK(sql("SELECT * FROM events ORDER BY _offset") == "7|NULL\n8|look\nNULL|NULL\nNULL|buy\n");
-    CHECK(sql("SELECT count(*) FROM events WHERE user_id IS NULL") == "2\n");
+    CHECK(sql("SELECT * FROM events ORDER BY _offset") == "7|NULL\n8|look\nNULL|buy\n");
+    CHECK(sql("SELECT count(*) FROM events WHERE user_id IS NULL") == "1\n");
 }
 
 TEST_CASE("an UPDATE judges the whole row") {

@@ -7,6 +7,7 @@
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
 #include <duckdb/planner/filter/expression_filter.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
+#include <duckdb/planner/filter/null_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
 
 #include "base/assert.h"
@@ -222,6 +223,20 @@ std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnS
     scan->bytes_ = stored.bytes() / std::max<std::int64_t>(stored.name().offsets.size() / rows, 1) *
                    std::ssize(columns) / std::ssize(file.types());
     return scan;
+}
+
+std::int64_t FileScan::count_errors(duckdb::ClientContext& context, const ColumnFile& stored,
+                                    const ScanData& data, OffsetSpan offsets) const {
+    const auto column = file_->find(field_id(*data.table.topic(), Source::kError));
+    if (!column || file_->is_all_null(context, *column)) return 0;
+    ParquetFile errors(context, stored.path());
+    errors.filter(*column, duckdb::make_uniq<duckdb::IsNotNullFilter>());
+    add_bounds(errors, data, stored.name().offsets, offsets);
+    errors.start(context);
+    std::int64_t count = 0;
+    for (ParquetFile::Reader reader(context, errors); !reader.has_ended();)
+        count += static_cast<std::int64_t>(reader.read().size());
+    return count;
 }
 
 void FileScan::show(duckdb::DataChunk& read, duckdb::DataChunk& out) const {

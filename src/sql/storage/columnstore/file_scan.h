@@ -74,6 +74,12 @@ class FileScan {
     /// An estimate of the bytes that the scan reads, for the user's quota.
     [[nodiscard]] std::int64_t bytes() const { return bytes_; }
 
+    /// Returns the number of rows at these offsets that have an `_error`. Requires `file()`, which
+    /// must be `stored`. Mostly the file's statistics show that there is none.
+    [[nodiscard]] std::int64_t count_errors(duckdb::ClientContext& context,
+                                            const ColumnFile& stored, const ScanData& data,
+                                            columnar::OffsetSpan offsets) const;
+
     /// Makes `out` reference the rows that a reader returned in `read`. Requires `has_rows()`.
     void show(duckdb::DataChunk& read, duckdb::DataChunk& out) const;
     /// Reads one row group, and returns the offsets of the rows that pass the filters, in order.

@@ -28,6 +28,8 @@ constexpr std::int32_t kTailSharesMax = 8;
 std::string version_of(const contract::Topic& topic) {
     std::string described = kStoreFormat;
     if (topic.is_document()) described += "\tdocument";
+    // The change that gave the table row ids may not commit, and then its records have none.
+    if (topic.has_row_ids()) described += "\trow ids";
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
     if (!topic.subjects.digest.empty()) described += "\tsubjects " + topic.subjects.digest;
     if (topic.cdc) described += "\tcdc " + topic.cdc->version;

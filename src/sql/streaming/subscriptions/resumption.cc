@@ -172,7 +172,8 @@ live::ResumeToken make_token(const LivePlan& plan, const InputCuts& cuts,
 void check_definition(const LivePlan& plan, const live::ResumeToken& token) {
     if (token.columns != columns_fingerprint(plan))
         reject_resumption(
-            "its columns, a view that it reads, or the PRIMARY KEY of an input have changed");
+            "its columns, a view that it reads, or the PRIMARY KEY or row ids of an input have "
+            "changed");
 }
 
 void check_logs(LiveSession& session, const LivePlan& plan, const live::ResumeToken& token,

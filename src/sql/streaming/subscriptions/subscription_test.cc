@@ -80,7 +80,7 @@ class Subscriber {
 
 struct SubscribedInputs {
     SubscribedInputs() {
-        run("CREATE TABLE e (k INT, ms BIGINT)");
+        run("CREATE STREAM e (k INT, ms BIGINT)");
         run("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
     }
 

@@ -40,9 +40,9 @@ constexpr char kShardColumns[] =
 
 Task<client::Result<client::SettingValues>> settings_of(client::Cluster* cluster,
                                                         std::string topic) {
-    return client::describe_table_settings(*cluster, std::move(topic),
-                                           {"schema", "encryption", "cleanup.policy"},
-                                           cluster->default_deadline());
+    return client::describe_table_settings(
+        *cluster, std::move(topic), {"schema", "encryption", "cleanup.policy", "partitioning"},
+        cluster->default_deadline());
 }
 
 Task<client::Result<void>> check_topic(client::Cluster* cluster, std::string type,
@@ -105,7 +105,8 @@ Task<client::Result<void>> ensure_table(client::Cluster* cluster,
         DLOG_CO_TRY(co_await run_ddl(
             cluster, "CREATE TABLE IF NOT EXISTS " + in_quotes(table, '"') + " (" + columns +
                          ") WITH (partitions = " + count + R"(, "max.message.bytes" = ')" +
-                         kRecordBytesMax + R"(', "key.format" = 'plain'))"));
+                         kRecordBytesMax + R"(', "key.format" = 'plain', )" +
+                         R"("schema.undeclared.members" = 'keep'))"));
     }
     DLOG_CO_TRY_ASSIGN(const std::int32_t found, co_await await_topic(cluster, table));
     if (found == partitions) co_return {};

@@ -143,8 +143,12 @@ struct SimulatedBank {
 
     Task<void> create_topics() {
         const auto table = [](const char* name, std::int32_t partitions, const char* schema) {
-            return client::NewTopic{
-                name, partitions, 1, {{"cleanup.policy", "compact"}, {"schema", schema}}};
+            return client::NewTopic{name,
+                                    partitions,
+                                    1,
+                                    {{"cleanup.policy", "compact"},
+                                     {"schema", schema},
+                                     {"schema.undeclared.members", "keep"}}};
         };
         const std::vector<client::NewTopic> topics = {
             {"t", kSimulatedShards, 1, {{"schema", R"("$Spawn" JSON)"}}},

@@ -156,7 +156,7 @@ def create_type(client: Client, name: str, partitions: int | None = None) -> int
         if table not in existing:
             options = f'partitions = {count}, "max.message.bytes" = {literal(str(RECORD_BYTES_MAX))}'
             # Otherwise a first key that looks like Kafka Connect's would make the table reject all others.
-            options += ", \"key.format\" = 'plain'"
+            options += ", \"key.format\" = 'plain', \"schema.undeclared.members\" = 'keep'"
             _change(client, f"CREATE TABLE IF NOT EXISTS {identifier(table)} ({columns}) WITH ({options})")
         if (found := _await_partitions(client, table)) != count:
             raise errors.UsageError(f"{table!r} has {found} partitions, but the actor type {name!r} needs {count}")

@@ -12,9 +12,9 @@
 #include "schema/constraints.h"
 #include "schema/external.h"
 #include "schema/indexes.h"
+#include "schema/kind.h"
 #include "schema/live.h"
 #include "schema/object.h"
-#include "schema/row_ids.h"
 #include "schema/sequence.h"
 #include "serde/cdc/table_format.h"
 
@@ -66,7 +66,9 @@ bool is_definition_setting(std::string_view name) {
                                                   schema::kSequenceSetting,
                                                   schema::kAuthorsSetting,
                                                   schema::kExternalSetting,
-                                                  schema::kRowIdsSetting,
+                                                  schema::kKindSetting,
+                                                  schema::kValidationSetting,
+                                                  schema::kUndeclaredMembersSetting,
                                                   schema::kObjectSetting,
                                                   schema::kLiveQuerySetting,
                                                   schema::kLiveInputsSetting,

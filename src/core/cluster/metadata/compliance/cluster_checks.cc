@@ -48,7 +48,8 @@ bool is_erasable(const Topic& topic) {
     if (config.protected_age_ms == INT64_MAX) return false;
     return (config.encrypts_values && config.protected_age_ms == 0) ||
            (config.cleanup_delete && config.retention_ms >= 0) ||
-           (config.cleanup_compact && config.max_compaction_lag_ms != INT64_MAX);
+           ((config.cleanup_compact || config.compacts_rows) &&
+            config.max_compaction_lag_ms != INT64_MAX);
 }
 
 bool is_replicated(const Topic& topic) {

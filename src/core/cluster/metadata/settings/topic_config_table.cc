@@ -155,6 +155,11 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "{\"id\":0}. The node sets it at the first key from Kafka Connect or the "
                     "schema registry. plain prevents that."},
      .synonyms = {}},
+    {.definition = {"kind", kString, "stream",
+                    "stream: SQL can only append rows. table: it can also update and delete them. "
+                    "The default is table if there is a PRIMARY KEY. Set by CREATE TABLE.",
+                    kNoMinimum, kNoMaximum, "stream|table"},
+     .synonyms = {}},
     {.definition = {"leader.replication.throttled.replicas", kList, "", kThrottled},
      .synonyms = {}},
     {.definition = {"lease.table", kBoolean, "false",
@@ -362,9 +367,15 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
           "action VARCHAR. With id BIGINT PRIMARY KEY, or PRIMARY KEY (a, b) at the end, these "
           "columns form the record key, and the latest record of each key is a row."},
      .synonyms = {}},
+    {.definition = {"schema.undeclared.members", kString, "keep",
+                    "With schema.validation: the treatment of JSON members that have no column. A "
+                    "table's default is reject, except for change events and registered schemas.",
+                    kNoMinimum, kNoMaximum, "keep|reject"},
+     .synonyms = {}},
     {.definition = {"schema.validation", kBoolean, "false",
-                    "Whether to reject records that do not match the setting schema, or the "
-                    "topic's subjects in the schema registry."},
+                    "Whether to reject records that do not match the columns, the constraints, or "
+                    "the topic's subjects in the schema registry. The default is true for a table, "
+                    "and for a stream with constraints."},
      .synonyms = {}},
     {.definition = {"segment.bytes", kInt, "1073741824",
                     "The size at which a segment is closed and a new one is started.", 1'048'576},
@@ -394,10 +405,6 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
     {.definition = {"sql.object", kString, "",
                     "The kind and definition of a SQL object that has no records: a database, "
                     "schema, enum, domain or function. Set by its CREATE statement."},
-     .synonyms = {}},
-    {.definition = {"sql.row.ids", kBoolean, "false",
-                    "Whether UPDATE and DELETE may give hidden row ids to a table without a "
-                    "PRIMARY KEY, which makes the topic compacted. Set by CREATE TABLE."},
      .synonyms = {}},
     {.definition = {"tunnel.peers", kBoolean, "false",
                     "Whether WireGuard gateways trust the records of _dlog_tunnel. Set by the "

@@ -20,21 +20,29 @@ struct BatchSchemas {
     bool are_possible = false;
 };
 
+/// Whether the leader validates a batch. The SQL engine validates its own writes, except against
+/// the subjects of a stream.
+[[nodiscard]] bool is_validated(const node::TopicView& topic, bool is_from_sql);
+/// Whether the topic has a rule or a constraint that the leader checks for this writer.
+[[nodiscard]] bool has_rules(const node::TopicView& topic, bool is_from_sql);
 /// False if a produced batch is checked without the registry.
-[[nodiscard]] bool checks_schemas(const node::TopicView& topic);
+[[nodiscard]] bool checks_schemas(const node::TopicView& topic, bool is_from_sql);
 
 /// Any thread may use it. `topic` must outlive it.
 class BatchDecoder {
   public:
     /// `work_bytes_max` limits `work_bytes`. Below `decoding::kBatchWorkBytesMax` it is the budget
     /// of an event loop, which also excludes any one record that may take long.
-    BatchDecoder(const node::TopicView& topic, BatchSchemas schemas, std::size_t work_bytes_max);
+    BatchDecoder(const node::TopicView& topic, BatchSchemas schemas, std::size_t work_bytes_max,
+                 bool is_from_sql);
 
     struct Checked {
         /// Valid until the next call.
         record::Record decoded;
         /// The reason to reject the record.
         std::optional<std::string> error = {};
+        /// The value came with a schema: one of the registry, or an embedded one.
+        bool has_schema = false;
     };
     [[nodiscard]] Checked check(const record::Record& stored);
 
@@ -54,6 +62,7 @@ class BatchDecoder {
     const node::TopicView& topic_;
     const BatchSchemas schemas_;
     const std::size_t work_bytes_max_;
+    const bool is_validated_;
     decoding::RecordDecoder decoder_;
     bool needs_current_schemas_ = false;
     bool needs_pool_ = false;

@@ -150,10 +150,7 @@ node::TopicViewPtr with_pending_rules(const node::MetadataSnapshot& view, TopicI
     const auto pending = std::ranges::find(topics, topic, &metadata::PendingTopic::id);
     DLOG_ASSERT(pending != topics.end(), present->topic->name);
     auto next = std::make_shared<node::TopicView>(*present);
-    // The controller has validated the settings.
-    next->value_rules = metadata::value_rules_of(pending->next.configs).value_or(std::nullopt);
-    next->is_validated = metadata::is_validated(pending->next.configs);
-    next->rules = metadata::topic_rules_of(pending->next.configs);
+    next->set_rules(pending->next.configs);
     return next;
 }
 

@@ -576,7 +576,7 @@ class CheckTranslator {
         const auto found = std::ranges::find_if(row_.columns(), [&](const Field& field) {
             return equal_ignoring_case(field.name, name);
         });
-        if (found == row_.columns().end() || found->kind == Field::Kind::kUnreadable)
+        if (found == row_.columns().end() || found->kind == Field::Kind::kOpaque)
             return fail_at(name);
         const std::string member = cel_string(found->member);
         const bool is_plain = found->kind == Field::Kind::kScalar && !found->is_padded;

@@ -7,8 +7,6 @@
 #include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/parse_number.h"
-#include "base/trim.h"
-#include "base/utf8.h"
 #include "cel/json.h"
 #include "cel/times.h"
 
@@ -21,70 +19,29 @@ using cel::Value;
 using schema::TypeKind;
 using FieldKind = Field::Kind;
 
-constexpr int kTypeDepthMax = 16;
-
-/// Returns the text between the parentheses of `STRUCT(...)` or `MAP(...)`.
-std::optional<std::string_view> arguments_of(std::string_view type, std::string_view name) {
-    if (!equal_ignoring_case(type.substr(0, name.size()), name)) return std::nullopt;
-    type = trim(type.substr(name.size()));
-    if (!type.starts_with('(') || !type.ends_with(')')) return std::nullopt;
-    return type.substr(1, type.size() - 2);
-}
-
-/// The precision of a `TIMESTAMP(3)` column applies only when SQL writes it.
-std::string without_precision(std::string_view type) {
-    constexpr std::string_view kName = "timestamp";
-    std::string lower = lower_ascii(type);
-    const std::size_t open = lower.find('(');
-    if (lower.starts_with(kName) && open != lower.npos && lower.find(')') == open + 2)
-        lower.erase(open, 3);
-    return lower;
-}
-
-Field field_of_type(std::string_view type, int depth);
-
-Field field_of_column(const schema::Column& column, int depth) {
-    Field field = field_of_type(column.type, depth);
-    field.member = column.member();
-    field.name = column.name;
-    return field;
-}
-
-Field field_of_type(std::string_view type, int depth) {
-    type = trim(type);
-    Field field{.member = "", .name = "", .declared_type = std::string(type)};
-    if (depth > kTypeDepthMax) return field;
-    if (type.ends_with("[]")) {
-        field.kind = FieldKind::kList;
-        field.parts = {field_of_type(type.substr(0, type.size() - 2), depth + 1)};
-    } else if (const auto members = arguments_of(type, "struct")) {
-        const auto columns = schema::parse_columns(*members);
-        if (!columns) return field;
-        field.kind = FieldKind::kStruct;
-        for (const schema::Column& column : *columns)
-            field.parts.push_back(field_of_column(column, depth + 1));
-    } else if (const auto pair = arguments_of(type, "map")) {
-        const std::size_t comma = pair->find(',');
-        const std::string key = lower_ascii(trim(pair->substr(0, comma)));
-        if (comma == pair->npos || (key != "varchar" && key != "text")) return field;
-        field.kind = FieldKind::kMap;
-        field.parts = {field_of_type(pair->substr(comma + 1), depth + 1)};
-    } else if (auto scalar = schema::parse_type(depth == 0 ? without_precision(type) : type)) {
-        const std::string lower = lower_ascii(type);
-        field.is_padded = lower.starts_with("char") || lower.starts_with("bpchar");
-        field.scalar = *std::move(scalar);
-        const auto length = arguments_of(type.substr(std::min(type.find('('), type.size())), "");
-        if (length && field.scalar.kind == TypeKind::kText)
-            field.length_max = parse_as<std::size_t>(trim(*length));
-        // Within other types, SQL reads some strings as documents.
-        field.kind = field.scalar.name != "JSON" ? FieldKind::kScalar
-                     : depth == 0                ? FieldKind::kJson
-                                                 : FieldKind::kUnreadable;
+/// One invalid part makes SQL read the whole column as NULL, so all parts must be readable.
+bool is_readable(const Field& field, bool is_nested) {
+    const auto is_readable_part = [](const Field& part) { return is_readable(part, true); };
+    switch (field.kind) {
+        case FieldKind::kScalar:
+            return true;
+        case FieldKind::kJson:
+            // Within other types, SQL reads some strings as documents.
+            return !is_nested;
+        case FieldKind::kMap:
+            if (field.parts[1].scalar.kind != TypeKind::kText) return false;
+            [[fallthrough]];
+        case FieldKind::kList:
+        case FieldKind::kStruct:
+            return !field.length_max && std::ranges::all_of(field.parts, is_readable_part);
+        default:
+            return false;
     }
-    // One invalid part makes SQL read the whole column as NULL.
-    if (std::ranges::count(field.parts, FieldKind::kUnreadable, &Field::kind) > 0)
-        field.kind = FieldKind::kUnreadable;
-    return field;
+}
+
+std::vector<schema::Column> key_columns_of(std::vector<schema::Column> columns) {
+    std::erase_if(columns, [](const schema::Column& column) { return !column.is_key; });
+    return columns;
 }
 
 /// `may_have_exponent` allows `1e2` and `100.0`.
@@ -191,7 +148,7 @@ std::optional<Value> read_field(std::string_view json, const Field& field, bool 
                                 Evaluation& evaluation) {
     if (json.empty() || json == "null") return Value();
     if (field.kind == FieldKind::kJson) return cel::read_json(json, evaluation);
-    if (field.kind == FieldKind::kUnreadable) return std::nullopt;
+    if (field.kind == FieldKind::kOpaque) return std::nullopt;
     if (field.kind != FieldKind::kScalar) return read_nested(json, field, evaluation);
     if (json.front() == '{' || json.front() == '[') return std::nullopt;
     const bool is_string = json.front() == '"';
@@ -203,10 +160,9 @@ std::optional<Value> read_field(std::string_view json, const Field& field, bool 
 }
 
 Value unreadable(const Field& column, std::string_view text, Evaluation& evaluation) {
-    if (column.kind == FieldKind::kUnreadable)
-        return cel::error_about("rules cannot read the type ", column.declared_type, evaluation);
-    const Value start =
-        cel::error_about("", column.name + " as " + column.declared_type, evaluation);
+    if (column.kind == FieldKind::kOpaque)
+        return cel::error_about("rules cannot read the type ", column.declared, evaluation);
+    const Value start = cel::error_about("", column.name + " as " + column.declared, evaluation);
     return cel::error_about(evaluation.join({"cannot read ", start.text(), " from "}), text,
                             evaluation);
 }
@@ -270,8 +226,7 @@ class RowType::Row final : public cel::Object {
         if (!evaluation.charge((type_.key_size_ > 1 ? 100 : 10) + key.size()))
             return cel::exhausted();
         std::optional<Value> value;
-        if (key_ && column.kind == FieldKind::kScalar && type_.key_rules_ &&
-            !type_.key_rules_->find_key_error(key)) {
+        if (key_ && column.kind == FieldKind::kScalar && !type_.key_rules_.find_key_error(key)) {
             if (type_.key_size_ == 1) {
                 value = read_scalar(key, false, column, evaluation);
             } else if (const auto parts = cel::split_json(key, '[', evaluation)) {
@@ -286,15 +241,13 @@ class RowType::Row final : public cel::Object {
     cel::JsonObject members_;
 };
 
-RowType::RowType(const std::vector<schema::Column>& columns) {
-    std::vector<schema::Column> key;
-    for (const schema::Column& column : columns) {
-        columns_.push_back(field_of_column(column, 0));
-        if (!column.is_key) continue;
-        columns_.back().key_index = key_size_++;
-        key.push_back(column);
+RowType::RowType(const std::vector<schema::Column>& columns)
+    : columns_(schema::value_types_of(columns)), key_rules_({key_columns_of(columns)}) {
+    for (Field& column : columns_) {
+        if (column.kind == FieldKind::kJsonb) column.kind = FieldKind::kJson;
+        if (!is_readable(column, false)) column.kind = FieldKind::kOpaque;
+        if (column.key_index) ++key_size_;
     }
-    if (auto rules = schema::ValueRules::of(key)) key_rules_ = *std::move(rules);
 }
 
 Value RowType::read(std::optional<std::string_view> key, std::string_view value,
@@ -302,26 +255,6 @@ Value RowType::read(std::optional<std::string_view> key, std::string_view value,
     const auto members = cel::split_json(value, '{', evaluation);
     if (!members) return members.error();
     return Value::object(evaluation.keep(Row(*this, key, cel::JsonObject(*members))));
-}
-
-bool RowType::has_lengths() const {
-    return std::ranges::any_of(columns_, [](const Field& f) { return f.length_max.has_value(); });
-}
-
-std::optional<std::string> RowType::find_too_long(std::optional<std::string_view> key,
-                                                  std::string_view value,
-                                                  Evaluation& evaluation) const {
-    const auto members = cel::split_json(value, '{', evaluation);
-    if (!members) return std::string(members.error().text());
-    const Row row(*this, key, cel::JsonObject(*members));
-    for (const Field& column : columns_) {
-        if (!column.length_max) continue;
-        const Value text = row.read(column, evaluation);
-        if (text.is_error()) return std::string(text.text());
-        if (text.is(cel::Type::kString) && count_characters(text.text()) > *column.length_max)
-            return column.name + ": the value is too long for " + column.declared_type;
-    }
-    return std::nullopt;
 }
 
 const Field* RowType::find_column(std::string_view name) const {

@@ -12,29 +12,14 @@
 #include <vector>
 
 #include "cel/value.h"
-#include "schema/column_type.h"
 #include "schema/columns.h"
 #include "schema/value_rules.h"
+#include "schema/value_type.h"
 
 namespace dlog::rules {
 
-/// A column, or a part of one.
-struct Field {
-    enum class Kind : std::uint8_t { kUnreadable, kScalar, kJson, kList, kStruct, kMap };
-
-    std::string member;
-    std::string name;
-    std::string declared_type;
-    Kind kind = Kind::kUnreadable;
-    schema::ColumnType scalar = {};
-    bool is_padded = false;  ///< CHAR(n), whose trailing spaces do not count
-    /// The n of CHAR(n) or VARCHAR(n).
-    std::optional<std::size_t> length_max = {};
-    /// The position in the PRIMARY KEY. SQL reads such a column from the record key.
-    std::optional<std::size_t> key_index = {};
-    /// The fields of a struct, or the element of a list or a map.
-    std::vector<Field> parts = {};
-};
+/// A column that rules cannot read is `kOpaque`.
+using Field = schema::ValueType;
 
 class RowType {
   public:
@@ -45,11 +30,6 @@ class RowType {
     /// `has` is false for it. The map refers to this object and to the arguments.
     [[nodiscard]] cel::Value read(std::optional<std::string_view> key, std::string_view value,
                                   cel::Evaluation& evaluation) const;
-    [[nodiscard]] bool has_lengths() const;
-    /// Returns an error message unless each string fits its column's `length_max`.
-    [[nodiscard]] std::optional<std::string> find_too_long(std::optional<std::string_view> key,
-                                                           std::string_view value,
-                                                           cel::Evaluation& evaluation) const;
     /// Returns the column that `value.NAME` reads, or null. A member takes precedence over a
     /// column's name, so that adding a column with an old name does not change a rule.
     [[nodiscard]] const Field* find_column(std::string_view name) const;
@@ -59,8 +39,7 @@ class RowType {
 
     std::vector<Field> columns_;
     std::size_t key_size_ = 0;
-    /// Unset if a key column's type cannot be validated.
-    std::optional<schema::ValueRules> key_rules_;
+    schema::ValueRules key_rules_;
 };
 
 }  // namespace dlog::rules

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/row_id.h"
 #include "base/text.h"
 #include "base/trim.h"
 #include "base/utf8.h"
@@ -69,7 +70,6 @@ TopicRules::TopicRules(std::string_view rule, const std::vector<schema::Column>&
             invalid_rule_ = "this node cannot compile the topic's rule: " + program.error();
     }
     if (!is_validated || columns.empty()) return;
-    checks_lengths_ = row_type_->has_lengths();
     const auto required = std::ranges::find(columns, true, &schema::Column::is_required);
     if (required != columns.end())
         no_nulls_ = abridged(required->name) + ": the column is NOT NULL, and the value is null";
@@ -81,11 +81,12 @@ void TopicRules::add_constraint(const schema::Constraint& constraint) {
         return "only SQL can check the constraint " + abridged(constraint.name) + ": " +
                std::string(advice) + ", or set schema.validation=false";
     };
-    if (constraint.is_unique || constraint.is_always ||
-        constraint.kind == schema::ConstraintKind::kForeignKey)
-        no_values_ = needs_sql("use INSERT or UPDATE");
-    if (constraint.kind == schema::ConstraintKind::kReferencedBy)
-        no_tombstones_ = needs_sql("use DELETE");
+    // These hold across rows, and only SQL's writers wait for each other's checks.
+    const bool spans_rows = constraint.is_unique ||
+                            constraint.kind == schema::ConstraintKind::kForeignKey ||
+                            constraint.kind == schema::ConstraintKind::kReferencedBy;
+    if (spans_rows || constraint.is_always) no_values_ = needs_sql("use INSERT or UPDATE");
+    if (spans_rows) no_tombstones_ = needs_sql("use DELETE");
     if (constraint.kind != schema::ConstraintKind::kCheck || !untranslated_.empty()) return;
     add_check(constraint);
     if (!untranslated_.empty()) no_values_ = needs_sql("use INSERT or UPDATE");
@@ -116,13 +117,14 @@ void TopicRules::add_check(const schema::Constraint& check) {
 }
 
 bool TopicRules::is_empty() const {
-    return !rule_ && checks_.empty() && !checks_lengths_ && invalid_rule_.empty() &&
-           no_values_.empty() && no_tombstones_.empty() && no_nulls_.empty();
+    return !rule_ && checks_.empty() && invalid_rule_.empty() && no_values_.empty() &&
+           no_tombstones_.empty() && no_nulls_.empty();
 }
 
 std::optional<std::string> TopicRules::find_violation(const record::Record& record,
                                                       BatchCheck& batch) const {
-    const bool is_tombstone = !record.value && batch.is_compacted;
+    const bool has_row_id = batch.uses_row_ids && record.key && is_row_id(as_text(*record.key));
+    const bool is_tombstone = !record.value && (batch.is_compacted || has_row_id);
     if (!batch.is_from_sql) {
         const std::string& reason = is_tombstone                        ? no_tombstones_
                                     : record.value || no_nulls_.empty() ? no_values_
@@ -156,12 +158,6 @@ std::optional<std::string> TopicRules::evaluate(const record::Record& record,
     const RowType* const row_type = columns ? &*columns : nullptr;
     const RecordVariables variables(record, batch.partition, row_type);
     if (auto violation = rule_ ? test(*rule_, variables) : std::nullopt) return violation;
-    // SQL's commits are included, because the engine does not check an inserted `_value`.
-    if (checks_lengths_ && record.value) {
-        const auto key = record.key ? std::optional(as_text(*record.key)) : std::nullopt;
-        if (auto error = row_type_->find_too_long(key, as_text(*record.value), evaluation))
-            return abridged(*error);
-    }
     if (batch.is_from_sql || checks_.empty()) return std::nullopt;
     record::Record nulls = record;
     nulls.value = as_bytes(std::string_view("{}"));

@@ -24,6 +24,8 @@ struct BatchCheck {
     std::int32_t partition = 0;
     /// Whether a null value deletes its key. Otherwise SQL reads it as a row of NULLs.
     bool is_compacted = false;
+    /// Whether a null value with a row id (base/row_id.h) deletes that row.
+    bool uses_row_ids = false;
     /// Whether the batch is an SQL commit, whose constraints the engine has checked.
     bool is_from_sql = false;
     /// The budget for the rest of the batch.
@@ -44,7 +46,7 @@ struct BatchCheck {
 /// Immutable, so any thread may use it.
 class TopicRules {
   public:
-    /// `rule` may be empty. `is_validated` enables NOT NULL, lengths and `constraints`.
+    /// `rule` may be empty. `is_validated` enables NOT NULL and `constraints`.
     TopicRules(std::string_view rule, const std::vector<schema::Column>& columns, bool is_validated,
                const std::vector<schema::Constraint>& constraints);
 
@@ -73,7 +75,6 @@ class TopicRules {
     std::optional<RowType> row_type_;
     std::optional<Condition> rule_;
     std::vector<Condition> checks_;
-    bool checks_lengths_ = false;
     std::string untranslated_;
     /// Why all values are rejected, if the stored rule does not compile.
     std::string invalid_rule_;

@@ -184,66 +184,6 @@ TEST_CASE("a CHECK rejects a row on which SQL would fail or round") {
     }
 }
 
-TEST_CASE("validation limits a string to the length of its column") {
-    const auto rules = table_rules("k VARCHAR(1) PRIMARY KEY, v VARCHAR(2), c CHAR(1)", "");
-    CHECK(verdict_on(rules, R"({"v":"éé","c":"a  "})", "k") == "ok");
-    CHECK(verdict_on(rules, R"({"v":"ab "})", "k") == "v: the value is too long for VARCHAR(2)");
-    CHECK(verdict_on(rules, R"({"c":10})", "k", {.is_from_sql = true}).contains("too long"));
-    CHECK(verdict_on(rules, "{}", "kk").contains("too long"));
-}
-
-TEST_CASE("a change of the columns must not redirect a name that a rule reads") {
-    const auto lost = [](std::string_view before, std::string_view after) {
-        return find_lost_column("!has(value.total) || value['n'] > 0",
-                                schema::parse_columns(before).value(),
-                                schema::parse_columns(after).value())
-            .value_or("");
-    };
-    CHECK(lost("total INT, tot INT", "sum INT MEMBER 'total'") == "");
-    CHECK(lost("total INT", "total BIGINT MEMBER 'other'") == "");
-    CHECK(lost("total INT MEMBER 'a'", "sum INT MEMBER 'a'") == "total");
-    CHECK(lost("total INT MEMBER 'a', b INT", "b INT MEMBER 'a', total INT MEMBER 'b'") == "total");
-    CHECK(lost("n INT, b INT", "b INT") == "n");
-}
-
-TEST_CASE(
-    "a CHECK that CEL might evaluate differently is not translated, and rejects Kafka's values") {
-    const std::string checks[] = {"lower(t) = t",
-                                  "z < now()",
-                                  "z > '2026-01-31 10:00:00'",
-                                  "a / 2.0 > 1",
-                                  "f + 1 > 0",
-                                  "r <= 0.1",
-                                  "c = 'a'",
-                                  "a IN (1, NULL)",
-                                  "a::text <> ''",
-                                  "user <> 'x'",
-                                  R"(t ~ '\w')",
-                                  "t ~* 'a'",
-                                  "a > 1e2",
-                                  "a::numeric(3,1) > 0",
-                                  "-(a::uinteger) < 0",
-                                  "t = 'a' COLLATE nocase",
-                                  std::string(500, '(') + "a" + std::string(500, ')')};
-    for (const std::string& check : checks) {
-        const auto rules =
-            table_rules(R"(a INT, t TEXT, z TIMESTAMPTZ, f DOUBLE, r REAL, c CHAR(2), "user" TEXT)",
-                        "", "c CHECK (" + check + ");");
-        CHECK_MESSAGE(rules.untranslated().starts_with("the constraint c cannot be translated"),
-                      check);
-        CHECK(verdict_on(rules, "{}").starts_with("only SQL can check the constraint c"));
-    }
-}
-
-TEST_CASE("a null value is a tombstone only in a compacted topic") {
-    for (const auto& rules : {table_rules("", "value.a > 0"), table_rules("a INT NOT NULL", ""),
-                              table_rules("a INT", "", "c CHECK (a IS NOT NULL);")}) {
-        CHECK(verdict_on(rules, {}, "k", {.is_compacted = true}) == "ok");
-        CHECK(verdict_on(rules, {}, "k") != "ok");
-    }
-    CHECK(table_rules("id INT PRIMARY KEY, a INT", "").is_empty());
-}
-
 TEST_CASE("constraints that need other rows reject the writes that could violate them") {
     for (const char* constraint : {"c UNIQUE (a);", "c UNIQUE INDEX btree (abs(a));",
                                    "c FOREIGN KEY (a) REFERENCES t;", "c IDENTITY (a) ALWAYS;"}) {
@@ -252,7 +192,7 @@ TEST_CASE("constraints that need other rows reject the writes that could violate
         CHECK(verdict_on(rules, "{}", {}, {.is_from_sql = true}) == "ok");
     }
     const auto referenced = table_rules("a INT PRIMARY KEY", "", "c REFERENCED BY t;");
-    CHECK(verdict_on(referenced, "{}", "1") == "ok");
+    CHECK(verdict_on(referenced, "{}", "1").contains("use INSERT or UPDATE"));
     CHECK(verdict_on(referenced, {}, "1", {.is_compacted = true}).contains("use DELETE"));
 }
 

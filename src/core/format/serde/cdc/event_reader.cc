@@ -33,14 +33,6 @@ bool is_unavailable(std::string_view value) {
     return std::ranges::count(kUnavailableValues, value) > 0;
 }
 
-/// An array in a JSON column is the document itself, whereas one in a JSON[] column has documents.
-bool is_document_array(const TableFormat& table, const std::string& member,
-                       const Encoding& encoding, std::string_view value) {
-    if (encoding.kind != Kind::kJson || !value.starts_with('[')) return false;
-    const auto column = std::ranges::find(table.columns, member, &schema::Column::member);
-    return column != table.columns.end() && !column->type.contains('[');
-}
-
 }  // namespace
 
 std::string row_with_error(const EventRow& read) {
@@ -62,13 +54,8 @@ EventRow split_error(std::string_view row, std::string& memory) {
     return {both.substr(error_size), both.substr(0, error_size)};
 }
 
-EventReader::EventReader(TableFormatPtr format) : format_(std::move(format)) {
-    choose_encodings({}, false);
-}
-
 void EventReader::choose_encodings(std::string_view schema, bool is_typed) {
-    Assumptions assumptions = format_->assumptions;
-    assumptions.is_typed = is_typed_ = is_typed;
+    is_typed_ = is_typed;
     encodings_.clear();
     if (format_->has_events) {
         for (const auto& [part, row_schema] : fields_of_schema(std::exchange(schema, {})))
@@ -76,11 +63,21 @@ void EventReader::choose_encodings(std::string_view schema, bool is_typed) {
     }
     for (const auto& [name, field] : fields_of_schema(schema))
         encodings_[name] = encoding_of_schema(field);
-    for (const schema::Column& column : format_->columns) {
-        const auto [entry, is_new] = encodings_.try_emplace(column.member());
-        const auto stated = is_new ? std::nullopt : std::optional(entry->second);
-        entry->second = choose_encoding(encoding_of_type(column.type), stated, assumptions);
-    }
+}
+
+Encoding EventReader::encoding_of(const std::string& member, std::string_view value) const {
+    const auto found = encodings_.find(member);
+    const auto stated = found == encodings_.end() ? std::nullopt : std::optional(found->second);
+    const auto column = format_->members.find(member);
+    if (column == format_->members.end()) return stated.value_or(Encoding());
+    Assumptions assumptions = format_->assumptions;
+    assumptions.is_typed = is_typed_;
+    const Encoding encoding = choose_encoding(column->second.encoding, stated, assumptions);
+    // An array in a JSON column is the document itself, whereas one in a JSON[] column has
+    // documents.
+    const bool is_document =
+        encoding.kind == Kind::kJson && value.starts_with('[') && !column->second.is_array;
+    return is_document ? Encoding() : encoding;
 }
 
 std::string_view EventReader::unwrap(std::string_view event, bool is_typed) {
@@ -133,6 +130,8 @@ EventRow EventReader::read(std::string_view event, bool is_typed) {
 void EventReader::write_row(std::string_view after, std::string_view before) {
     row_ = '{';
     error_.clear();
+    // An empty bit string becomes up to 1,024 digits.
+    const std::size_t bytes_max = (256 << 10) + 32 * (after.size() + before.size());
     // Searching `before` for each member would take quadratic time.
     std::optional<std::map<std::string_view, std::string_view>> old_values;
     for (JsonChildren members(after); const auto member = members.next();) {
@@ -150,17 +149,13 @@ void EventReader::write_row(std::string_view after, std::string_view before) {
         const std::size_t size = row_.size();
         row_.append(size == 1 ? "" : ",").append(member->key).push_back(':');
         const std::string name = string_in(member->key);
-        const auto found = encodings_.find(name);
         Result<void> written = std::unexpected(std::string());
         if (is_unavailable(value))
             written.error() =
                 "the event lacks this unchanged TOASTed value: set REPLICA IDENTITY FULL on the "
                 "source table";
-        else if (found == encodings_.end() ||
-                 is_document_array(*format_, name, found->second, value))
-            written = append_sql_value(row_, value, Encoding());
         else
-            written = append_sql_value(row_, value, found->second);
+            written = append_sql_value(row_, value, encoding_of(name, value), bytes_max);
         if (written) continue;
         row_.resize(size);
         if (error_.empty()) error_ = name.substr(0, 100) + ": " + written.error();

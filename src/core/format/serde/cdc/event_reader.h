@@ -6,6 +6,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "serde/cdc/logical_types.h"
 #include "serde/cdc/table_format.h"
@@ -28,7 +29,7 @@ struct EventRow {
 /// Not thread-safe. It parses an embedded schema only if it differs from the previous event's.
 class EventReader {
   public:
-    explicit EventReader(TableFormatPtr format);
+    explicit EventReader(TableFormatPtr format) : format_(std::move(format)) {}
 
     /// For `is_typed`, see `Assumptions`.
     [[nodiscard]] EventRow read(std::string_view event, bool is_typed);
@@ -37,13 +38,14 @@ class EventReader {
     /// Removes the wrapper with the schema, if the event has one, and selects the encodings.
     std::string_view unwrap(std::string_view event, bool is_typed);
     void choose_encodings(std::string_view schema, bool is_typed);
+    [[nodiscard]] Encoding encoding_of(const std::string& member, std::string_view value) const;
     void write_row(std::string_view after, std::string_view before);
 
     TableFormatPtr format_;
     /// The wrapper's text before the payload, or an empty string, for which `encodings_` is valid.
     std::string wrapper_;
     bool is_typed_ = false;
-    /// By the member's name. Other members are copied.
+    /// Those that the embedded schema states, by the member's name.
     std::map<std::string, Encoding, std::less<>> encodings_;
     std::string row_;
     std::string error_;

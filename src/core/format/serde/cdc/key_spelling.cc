@@ -34,12 +34,6 @@ bool is_float(const schema::KeyType& type) {
     return type.kind == KeyKind::kReal || type.kind == KeyKind::kDouble;
 }
 
-std::size_t character_count(std::string_view text) {
-    std::size_t count = 0;
-    for (; !text.empty(); ++count) (void)take_character(text);
-    return count;
-}
-
 /// Returns the digits after the decimal point.
 std::string_view fraction_in(std::string_view text) {
     if (!text.contains('.')) return {};
@@ -85,7 +79,7 @@ std::string string_pattern(std::string_view text, const schema::KeyType& type) {
     switch (type.kind) {
         case KeyKind::kChar: {
             // A value of the full length does not show whether others are padded. PostgreSQL's are.
-            const std::size_t length = character_count(text);
+            const std::size_t length = count_characters(text);
             const bool is_full = std::cmp_equal(length, type.modifier.value_or(1));
             return std::string(is_full || text.ends_with(' ') ? length : 0, ' ');
         }
@@ -260,7 +254,7 @@ std::optional<std::string> KeySpelling::write(std::string_view text) const {
     if (!pattern.starts_with("\" ")) return jackson_string(text);
     const std::size_t length = pattern.size() - 2;
     return jackson_string(
-        std::string(text).append(length - std::min(character_count(text), length), ' '));
+        std::string(text).append(length - std::min(count_characters(text), length), ' '));
 }
 
 }  // namespace dlog::cdc

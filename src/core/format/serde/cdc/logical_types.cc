@@ -141,7 +141,9 @@ Result<void> append_converted(std::string& to, std::string_view json, const Enco
 }
 
 Result<void> append_nested(std::string& to, std::string_view json, const Encoding& encoding,
-                           int depth) {
+                           std::size_t bytes_max, int depth) {
+    if (to.size() > bytes_max)
+        return std::unexpected("the row grows too much when it is converted");
     const bool is_array = json.starts_with('[');
     if (json == "null" || encoding.kind <= Kind::kInteger ||
         (is_array && depth == kArrayDepthMax)) {
@@ -152,7 +154,7 @@ Result<void> append_nested(std::string& to, std::string_view json, const Encodin
     to += '[';
     for (JsonChildren elements(json); const auto element = elements.next();) {
         if (to.back() != '[') to += ',';
-        DLOG_TRY(append_nested(to, element->value, encoding, depth + 1));
+        DLOG_TRY(append_nested(to, element->value, encoding, bytes_max, depth + 1));
     }
     to += ']';
     return {};
@@ -259,8 +261,9 @@ Encoding choose_encoding(const Encoding& column, const std::optional<Encoding>& 
     return {column.kind, column.scale, strings};
 }
 
-Result<void> append_sql_value(std::string& to, std::string_view json, const Encoding& encoding) {
-    return append_nested(to, json, encoding, 0);
+Result<void> append_sql_value(std::string& to, std::string_view json, const Encoding& encoding,
+                              std::size_t bytes_max) {
+    return append_nested(to, json, encoding, bytes_max, 0);
 }
 
 std::string base64_of_blob(std::string_view text) {

@@ -67,8 +67,10 @@ struct Assumptions {
                                        const Assumptions& assumptions);
 
 /// Appends the value as the column reads it. Scalars get the text form in which SQL prints them.
+/// It also fails once `to` has more than `bytes_max`.
 [[nodiscard]] Result<void> append_sql_value(std::string& to, std::string_view json,
-                                            const Encoding& encoding);
+                                            const Encoding& encoding,
+                                            std::size_t bytes_max = SIZE_MAX);
 
 /// Converts SQL's text of a BLOB.
 [[nodiscard]] std::string base64_of_blob(std::string_view text);

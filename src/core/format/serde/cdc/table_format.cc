@@ -35,8 +35,11 @@ Result<TableFormatPtr> TableFormat::of(const Settings& settings,
     for (const std::string_view setting :
          {settings.format, settings.key_format, settings.time_unit, settings.decimals})
         format.version.append(setting).push_back('\n');
-    for (const schema::Column& column : format.columns)
+    for (const schema::Column& column : format.columns) {
         format.version += column.member() + '\t' + column.type + '\n';
+        format.members[column.member()] = {encoding_of_type(column.type),
+                                           column.type.contains('[')};
+    }
     return std::make_shared<const TableFormat>(std::move(format));
 }
 

@@ -1,6 +1,8 @@
 /// The topic settings that describe how a connector writes a table's records.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,6 +35,11 @@ struct TableFormat {
         const Settings& settings, std::vector<schema::Column> columns);
 
     std::vector<schema::Column> columns;
+    struct Member {
+        Encoding encoding;  ///< that of the column's type
+        bool is_array = false;
+    };
+    std::map<std::string, Member, std::less<>> members = {};
     Assumptions assumptions = {};
     /// The values are Debezium's change events.
     bool has_events = false;

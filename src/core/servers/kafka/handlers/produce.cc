@@ -27,6 +27,7 @@
 #include "kafka/live_topics.h"
 #include "kafka/loop_budget.h"
 #include "kafka/partition_leaders.h"
+#include "kafka/record_checks.h"
 #include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
 #include "metadata/copy_origin.h"
@@ -48,6 +49,7 @@
 #include "record/builder.h"
 #include "replicas/partition_owner.h"
 #include "schema/external.h"
+#include "schema/kind.h"
 #include "schema/object.h"
 #include "snapshots/definitions/leader_checks.h"
 #include "snapshots/splits/write_check.h"
@@ -106,9 +108,9 @@ bool lacks_site_lease(const node::Core& owner, const ProducePart& part) {
 /// Returns false if the batch was built or checked for another definition of the topic.
 bool meets_definition(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
     if (!part.definition.is_checked()) {
-        if (!misses_key_format(*owner.view, *part.topic)) return true;
+        if (!misses_definition(*owner.view, *part.topic)) return true;
         reject_produce(*part.answer, ErrorCode::kNotEnoughReplicas,
-                       "The table's key.format is being changed.");
+                       "The table's definition is being changed.");
         return false;
     }
     using enum definitions::Verdict;
@@ -588,6 +590,14 @@ bool meets_routing(const Request& request, const node::TopicView& topic, Produce
     return false;
 }
 
+/// Whoever may change a table's settings could also turn its validation off.
+bool is_rewind(const Request& request, const ProduceWork& work, const node::TopicView& topic) {
+    return work.transactional_id.starts_with(schema::kRewindIdPrefix) && topic.is_table &&
+           topic.config.cleanup_compact &&
+           may(request, access::Operation::kAlterConfigs, access::ResourceType::kTopic,
+               topic.topic->name);
+}
+
 /// Resolves the partition and adds its batch to `work`, or sets its error immediately.
 void add_part(ProduceWork& work, const NamedTopic& named, Request& request,
               const ProduceRequest::PartitionProduceData& data, ProduceResult& answer) {
@@ -633,6 +643,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Request& request,
     part.topic = topic;
     part.partition = answer.index;
     if (work.caller->is_owner) part.definition = {data.definition_version, data.change_id};
+    part.is_rewind = is_rewind(request, work, *topic);
     part.batch = request.frame.bytes.slice_of(records.view());
     if (work.capability != nullptr && work.capability->limits_records())
         isolate_producer(*work.capability, part.batch);

@@ -102,8 +102,9 @@ struct Validation {
     Timestamp now;
 };
 
-bool runs_rules(const node::TopicView& topic) {
-    return topic.rules || topic.config.compaction_strategy.rule;
+bool runs_rules(const ProducePart& part) {
+    return subjects::has_rules(*part.topic, part.is_prechecked()) ||
+           part.topic->config.compaction_strategy.rule;
 }
 
 /// On the event loop, rules get no more steps than the batch's size justifies, so that a costly
@@ -124,14 +125,12 @@ std::size_t decoding_work_max(const ProducePart& part, std::size_t budget) {
 /// schemas need the compute pool.
 bool enable_checks(RecordChecks& checks, const ProducePart& part, std::size_t budget) {
     const node::TopicView& topic = *part.topic;
-    const bool is_from_sql = part.definition.is_checked();
-    if (subjects::checks_schemas(topic) && (part.schemas.are_possible || topic.cdc))
+    const bool is_from_sql = part.is_prechecked();
+    if (subjects::checks_schemas(topic, is_from_sql) && (part.schemas.are_possible || topic.cdc))
         checks.decode_with(part.schemas, decoding_work_max(part, budget));
     if (checks.decoder() && checks.decoder()->is_over_budget()) return false;
-    if (runs_rules(topic)) {
-        checks.check_rules_with(rule_steps_max(part, budget), is_from_sql,
-                                part.schemas.schemas.get());
-    }
+    if (runs_rules(part))
+        checks.check_rules_with(rule_steps_max(part, budget), part.schemas.schemas.get());
     if (!is_from_sql && KeyChecks::are_needed(topic))
         checks.check_keys(/*may_adopt=*/part.foreign_key.empty());
     return true;
@@ -144,7 +143,7 @@ std::optional<BatchStage> finish_checks(const RecordChecks& checks, ProducePart&
     const auto& decoder = checks.decoder();
     const rules::BatchCheck& rules = checks.rule_check();
     if (decoder) budget -= std::min(budget, decoder->work_bytes() * kRecordCheckWeight);
-    if (runs_rules(*part.topic))
+    if (runs_rules(part))
         budget -= std::min(budget, (steps_max - rules.steps_left) * kRuleStepWeight);
     if (const auto& keys = checks.key_checks(); keys && !keys->foreign_key().empty()) {
         part.foreign_key = keys->foreign_key();
@@ -164,9 +163,9 @@ std::optional<BatchStage> finish_checks(const RecordChecks& checks, ProducePart&
 std::expected<record::CheckedBatch, BatchStage> check_records(ProducePart& part,
                                                               const ProduceWork& work,
                                                               const Validation& validation) {
-    RecordChecks checks(
-        *part.topic, part.partition, part.batch.size(),
-        validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt);
+    RecordChecks checks(*part.topic, part.partition, part.batch.size(),
+                        validation.reads_keys ? std::optional(validation.key_secret) : std::nullopt,
+                        part.is_prechecked());
     checks.limit_to(work.capability);
     std::size_t& budget = validation.budget;
     const std::uint64_t rule_steps = rule_steps_max(part, budget);
@@ -268,9 +267,11 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
     }
     const metadata::TopicConfig& config = part.topic->config;
     // A table's format gives a better reason for a missing key.
-    const bool has_reason = part.topic->cdc && part.answer->error_code != ErrorCode::kNone;
+    const bool has_reason = part.topic->is_table && part.answer->error_code != ErrorCode::kNone;
+    // An updated row keeps its timestamp, however old.
+    const bool keeps_times = part.is_prechecked() && part.topic->uses_row_ids();
     if (const RecordRules rules(config, validation.now);
-        !has_reason && !rules.are_kept_by(checked)) {
+        !has_reason && !keeps_times && !rules.are_kept_by(checked)) {
         const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
         if (cost > validation.budget) return BatchStage::kValidate;
         validation.budget -= cost;
@@ -345,7 +346,7 @@ port::Task<std::optional<guard::MemoryBudget::Hold>> take_slot(
 
 /// Returns kValidate, or kFetchSchemas if the core lacks the topic's schemas.
 BatchStage take_cached_schemas(node::Core& owner, ProducePart& part) {
-    if (!subjects::checks_schemas(*part.topic)) return BatchStage::kValidate;
+    if (!subjects::checks_schemas(*part.topic, part.is_prechecked())) return BatchStage::kValidate;
     auto& registry = owner.part<subjects::TopicSubjects>();
     if (!registry.has_registry()) return BatchStage::kValidate;
     const std::string_view stem = subjects::subject_stem(*part.topic);

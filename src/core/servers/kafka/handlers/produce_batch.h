@@ -52,6 +52,7 @@ struct ProducePart {
     const node::TopicView* topic = nullptr;  // kept alive by ProduceWork::view
     std::int32_t partition = 0;
     node::ExpectedDefinition definition;
+    bool is_rewind = false;
     /// Keeps `topic` alive, if the batch needs another than that of the request's metadata.
     node::TopicViewPtr other_topic;
     std::uint32_t order = 0;  // position in the request
@@ -87,6 +88,8 @@ struct ProducePart {
     [[nodiscard]] bool is_validated() const { return stage > BatchStage::kValidate; }
     [[nodiscard]] bool is_waiting() const { return waiting != nullptr && !waiting->is_done; }
     [[nodiscard]] bool is_conditional() const { return keys != nullptr && !keys->expected.empty(); }
+    /// Whether the rows are checked already: SQL has written them, or `dlog rewind` restores them.
+    [[nodiscard]] bool is_prechecked() const { return definition.is_checked() || is_rewind; }
 };
 
 /// A Produce request in progress. Lives in its handler's coroutine frame on the connection's core.

@@ -82,9 +82,10 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
         if (!rest.empty() && !rest.starts_with('{'))
             raise(sqlstate::kInvalidParameterValue,
                   "the second argument of dlog_row must be the _rest column");
-        // A STRUCT with undeclared members is complete only in `_rest`.
+        // A STRUCT with undeclared members, or a value that does not fit, is complete only in
+        // `_rest`.
         for (const auto& [name, type] : duckdb::StructType::GetChildTypes(rows.GetType()))
-            if (type.IsNested() && !rest.empty() && builtins::member_of(rest, name))
+            if (!rest.empty() && builtins::member_of(rest, name))
                 object = without_member(object, name);
         set_text(result, row, join_objects(std::move(object), rest));
     }

@@ -250,9 +250,8 @@ Result<TopicPtr> PinnedLog::find_at(std::string_view name, std::int64_t time_ns)
         return was == nullptr ||
                (was->type == field.type && was->is_generated() == field.is_generated());
     };
-    if (now->id == then->id && now->is_keyed() == then->is_keyed() &&
-        now->has_row_ids() == then->has_row_ids() && now->view == then->view &&
-        now->start_offsets == then->start_offsets &&
+    if (now->id == then->id && now->has_primary_key() == then->has_primary_key() &&
+        now->view == then->view && now->start_offsets == then->start_offsets &&
         std::ranges::all_of(now->fields, has_same_type))
         return now;
     return contract::fail(sqlstate::kFeatureNotSupported,

@@ -74,9 +74,10 @@ bool parse_part(std::string_view part, Progress& progress, ParsedExclusions& exc
     const std::vector<std::string_view> words = split_at(part, ' ');
     if (words.size() == 5 && words[0] == "x")
         return parse_excluded(std::span(words).subspan(1), progress, exclusions);
-    if (words.size() == 2 && words[0] == "e")
-        return parse_into(words[1], progress.errors) && progress.errors > 0 &&
-               progress.errors <= -kNoTime;
+    if (words.size() == 2 && (words[0] == "e" || words[0] == "m")) {
+        std::int64_t& count = words[0] == "e" ? progress.errors : progress.misfits;
+        return parse_into(words[1], count) && count > 0 && count <= -kNoTime;
+    }
     if (words.size() == 4 && words[0] == "w")
         return parse_hold(std::span(words).subspan(1), progress);
     const auto parsed =
@@ -143,6 +144,7 @@ std::string progress_text(const Progress& progress) {
         for (const std::int64_t epoch : epochs) append(text, {epoch});
     }
     if (progress.errors > 0) text += ";e " + std::to_string(progress.errors);
+    if (progress.misfits > 0) text += ";m " + std::to_string(progress.misfits);
     append_counts(text, "counts", progress.counts);
     append_counts(text, "joined", progress.joined_counts);
     if (progress.frozen != kNoTime) append(text.append(";t frozen"), {progress.frozen, 0, 0, 0});

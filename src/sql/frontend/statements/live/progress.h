@@ -45,6 +45,8 @@ struct Progress {
 
     /// The number of records that have failed the query, and are listed in `NAME.errors`.
     std::int64_t errors = 0;
+    /// The number of records of streams that had an `_error` when the query read them.
+    std::int64_t misfits = 0;
 
     /// The records of the log from which the time of the windows comes, and of the other log of an
     /// interval join. Empty unless the query recomputes time windows from their records.
@@ -68,7 +70,7 @@ struct Progress {
 /// and `;t frozen time 0 0 0`.
 ///
 /// Open transactions add `;x ID partition first producer` and `;w partition first watermark`.
-/// Failed records add `;e count`. A changefeed adds `;p IDS epoch ...`.
+/// Failed records add `;e count`, and misfits `;m count`. A changefeed adds `;p IDS epoch ...`.
 [[nodiscard]] std::string progress_text(const Progress& progress);
 /// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);

@@ -156,9 +156,9 @@ class Scanner {
     std::optional<Kind> take_object_kind() {
         while (take_any(reader_, {"materialized", "continuous", "external", "foreign"})) {
         }
-        is_table_ = reader_.peek().is("table");
-        if (take_any(reader_, {"table", "view", "sequence", "query", "location", "documents",
-                               "facts", "graph"}))
+        is_table_ = is_any(reader_.peek(), {"table", "stream"});
+        if (take_any(reader_, {"table", "stream", "view", "sequence", "query", "location",
+                               "documents", "facts", "graph"}))
             return Kind::kRelation;
         if (reader_.take({"index"})) return Kind::kIndex;
         if (take_any(reader_, {"type", "domain"})) return Kind::kType;
@@ -191,7 +191,7 @@ class Scanner {
             found_.push_back({.parts = {"a property graph"}, .form = Form::kUnbindable});
             return false;
         }
-        const bool is_plain_table = reader_.peek().is("table");
+        const bool is_plain_table = is_any(reader_.peek(), {"table", "stream"});
         const auto kind = take_object_kind();
         if (!kind) return reader_.peek().is("macro");
         reader_.take({"concurrently"});

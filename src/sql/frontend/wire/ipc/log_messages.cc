@@ -129,7 +129,9 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->pipeline = text_in(message.pipeline);
     topic->object = text_in(message.object);
     topic->external = text_in(message.external);
-    topic->allows_row_ids = message.allows_row_ids;
+    topic->kind = message.kind;
+    topic->undeclared_members = message.undeclared_members;
+    topic->allows_validation = message.allows_validation;
     if (auto parsed = schema::parse_schema(as_text(message.schema))) {
         for (auto [name, type, is_key, is_required, default_value, member] : parsed->columns) {
             const auto [generation, is_stored] = schema::split_generation(type);

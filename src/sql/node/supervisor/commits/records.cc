@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/row_id.h"
 #include "client/producer/partitioner.h"
 #include "client/producer/producer.h"
 #include "port/entropy.h"
@@ -158,6 +159,8 @@ contract::Result<RoutedRecords> route_records(const node::Core& core,
             const auto writable = topic.ranges->writable();
             partition = record.key ? topic.ranges->route(*record.key)
                                    : writable[static_cast<std::size_t>(chance) % writable.size()];
+        } else if (record.partition < 0 && record.key && topic.uses_row_ids()) {
+            partition = partition_for_row_id(*record.key, count);
         } else if (record.partition < 0 && record.key) {
             partition = client::hashed_partition(client::Partitioning::kMurmur2, *record.key, count)
                             .value_or(partition);

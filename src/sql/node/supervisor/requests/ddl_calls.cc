@@ -21,6 +21,7 @@
 #include "supervisor/detached.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/hidden_dependents.h"
+#include "supervisor/requests/row_id_checks.h"
 #include "supervisor/requests/schema_calls.h"
 #include "supervisor/requests/topic_identity.h"
 #include "supervisor/topic_settings.h"
@@ -56,9 +57,10 @@ contract::Result<void> controller_result(const std::optional<metadata::Rejection
 contract::Result<void> check_start_offsets(const node::TopicView& topic, std::size_t count) {
     const std::string& name = topic.topic->catalog.current.name;
     if (!topic.config.cleanup_delete) {
-        return contract::fail(sqlstate::kFeatureNotSupported,
-                              "the records of \"" + name + "\" cannot be deleted",
-                              "The topic's cleanup.policy does not include delete.");
+        return contract::fail(
+            sqlstate::kFeatureNotSupported, "the records of \"" + name + "\" cannot be deleted",
+            topic.config.compacts_rows ? "Its rows have changed. Use DELETE."
+                                       : "The topic's cleanup.policy does not include delete.");
     }
     if (count == topic.topic->partitions.size()) return {};
     return std::unexpected(contract::outdated_definition(name));
@@ -310,6 +312,9 @@ contract::Result<void> DdlCalls::authorize(const Change& change, const node::Top
     }
     if (change.settings.empty() && !change.owner && (gets_name || is_truncated)) return {};
     actions[kAlterAction].insert(name);
+    if (change.settings.size() == 1 && !change.owner &&
+        only_gives_row_ids(topic, change.settings[0].name, as_text(change.settings[0].value)))
+        return log_.check_write(change.name);
     return log_.check(Operation::kAlterConfigs, "change", change.name);
 }
 

@@ -15,6 +15,7 @@
 #include "base/sqlstate.h"
 #include "base/system_topics.h"
 #include "base/time_text.h"
+#include "base/trim.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "client/admin/topic_check.h"
@@ -41,10 +42,10 @@
 #include "schema/constraints.h"
 #include "schema/external.h"
 #include "schema/indexes.h"
+#include "schema/kind.h"
 #include "schema/live.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
-#include "schema/row_ids.h"
 #include "schema/sequence.h"
 #include "serde/cdc/topic_settings.h"
 #include "snapshots/definitions/leader_checks.h"
@@ -97,6 +98,20 @@ contract::Result<void> engine_result(client::Result<void> result, const std::str
         error.sqlstate == sqlstate::kInsufficientPrivilege ? not_allowed(action, topic) : error);
 }
 
+port::Task<contract::Result<void>> alter_as(InternalClient* client, std::string topic,
+                                            std::vector<client::SettingChange> changes,
+                                            bool is_check) {
+    const port::Gate::Hold hold = client->users().enter();
+    // An interrupt would leave the outcome of a real change unknown.
+    std::optional<EndAtInterrupt> watch;
+    if (is_check) watch.emplace(*client);
+    auto altered = co_await client::alter_settings(
+        client->cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
+        std::move(changes), is_check, client->cluster().default_deadline());
+    if (is_check && client->is_ended()) co_return std::unexpected(statement_cancelled());
+    co_return engine_result(std::move(altered), "change", topic);
+}
+
 std::optional<std::int32_t> take_number(std::map<std::string, std::string>& settings,
                                         const std::string& name) {
     const auto found = settings.extract(name);
@@ -108,6 +123,10 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
 /// Adds the settings that every engine gets unchanged.
 void describe_sql_settings(const node::TopicView& view, ipc::TopicList::TopicData& topic) {
     topic.schema = as_bytes(setting_of(view, schema::kSetting));
+    topic.kind = trim(setting_of(view, schema::kKindSetting));
+    topic.undeclared_members = trim(setting_of(view, schema::kUndeclaredMembersSetting));
+    topic.allows_validation =
+        metadata::parse_boolean(setting_of(view, schema::kValidationSetting)).value_or(true);
     topic.view = as_bytes(setting_of(view, kViewSetting));
     topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
     topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
@@ -259,8 +278,6 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
             topic.pipeline = as_bytes(text);
     }
-    topic.allows_row_ids =
-        metadata::parse_boolean(setting_of(view, schema::kRowIdsSetting)).value_or(false);
     topic.is_copy = view.config.is_copy;
     topic.tenant_prefix = access::in_tenant(view.tenant);
     if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
@@ -619,22 +636,24 @@ port::Task<contract::Result<void>> NodeLog::drop(std::string topic) {
 port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
                                                   std::vector<client::SettingChange> changes,
                                                   bool is_check) {
-    DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
-    InternalClient& client = this->client();
-    const port::Gate::Hold hold = client.users().enter();
-    // An interrupt would leave the outcome of a real change unknown.
-    std::optional<EndAtInterrupt> watch;
-    if (is_check) watch.emplace(client);
-    const bool checks_users = is_check && adds_row_ids(core_, topic, changes);
-    auto altered = co_await client::alter_settings(
-        client.cluster(), {.kind = client::ConfigTarget::Kind::kTopic, .name = topic},
-        std::move(changes), is_check, client.cluster().default_deadline());
-    if (is_check && client.is_ended()) co_return std::unexpected(statement_cancelled());
-    if (!altered || !checks_users) co_return engine_result(std::move(altered), "change", topic);
-    InternalClient inspector(core_, access_, {.principal = {}, .is_owner = true}, is_interrupted_);
-    const contract::Result<void> unused = co_await check_unused_as_log(&inspector, topic);
-    co_await inspector.close();
-    co_return unused;
+    const node::TopicView* const view = core_.view->find(std::string_view(topic));
+    const bool is_for_writer =
+        is_check && view != nullptr && changes.size() == 1 &&
+        only_gives_row_ids(*view, changes[0].name, changes[0].value.value_or(""));
+    DLOG_CO_TRY(is_for_writer ? check_write(topic)
+                              : check_not_new(Operation::kAlterConfigs, "change", topic));
+    const contract::Result<void> unused = is_check && view != nullptr
+                                              ? check_live_queries(core_, *view, changes)
+                                              : contract::Result<void>();
+    // Kafka's API would demand the privilege to change any setting.
+    std::optional<InternalClient> deputy;
+    if (is_for_writer)
+        deputy.emplace(core_, access_, access::Caller{.principal = {}, .is_owner = true},
+                       is_interrupted_);
+    const contract::Result<void> altered =
+        co_await alter_as(deputy ? &*deputy : &client(), topic, std::move(changes), is_check);
+    if (deputy) co_await deputy->close();
+    co_return altered ? unused : altered;
 }
 
 port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) {

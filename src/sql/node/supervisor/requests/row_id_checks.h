@@ -1,25 +1,25 @@
-/// Keeps SQL from giving row ids to a table that is in use as a log. Only the node sees all of its
-/// readers and writers (docs/decisions/0066-row-ids-and-writes-in-with.md).
+/// Checks on the changes after which the records of a topic replace each other. Only the node sees
+/// all live queries, because a session sees only the topics that its user may describe.
 #pragma once
 
 #include <span>
-#include <string>
+#include <string_view>
 
 #include "client/admin/admin.h"
 #include "contract/error.h"
 #include "node/core.h"
-#include "port/task.h"
-#include "supervisor/internal_client.h"
 
 namespace dlog::supervisor {
 
-/// Whether the changes give row ids to the topic.
-[[nodiscard]] bool adds_row_ids(const node::Core& core, const std::string& topic,
-                                std::span<const client::SettingChange> changes);
+/// Whether this setting only prepares a table without a PRIMARY KEY for its first UPDATE or DELETE.
+/// That needs no more than the privilege to write.
+[[nodiscard]] bool only_gives_row_ids(const node::TopicView& topic, std::string_view setting,
+                                      std::string_view value);
 
-/// Fails with 55006 if a live query, a pipeline or a consumer group uses the topic. The error does
-/// not name it, because the user may not be allowed to describe it. `client` must be a super user.
-[[nodiscard]] port::Task<contract::Result<void>> check_unused_as_log(InternalClient* client,
-                                                                     std::string topic);
+/// Fails with 55006 if the changes give the topic row ids or a PRIMARY KEY, and a live query could
+/// not follow that. It does not name the query.
+[[nodiscard]] contract::Result<void> check_live_queries(
+    const node::Core& core, const node::TopicView& topic,
+    std::span<const client::SettingChange> changes);
 
 }  // namespace dlog::supervisor

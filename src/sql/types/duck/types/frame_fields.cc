@@ -107,10 +107,10 @@ FrameFields::FrameFields(const decoding::TopicSchemasPtr& schemas,
     }
 }
 
-void FrameFields::read(std::string_view value, JsonFields& json,
+bool FrameFields::read(std::string_view value, JsonFields& json,
                        std::vector<JsonFields::Target>& targets, std::size_t row) {
-    if (decoder_.read_cells(value, cells_) && store_cells(json, targets, row)) return;
-    json.read(decoder_.decode({}, value).value, targets, row, nullptr);
+    if (decoder_.read_cells(value, cells_) && store_cells(json, targets, row)) return true;
+    return json.read(decoder_.decode({}, value).value, targets, row, nullptr);
 }
 
 bool FrameFields::store_cells(JsonFields& json, std::vector<JsonFields::Target>& targets,

@@ -19,8 +19,9 @@ class FrameFields {
     FrameFields(const decoding::TopicSchemasPtr& schemas,
                 const std::vector<JsonFields::Target>& targets);
 
-    /// Fills one row of every target. The columns of an invalid record are NULL.
-    void read(std::string_view value, JsonFields& json, std::vector<JsonFields::Target>& targets,
+    /// Fills one row of every target. The columns of an invalid record are NULL, and the result
+    /// is false.
+    bool read(std::string_view value, JsonFields& json, std::vector<JsonFields::Target>& targets,
               std::size_t row);
 
   private:

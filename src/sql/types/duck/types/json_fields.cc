@@ -25,6 +25,7 @@
 #include "duck/types/type_names.h"
 #include "duck/types/vector_type.h"
 #include "schema/text_cast.h"
+#include "schema/value_rules.h"
 #include "serde/frame.h"
 
 namespace dlog::duck {
@@ -459,7 +460,7 @@ std::string shortened(std::string text) {
     return text + "...";
 }
 
-void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::size_t row,
+bool JsonFields::read(std::string_view json, std::vector<Target>& targets, std::size_t row,
                       std::string* error, std::string* rest) {
     JsonDocument document(nullptr, &yyjson_doc_free);
     yyjson_read_err reason{};
@@ -469,18 +470,39 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (error != nullptr && has_value && !yyjson_is_obj(root))
         *error =
             root == nullptr ? unreadable_value(json, reason) : "the value is not a JSON object";
+    bool fits = !has_value || yyjson_is_obj(root);
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
         // A target without a vector only excludes its member from `rest`.
         const Fit fit = target.vector == nullptr ? Fit::kComplete : fill(target, value, row, error);
+        const std::string_view similar = value == nullptr ? find_misspelling(root, target) : "";
+        fits = fits && fit != Fit::kMisfit && similar.empty();
+        if (!similar.empty() && error != nullptr && error->empty())
+            *error = schema::misspelled_member_text(target.column, target.name, similar);
         if (rest == nullptr || value == nullptr || target.in_rest == InRest::kAlways) continue;
         if (fit == Fit::kComplete || (fit == Fit::kMisfit && target.in_rest == InRest::kIfPartial))
             taken_.push_back(target.name);
     }
-    if (rest == nullptr) return;
+    if (rest == nullptr) return fits;
     rest->clear();
     if (yyjson_obj_size(root) > taken_.size()) *rest = other_members(root, taken_);
+    return fits;
+}
+
+std::string_view JsonFields::find_misspelling(yyjson_val* object, const Target& target) const {
+    if (!topic_ || target.column.empty()) return {};
+    yyjson_obj_iter members = yyjson_obj_iter_with(object);
+    while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
+        const std::string_view member = text_of(name);
+        const auto is_member = [&](const auto& dropped) { return dropped.second == member; };
+        if ((equal_ignoring_case(member, target.name) ||
+             equal_ignoring_case(member, target.column)) &&
+            topic_->find_member(member) == nullptr &&
+            std::ranges::none_of(topic_->dropped, is_member))
+            return member;
+    }
+    return {};
 }
 
 void JsonFields::read_member(std::string_view json, const Target& target, std::size_t row) {

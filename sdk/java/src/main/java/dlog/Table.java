@@ -23,7 +23,7 @@ public final class Table {
             Set.of("_key", "_value", "_partition", "_offset", "_timestamp", "_error", "_rest");
     // A match inside a string literal can only reject a write, never allow one.
     private static final String CONSTRAINT = "(?i)(?:^|;)\\s*((?:\"[^\"]*\")+|[^\\s;]+)\\s+";
-    private static final Pattern ON_PUT = Pattern.compile(CONSTRAINT + "(?:CHECK|UNIQUE|FOREIGN)\\b");
+    private static final Pattern ON_PUT = Pattern.compile(CONSTRAINT + "(?:UNIQUE|FOREIGN)\\b");
     private static final Pattern ON_DELETE = Pattern.compile(CONSTRAINT + "REFERENCED\\b");
     private static final Pattern SCHEMA_TOKEN = Pattern.compile("(?:\"[^\"]*\")+|(?:'[^']*')+|[^\\s,()]+|\\S");
 

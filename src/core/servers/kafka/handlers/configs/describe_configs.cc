@@ -75,8 +75,9 @@ bool may_read_table_settings(const Request& request,
     const auto is_strategy = [](std::string_view key) { return key.starts_with(kStrategySetting); };
     const auto is_for_readers = [&](std::string_view key) {
         return is_strategy(key) || key == "cleanup.policy" || key == "delete.retention.ms" ||
-               key == "encryption" || key == "model" || key == "schema" || key == "constraints" ||
-               key == "key.format" || key.starts_with("debezium.");
+               key == "encryption" || key == "kind" || key == "model" || key == "schema" ||
+               key == "constraints" || key == "partitioning" || key == "key.format" ||
+               key.starts_with("debezium.");
     };
     return asked.resource_type == kTopicResource && keys &&
            std::ranges::any_of(*keys, is_strategy) && std::ranges::all_of(*keys, is_for_readers) &&

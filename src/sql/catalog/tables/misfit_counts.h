@@ -1,0 +1,38 @@
+/// Tells a reader that values have read as NULL, because they do not fit their columns.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "duck/duckdb.h"
+
+namespace dlog::duck {
+
+/// At the end of each query, sends one warning for each topic in which a scan has found such
+/// records. Thread-safe.
+class MisfitCounts final : public duckdb::ClientContextState {
+  public:
+    using Count = std::shared_ptr<std::atomic<std::int64_t>>;
+
+    static MisfitCounts& of(duckdb::ClientContext& context);
+
+    /// Returns the counter of a new scan. Scans of one topic may read the same records, so the
+    /// warning has the highest count, not their sum.
+    [[nodiscard]] Count add_scan(const std::string& topic);
+    /// Whether a query has found any since the last call.
+    [[nodiscard]] bool take_has_found() { return has_found_.exchange(false); }
+
+    using ClientContextState::QueryEnd;
+    void QueryEnd(duckdb::ClientContext& context) override;
+
+  private:
+    std::mutex mutex_;
+    std::multimap<std::string, Count> scans_;
+    std::atomic<bool> has_found_ = false;
+};
+
+}  // namespace dlog::duck

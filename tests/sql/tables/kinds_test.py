@@ -1,0 +1,192 @@
+"""Streams and tables: the manual's matrix of kinds and operations, the hints of its errors, and misfit counts."""
+
+import itertools
+import json
+import os
+import pathlib
+import re
+import subprocess
+import urllib.request
+
+import psycopg
+import pytest
+from dlog_command import dlog
+from node import BINARY, Node
+from sql_clients import connect
+from waiting import PATIENCE_S, eventually
+
+PAGE = pathlib.Path(__file__).parents[3] / "docs/guides/sql/streams-and-tables.md"
+UPDATES_DOCS = "DLOG_UPDATE_DOCS" in os.environ  # Tests run without these variables.
+ROW = '1={"id":1,"n":1}'
+KINDS = {
+    "stream": "CREATE STREAM {} (id INT, n INT)",
+    "compacted stream": "CREATE STREAM {} (id INT, n INT) WITH (cleanup.policy = 'compact')",
+    "table without a key": "CREATE TABLE {} (id INT, n INT)",
+    "table with a key": "CREATE TABLE {} (id INT PRIMARY KEY, n INT)",
+    "table with `UNIQUE`": "CREATE TABLE {} (id INT PRIMARY KEY, n INT UNIQUE)",
+}
+# A record as KEY=VALUE, or a statement.
+OPERATIONS = {
+    "produce with a key that a row has": ROW,
+    "produce without a key": '={"id":2}',
+    "produce without a value": "1=",
+    "produce a value of the wrong type": '2={"id":2,"n":"many"}',
+    "produce a member without a column": '2={"id":2,"other":1}',
+    "`INSERT`": "INSERT INTO {} VALUES (2, 2)",
+    "`UPDATE`": "UPDATE {} SET n = 2",
+    "`DELETE ... WHERE`": "DELETE FROM {} WHERE id = 1",
+    "`TRUNCATE`": "TRUNCATE {}",
+    "`SELECT ... FOR UPDATE`": "SELECT * FROM {} FOR UPDATE",
+    "`ADD COLUMN`": "ALTER TABLE {} ADD m INT",
+    "`ADD COLUMN` with a default": "ALTER TABLE {} ADD m INT DEFAULT 1",
+    "widen a column": "ALTER TABLE {} ALTER n TYPE DOUBLE PRECISION",
+    "`ALTER COLUMN ... USING`": "ALTER TABLE {} ALTER n TYPE BIGINT USING n * 2",
+    "`SET (kind = 'table')`": "ALTER TABLE {} SET (kind = 'table')",
+    "`SET (kind = 'stream')`": "ALTER TABLE {} SET (kind = 'stream')",
+}
+NAMES = (f"t{number}" for number in itertools.count())
+
+
+@pytest.fixture(scope="module")
+def node():
+    with Node(settings={"sql-columns-cpu-percent": "100"}) as started:
+        yield started
+
+
+@pytest.fixture
+def sql(node):
+    with connect(node) as connection:
+        yield connection
+
+
+def produce(node, topic: str, record: str, *words: str) -> str:
+    """Returns the error, or an empty string."""
+    key, value = record.split("=", 1)
+    command = [BINARY, "produce", topic, "--bootstrap", node.bootstrap, "-K", "=", "--null-marker", "NULL", *words]
+    ran = subprocess.run(command, input=f"{key or 'NULL'}={value or 'NULL'}\n", capture_output=True, text=True,
+                         timeout=PATIENCE_S)  # fmt: skip
+    assert ran.returncode in (0, 1), ran
+    return ran.stderr if ran.returncode else ""
+
+
+def outcome(node, sql, create: str, operation: str) -> str:
+    table = next(NAMES)
+    sql.execute(create.format(table))
+    if produce(node, table, ROW):
+        sql.execute(f"INSERT INTO {table} VALUES (1, 1)")
+    if operation[0].isupper():
+        try:
+            sql.execute(operation.format(table))
+        except psycopg.Error as error:
+            assert error.sqlstate in ("0A000", "22023") or "needs a key" in str(error), error
+            return "error"
+        return "yes"
+    if produce(node, table, operation):
+        return "error"
+    count, errors = sql.execute(f"SELECT count(*), count(_error) FROM {table}").fetchone()
+    return ["deletes the row", "replaces the row", "adds a row"][count] + ", with a warning" * errors
+
+
+def test_the_manual_has_the_outcome_of_each_operation_on_each_kind(node, sql):
+    lines = [["", *KINDS], ["---"] * (len(KINDS) + 1)]
+    for name, operation in OPERATIONS.items():
+        lines.append([name, *(outcome(node, sql, create, operation) for create in KINDS.values())])
+    matrix = "".join(f"| {' | '.join(line)} |\n" for line in lines)
+    page = PAGE.read_text()
+    wanted = re.sub(r"(<!-- matrix:begin.*?\n).*(<!-- matrix:end)", lambda m: f"{m[1]}\n{matrix}\n{m[2]}",
+                    page, flags=re.S)
+    if UPDATES_DOCS:
+        PAGE.write_text(page := wanted)
+    assert page == wanted, "run this test with DLOG_UPDATE_DOCS=1, and commit the page"
+
+
+@pytest.mark.parametrize("statement", ["UPDATE {} SET n = 2", "DELETE FROM {} WHERE n = 0",
+                                       "ALTER TABLE {} ADD m INT DEFAULT 1",
+                                       "ALTER TABLE {} ALTER n TYPE BIGINT USING n * 2"])  # fmt: skip
+def test_the_hint_for_a_stream_converts_it(node, sql, statement):
+    stream = next(NAMES)
+    dlog(node, "topic", "create", stream, "-c", "schema=id INT, n INT")
+    assert produce(node, stream, ROW) == ""
+    with pytest.raises(psycopg.errors.FeatureNotSupported) as rejected:
+        sql.execute(statement.format(stream))
+    sql.execute(rejected.value.diag.message_hint.split(": ")[1])
+    sql.execute(statement.format(stream))
+    assert produce(node, stream, ROW) == ""
+    assert sql.execute(f"SELECT count(*) FROM {stream}").fetchone() == (2,)
+
+
+@pytest.mark.parametrize("columns, record, column", [
+    ("id INT PRIMARY KEY", '1={"id":1,"n":1}', "n"),
+    ("id INT PRIMARY KEY, s STRUCT(a INT)", '1={"s":{"b":1}}', "s"),
+    ("id INT PRIMARY KEY, n INT UNIQUE", ROW, "n_key"),
+    ("id INT PRIMARY KEY, n INT UNIQUE", "1=", "n_key"),
+    ("id INT PRIMARY KEY, n INT REFERENCES {0}", "1=", "n_fkey"),
+    ("id INT PRIMARY KEY, n INT CHECK (sin(n) > 0)", ROW, "n_check"),
+    ("id INT, n INT GENERATED ALWAYS AS (id + 1) STORED NOT NULL", ROW, "n"),
+])  # fmt: skip
+def test_the_setting_that_a_producers_error_names_lets_the_record_in(node, sql, columns, record, column):
+    table = next(NAMES)
+    sql.execute(f"CREATE TABLE {table} ({columns.format(table)})")
+    error = produce(node, table, record)
+    assert f"{column}: " in error
+    dlog(node, "topic", "alter", table, "-c", re.search(r"set (schema[.\w]+=\w+)", error)[1])
+    assert produce(node, table, record) == ""
+
+
+def test_a_misplaced_key_is_told_its_partition_and_a_misspelled_member_its_name(node, sql):
+    sql.execute("CREATE TABLE placed (id INT PRIMARY KEY, userId INT) WITH (partitions = 4)")
+    errors = [produce(node, "placed", '1={"userid":5}', "--partition", str(number)) for number in range(4)]
+    assert errors.count("") == 1
+    assert all(f"partition {errors.index('')}," in error and "partitioner=murmur2_random" in error
+               for error in errors if error)  # fmt: skip
+    assert 'is stored as "userid"' in produce(node, "placed", '1={"userId":6}')
+    assert "record key" in produce(node, "placed", '1={"id":2}')
+    assert sql.execute("TABLE placed").fetchall() == [(1, 5)]
+
+
+@pytest.mark.parametrize("settings", [["encryption=per-key"], ["cleanup.policy=compact"]])
+def test_column_files_that_would_never_be_built_are_an_error(node, settings):
+    options = [word for setting in ["schema=n INT", "columns=always", *settings] for word in ("-c", setting)]
+    assert settings[0] in dlog(node, "topic", "create", next(NAMES), *options, code=1)
+
+
+def test_a_statement_that_changes_no_row_leaves_a_table_as_it_was(node, sql):
+    sql.execute("CREATE TABLE untouched (n INT)")
+    assert produce(node, "untouched", 'ann={"n":1}') == ""
+    before = dlog(node, "topic", "describe", "untouched")
+    sql.execute("DELETE FROM untouched WHERE n < 0; SELECT * FROM untouched FOR UPDATE")
+    assert dlog(node, "topic", "describe", "untouched") == before
+    assert sql.execute("SELECT _key, _value FROM untouched").fetchall() == [("ann", '{"n":1}')]
+    assert "reserved" in produce(node, "untouched", 'dlog-row:0:0={"n":2}')
+    for statement in "(_key, n) VALUES ('dlog-row:0:0', 2)", """(_value) VALUES ('{"n":"many"}')""":
+        with pytest.raises(psycopg.errors.CheckViolation):
+            sql.execute(f"INSERT INTO untouched {statement}")
+
+
+def test_the_kind_is_listed_and_survives_a_dump(node, sql):
+    sql.execute("CREATE STREAM listed_stream (n INT); CREATE TABLE listed_table (n INT)")
+    for listing in dlog(node, "topic", "list", "--long"), dlog(node, "sql", text="\\d\n"):
+        assert re.findall(r"listed_(\w+)\W+(\w+)", listing) == [("stream", "stream"), ("table", "table")]
+    options = sql.execute("SELECT reloptions FROM pg_class WHERE relname LIKE 'listed%' ORDER BY relname").fetchall()
+    assert options == [(["kind=stream"],), (None,)]
+
+
+def test_misfits_are_counted_in_a_notice_a_views_status_and_over_http(node, sql):
+    notices = []
+    sql.add_notice_handler(lambda notice: notices.append((notice.message_primary.split()[0], notice.message_hint)))
+    sql.execute("CREATE STREAM noisy (n INT) WITH (partitions = 1)")
+    sql.execute("CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM noisy")
+    dlog(node, "produce", "noisy", text='{"n":1}\n{"n":"x"}\nnot JSON\n{"N":2}\n' * 1000)
+    eventually(lambda: json.loads(dlog(node, "view", "describe", "total", "--json"))["misfits"], equals=3000)
+    request = urllib.request.Request(f"http://127.0.0.1:{node.http_port}/v1/sql", b"SELECT n FROM noisy LIMIT 5",
+                                     {"Accept": "application/vnd.dlog.rows"})  # fmt: skip
+    with urllib.request.urlopen(request) as response:
+        assert "do not fit" in json.loads(response.readlines()[-1])["warning"]
+    for source in "Records: 4000", "Column files: 1":
+        eventually(lambda: sql.execute("EXPLAIN ANALYZE SELECT sum(n) FROM noisy").fetchall(),
+                   until=lambda plan, source=source: source in str(plan))  # fmt: skip
+        notices.clear()
+        assert sql.execute("SELECT sum(n) FROM noisy").fetchone() == (1000,)
+        [(count, hint)] = notices
+        assert count == "3000" and len(sql.execute(hint.split(": ")[1]).fetchall()) == 3000
+        sql.execute("ALTER STREAM noisy SET (columns = 'always')")
