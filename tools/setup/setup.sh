@@ -246,6 +246,9 @@ if [ "$level" = full ]; then
     step "installing the wheels of applications-requirements.txt" \
         install_apart applications -r "$setup/applications-requirements.txt" ||
         die "pip could not install the wheels of tools/setup/applications-requirements.txt"
+    # dbt-core 1.11 asks for mashumaro below 3.15, which does not run on Python 3.14.
+    step "installing mashumaro for dbt" install_apart applications --no-deps mashumaro==3.17 ||
+        die "pip could not install mashumaro"
     step "installing the wheels of moto-requirements.txt" install_apart moto -r "$setup/moto-requirements.txt" ||
         die "pip could not install the wheels of tools/setup/moto-requirements.txt"
     step "building onetun and Rosenpass" "$setup/wireguard-peers.sh" "$root/.cache/wireguard-peers" ||
