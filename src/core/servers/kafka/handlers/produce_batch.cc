@@ -10,6 +10,7 @@
 #include "kafka/gateway.h"
 #include "kafka/loop_budget.h"
 #include "kafka/record_checks.h"
+#include "metadata/value_rules.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "node/subjects/topic_subjects.h"
@@ -351,8 +352,12 @@ BatchStage take_cached_schemas(node::Core& owner, ProducePart& part) {
     if (!registry.has_registry()) return BatchStage::kValidate;
     const std::string_view stem = subjects::subject_stem(*part.topic);
     const auto cached = registry.cached(stem);
-    if (!cached) return BatchStage::kFetchSchemas;
-    part.schemas = {.schemas = *cached, .are_possible = !stem.empty()};
+    // A table that is only validated by default needs no registry until a record has a schema id.
+    const node::TopicView& topic = *part.topic;
+    const bool can_wait = topic.value_rules && !topic.has_rule && !topic.cdc &&
+                          !metadata::asks_for_validation(topic.topic->configs);
+    if (!cached && !can_wait) return BatchStage::kFetchSchemas;
+    part.schemas = {.schemas = cached.value_or(nullptr), .are_possible = !stem.empty()};
     return BatchStage::kValidate;
 }
 
