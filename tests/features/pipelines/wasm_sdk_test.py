@@ -15,7 +15,7 @@ pytestmark = pytest.mark.full
 EXAMPLES = ROOT / "examples/functions"
 # Only Debian's compiler has a standard library for WASI. It is older than cargo supports, so it is called directly.
 RUSTC = ("/usr/bin/rustc", "--edition=2021", "--target=wasm32-wasi", "-O", "-Cstrip=symbols",
-         "-Clinker=wasm-ld-19", "-Clink-arg=--no-fatal-warnings")
+         "-Clinker=wasm-ld-22", "-Clink-arg=--no-fatal-warnings")
 CRATE = "wasmtime-c-api-impl"
 # All pointers count as one type, and the structures are compared by their layout.
 COMPARISON = """
