@@ -314,8 +314,8 @@ def test_protobuf_and_json_schema_keys_have_one_spelling(node, sql, tmp_path):
     )
     sql("CREATE TABLE proto (id INT PRIMARY KEY) WITH (format = 'debezium', partitions = 2)")
     keys = [framed("proto", "key", key(id=i)) for i in range(3)]
-    created, deleted = (framed("proto", "value", envelope(op=op, after={})) for op in "cd")
-    assert not produce(node, "proto", *((one, created) for one in keys), (keys[1], deleted))
+    created = [framed("proto", "value", envelope(op="c", after={"id": i})) for i in range(3)]
+    assert not produce(node, "proto", *zip(keys, created), (keys[1], framed("proto", "value", envelope(op="d"))))
     assert "INVALID_RECORD" in produce(node, "proto", (keys[2] + b"\x08\x02", None))
     assert sql("SELECT id, _error FROM proto ORDER BY id") == [(0, None), (2, None)]
 

@@ -137,8 +137,9 @@ def check_types(site: Site, settings: str, table_settings: str) -> None:
 
 def test_the_table_equals_postgresql_after_kills_of_each_part(site):
     check_types(site, "errors.retry.delay.max.ms=500\nretriable.restart.connector.wait.ms=500", "")
-    # A worker that has stored no offset would take a new snapshot.
-    eventually((site.folder / "connect.offsets").exists, "the worker stores its offsets")
+    # Without an offset after its snapshot, a worker would take a new one, which misses deletions.
+    eventually((site.folder / "connect.offsets").read_bytes, "the worker stores an offset in the WAL",
+               until=lambda stored: b"lsn" in stored and b"INITIAL" not in stored, ignoring=FileNotFoundError)
     chance = random.Random(1)
 
     def change_rows() -> None:
@@ -185,7 +186,7 @@ def test_events_without_schemas_need_only_the_documented_settings(site):
         for part in ("key", "value")
     )
     settings = converters + "time.precision.mode=isostring\ndecimal.handling.mode=string"
-    check_types(site, settings, ", debezium.decimals = 'string'")
+    check_types(site, settings, ", debezium.decimals = 'string', schema.validation = false")
     site.source("ALTER TABLE typed REPLICA IDENTITY DEFAULT; UPDATE typed SET flag = true WHERE id = 3")
     query = """SELECT big, _error LIKE 'big: %REPLICA IDENTITY FULL%' FROM "shop.public.typed" WHERE id = 3"""
     eventually(lambda: site.target(query), "the error for the TOASTed value", equals=[(None, True)])

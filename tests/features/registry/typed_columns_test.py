@@ -216,7 +216,7 @@ def test_protobuf_rows_lose_no_unknown_field_and_no_null(node, sql):
 
 @pytest.mark.full
 def test_windows_and_continuous_queries_do_not_lose_a_record_whose_schema_comes_later(node, sql):
-    sql("CREATE TABLE ticks (id BIGINT) WITH (partitions = 1)")
+    sql("CREATE STREAM ticks (id BIGINT) WITH (partitions = 1)")
     window = "TUMBLE(_timestamp, INTERVAL '1' DAY)"
     sql(f"CREATE MATERIALIZED VIEW daily AS SELECT window_start, sum(id) AS total FROM ticks GROUP BY {window}")
     sql("CREATE CONTINUOUS QUERY copier WITH (on_error = 'stop') INTO copied AS SELECT id FROM ticks")
@@ -306,7 +306,8 @@ def test_an_unavailable_registry_fails_a_query_and_leaves_no_null_rows(tmp_path)
                             ignoring=KeyError)  # fmt: skip
         other = cluster.nodes[holder % 3 + 1]
         session = connect(other)
-        rows(session, "CREATE TABLE t (id BIGINT PRIMARY KEY, name TEXT) WITH (partitions = 1, replication_factor = 3)")
+        rows(session, "CREATE TABLE t (id BIGINT PRIMARY KEY, name TEXT)"
+                      " WITH (partitions = 1, replication_factor = 3, schema.validation = false)")
         known = avro(other, "t", record(ID), {"id": 1})
         assert not produce(other, "t", known, key=b"1")
         assert rows(session, "SELECT * FROM t") == [(1, None)]
@@ -315,6 +316,8 @@ def test_an_unavailable_registry_fails_a_query_and_leaves_no_null_rows(tmp_path)
         eventually(lambda: rows(session, "SELECT count(*) FROM unrelated"), equals=[(0,)], ignoring=psycopg.Error)
         # The next id belongs to a version that this node cannot know yet.
         unknown = struct.pack(">bi", 0, struct.unpack(">bi", known[:5])[1] + 1) + b"\x04\x00\x02b"
+        rows(session, "CREATE TABLE plain (id BIGINT) WITH (partitions = 1, replication_factor = 1)")
+        assert not produce(other, "plain", b'{"id":1}')
         assert not produce(other, "t", unknown, key=b"2")
         with pytest.raises(psycopg.errors.CannotConnectNow, match="schema registry"):
             rows(session, "SELECT * FROM t")
