@@ -93,6 +93,7 @@ def test_errors_say_what_to_do_and_create_no_topic(actor, client, name):
     create_type(client, name, 1)
     for words in (["", "Get"], ["ann", "$Stop"], ["ann", '{"Get":{}}'], ["ann", "Add", '1,"Get":2']):
         actor("ask", name, *words, code=2)
+    client.execute(f"ALTER TABLE {name}_state SET (schema.validation = false)")
     for row in (b"not JSON", b'{"actor_version":"x"}', b'{"actor_runtime":5}'):
         client.produce(f"{name}_state", row, "bob")
         assert "is invalid" in actor("describe", name, "bob", code=1)

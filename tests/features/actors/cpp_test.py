@@ -198,6 +198,7 @@ def test_state_is_upgraded_and_newer_or_damaged_state_is_kept(client, name):
     for _ in range(2):
         with client.host("Newer", name):
             assert ann.ask(GET) == 300
+    client.execute(f"ALTER TABLE {name}_state SET (schema.validation = false)")
     client.produce(f"{name}_state", {"balance": "many"}, "bob")
     with client.host(Account, name):
         assert "the state has version 2" in error_of(ann, GET)[1]

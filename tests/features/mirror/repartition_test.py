@@ -101,7 +101,7 @@ def kill_in_mid_copy(node, words: tuple[str, ...], record_count: int) -> None:
 
 @pytest.mark.full
 def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
-    create(node, "old", *TABLE, partitions=3)
+    create(node, "old", *TABLE, "schema.undeclared.members=keep", partitions=3)
     draw, acknowledged, refused = random.Random(41), [], threading.Event()
     producer = producer_of(node, partitioner="murmur2_random")
 

@@ -80,7 +80,7 @@ def test_reserved_names_and_those_of_system_columns_lose_no_column(node):
     declared = ["_offset", "_rest", "_partition", "_file", "_log_file", "__duckdb_field_id", "a b.\"c"]
     names = ["_offset", "_rest", "_log_log_partition", "_log_log_file", "_log_file", "_log__duckdb_field_id", "a b.\"c"]
     columns = ", ".join('"{}" INTEGER'.format(name.replace('"', '""')) for name in declared)
-    run(node, f"CREATE TABLE names ({columns}) WITH (columns = 'always'{TIERED})")
+    run(node, f"CREATE STREAM names ({columns}) WITH (columns = 'always'{TIERED})")
     dlog(node, "produce", "names", text=json.dumps(dict(zip(declared, range(10, 20))) | {"more": 1}) + "\n")
     (row,) = rows_of(node, "names", 1)
     assert [row[name] for name in names] == list(range(10, 17))
@@ -149,7 +149,7 @@ def test_a_verified_topic_is_exported_from_its_remote_records(node):
 @full
 def test_nulls_stay_in_their_rows_in_converted_columns(node):
     columns = "id INTEGER, s STRUCT(v UINTEGER[2]), u UNION(n INTEGER, s VARCHAR), m MAP(UBIGINT, HUGEINT)"
-    run(node, f"CREATE TABLE sparse ({columns}) WITH (columns = 'auto'{TIERED})")
+    run(node, f"CREATE STREAM sparse ({columns}) WITH (columns = 'auto'{TIERED})")
     written = [
         {"id": i, "s": {"v": [i, 1] if i % 5 else None} if i % 3 else None, "u": {"n": i} if i % 2 else None,
          "m": {i: i} if i % 7 else None}

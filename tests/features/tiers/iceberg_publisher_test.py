@@ -253,7 +253,7 @@ def test_a_topic_that_stops_being_a_table_loses_its_objects(node, store, change)
 @full
 def test_other_topics_get_no_table_and_start_no_builder(node, store):
     create_tiered(node, "plain")
-    create_tiered(node, "secret", 1, TABLE | {"encryption": "per-key"})
+    create_tiered(node, "secret", 1, TABLE | {"columns": "auto", "encryption": "per-key"})
     for name in "plain", "secret":
         dlog(node, "produce", name, "--key-separator", "=", text='k={"id":1}\n')
         wait_until_remote_only(node, name, 1)

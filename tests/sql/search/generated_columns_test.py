@@ -167,7 +167,7 @@ def test_the_value_equals_the_expression_in_any_session(sql, type_name, expressi
 
 @pytest.mark.full
 def test_alter_table_and_the_catalogs(node, sql):
-    sql.execute("CREATE TABLE items (id INT PRIMARY KEY, n INT)")
+    sql.execute("CREATE TABLE items (id INT PRIMARY KEY, n INT) WITH (schema.validation = false)")
     sql.execute("INSERT INTO items VALUES (1, 5), (2, 6)")
     sql.execute("ALTER TABLE items ADD twice INT GENERATED ALWAYS AS (n * 2) STORED UNIQUE")
     sql.execute("ALTER TABLE items ADD next INT GENERATED ALWAYS AS (n + 1) VIRTUAL")

@@ -146,7 +146,8 @@ def test_kill_of_a_standalone_node_during_migrations_leaves_all_or_nothing(tmp_p
 def test_a_snapshot_of_a_log_fails_once_compaction_has_begun(tmp_path, ddl):
     settings = ["cleanup.policy=compact", "min.compaction.lag.ms=0", "max.compaction.lag.ms=1"]
     with Node(tmp_path, {"cores": "1", "log-cleaner-backoff-ms": "50"}) as node, connect(node) as sql:
-        sql.execute("CREATE TABLE aging (n INT) WITH (partitions = 1, columns = 'never')")
+        kind = "TABLE" if ddl else "STREAM"
+        sql.execute(f"CREATE {kind} aging (n INT) WITH (partitions = 1, columns = 'never')")
         sql.execute("INSERT INTO aging VALUES (1), (2)")
         with connect(node) as reader:
             reader.execute("BEGIN ISOLATION LEVEL REPEATABLE READ")

@@ -68,6 +68,7 @@ def test_hostile_rows_are_bounded_and_a_user_sees_only_what_privileges_allow(nod
         rows = "(0, 'gone', 'running', NULL), (1, repeat('h', 1000000), 'failed', repeat('e', 1000000))"
         client.execute(f"INSERT INTO carts_shards (shard, host, status, error) VALUES {rows}")
         client.actor("carts", "ann").tell({"Add": 1})
+        client.execute("ALTER TABLE carts_state SET (schema.validation = false)")
         client.produce("carts_state", {"note": "x" * 500_000}, "large")
         client.produce("carts_state", b"not JSON", "broken")
     window = visit(node, "actors")
