@@ -163,7 +163,7 @@ def test_http_and_the_command_line_select_a_database(node):
     node.start()
     assert post("shop", "FROM s.t") == [{"n": 5}]
     listed = dlog(node, "sql", "-d", "shop", "--format", "csv", "-c", "\\d", "-c", "\\d s.t", "-c", "\\dn", "-c", "\\l")
-    assert listed.split() == "topic s.t column,type n,integer schema public s database dlog shop".split()
+    assert listed.split() == "topic,kind s.t,table column,type n,integer schema public s database dlog shop".split()
     assert "does not exist" in dlog(node, "sql", "-d", "other", "-c", "SELECT 1", code=1)
     with pytest.raises(urllib.error.HTTPError) as failure:
         post("other", "SELECT 1")

@@ -163,6 +163,15 @@ def test_a_statement_that_changes_no_row_leaves_a_table_as_it_was(node, sql):
             sql.execute(f"INSERT INTO untouched {statement}")
 
 
+@pytest.mark.parametrize("change", ["SELECT 1", "UPDATE {} SET n = 2"])
+def test_a_table_can_drop_its_last_column(sql, change):
+    table = next(NAMES)
+    sql.execute(f"CREATE TABLE {table} (n INT); INSERT INTO {table} VALUES (1); {change.format(table)}")
+    sql.execute(f"ALTER TABLE {table} DROP n")
+    sql.execute(f"ALTER TABLE {table} ADD n INT")
+    assert sql.execute(f"TABLE {table}").fetchall() == [(None,)]
+
+
 def test_the_kind_is_listed_and_survives_a_dump(node, sql):
     sql.execute("CREATE STREAM listed_stream (n INT); CREATE TABLE listed_table (n INT)")
     for listing in dlog(node, "topic", "list", "--long"), dlog(node, "sql", text="\\d\n"):

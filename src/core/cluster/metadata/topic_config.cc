@@ -175,7 +175,8 @@ std::expected<void, std::string> check_kind(const ConfigMap& topic, const Config
             "would make records replace each other. Set kind=table.");
     }
     if (!is_keyless_table(topic)) return {};
-    if (columns_of(topic).empty())
+    // A table may have dropped all its columns.
+    if (trim(value_or_empty(topic, schema::kSetting)).empty())
         return std::unexpected("Configuration kind=table needs a schema that declares columns.");
     if (effective_topic_config(topic, broker).cleanup_compact) {
         return std::unexpected(
