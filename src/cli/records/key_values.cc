@@ -194,7 +194,7 @@ port::Task<int> write_key(Session& session, KeyWrite change) {
     const auto settings = co_await describe_keys(&session, change.topic);
     if (!settings) co_return tell(settings.error());
     const auto key = key_to_write(*settings, change.key);
-    // A record with an invalid key can still be erased.
+    // A table without validation accepts a tombstone with an invalid key.
     if (!key && change.value) co_return tell(kFailed, key.error());
     change.key = key.value_or(change.key);
     client::ProducerConfig config{.delivery_timeout = session.timeout};

@@ -38,7 +38,7 @@ struct TopicView {
     record::ProduceLimits limits;
     /// The setting `kind`.
     bool is_table = false;
-    /// What the topic requires of its records. `set_rules` sets these five.
+    /// `set_rules` derives the members from `value_rules` to `has_rule` from the settings.
     std::optional<schema::ValueRules> value_rules = {};
     schema::ValueRules::Undeclared undeclared = schema::ValueRules::Undeclared::kKeep;
     /// The setting `schema.validation`, which also applies to the topic's subjects in the registry.

@@ -46,7 +46,7 @@ class ValueRules {
     /// Positions in `columns_`: of the key columns, and of all in the order of their members.
     std::vector<std::size_t> key_;
     std::vector<std::size_t> by_member_;
-    /// Those of the other NOT NULL columns.
+    /// The positions of the NOT NULL columns outside the key.
     std::vector<std::size_t> required_;
     /// The name and the member of each column outside the key, in lowercase, with its position.
     std::multimap<std::string, std::size_t> by_lowercase_;

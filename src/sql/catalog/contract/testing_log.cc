@@ -31,7 +31,6 @@ std::string new_id() {
 
 }  // namespace
 
-/// Returns the records that were in the range when the cursor was opened.
 std::int32_t route(const Topic& topic, std::string_view key) {
     return (topic.is_keyless_table() ? partition_for_row_id : partition_for_key)(
         as_bytes(key), topic.partition_count);
@@ -48,6 +47,7 @@ bool is_deletion(const Topic& topic, const NewRecord& record) {
     return !record.value && (!topic.is_keyless_table() || is_row_id(record.key.value_or("")));
 }
 
+/// Returns the records that were in the range when the cursor was opened.
 class TestingCursor : public Cursor {
   public:
     TestingCursor(TestingLog& log, std::vector<TestingLog::StoredPtr> records)

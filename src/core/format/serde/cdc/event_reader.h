@@ -45,7 +45,7 @@ class EventReader {
     /// The wrapper's text before the payload, or an empty string, for which `encodings_` is valid.
     std::string wrapper_;
     bool is_typed_ = false;
-    /// Those that the embedded schema states, by the member's name.
+    /// The embedded schema's encodings, by member name.
     std::map<std::string, Encoding, std::less<>> encodings_;
     std::string row_;
     std::string error_;

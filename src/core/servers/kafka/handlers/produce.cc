@@ -590,7 +590,7 @@ bool meets_routing(const Request& request, const node::TopicView& topic, Produce
     return false;
 }
 
-/// Whoever may change a table's settings could also turn its validation off.
+/// A rewind skips validation. It needs alter-configs, which also allows disabling validation.
 bool is_rewind(const Request& request, const ProduceWork& work, const node::TopicView& topic) {
     return work.transactional_id.starts_with(schema::kRewindIdPrefix) && topic.is_table &&
            topic.config.cleanup_compact &&
