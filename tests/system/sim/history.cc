@@ -387,6 +387,12 @@ void History::check_replica(LogId log, const Reading& reading) {
     const std::uint32_t key_count = state.rules.key_count;
     std::map<std::uint32_t, std::int64_t> latest;
     for (const auto& [offset, name] : reading.records) latest[key_of(name, key_count)] = offset;
+    // A replica that copied a compacted log lacks the tombstones that later records have replaced.
+    // A reading that stops at a damaged batch does not show these records.
+    for (const auto* known : {&state.acknowledged, &state.seen}) {
+        for (auto at = known->lower_bound(reading.end_offset); at != known->end(); ++at)
+            latest.erase(key_of(at->second, key_count));
+    }
     for (const auto* known : {&state.acknowledged, &state.seen}) {
         for (const auto& [offset, name] : *known) {
             if (!is_tombstone(name, key_count) || !is_readable(state, reading, offset, 0)) continue;
