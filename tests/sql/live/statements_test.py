@@ -351,10 +351,10 @@ def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
             ["topic", "create", "{}", "--config", "schema=n INTEGER"],
         ),
         (
-            "retyped",
+            "retyped",  # Only a copy takes such a change, because it follows its source.
             ["topic", "alter", "{}", "--config", "schema=n VARCHAR"],
             "columns have changed",
-            ["topic", "alter", "{}", "--config", "schema=n INTEGER"],
+            ["topic", "alter", "{}", "--config", "schema=n INTEGER", "--config", "mirror.source="],
         ),
         (
             "swapped",
@@ -368,6 +368,8 @@ def test_a_view_whose_input_changes_says_so_until_that_is_mended(node, sql, name
     sql.execute(f"CREATE TABLE {name} (n INT)")
     sql.execute(f"CREATE MATERIALIZED VIEW of_{name} AS SELECT max(n) AS n FROM {name}")
     sql.execute(f"CREATE MATERIALIZED VIEW over_{name} AS SELECT n FROM of_{name}")
+    if name == "retyped":
+        assert dlog(node, "topic", "alter", name, "--config", "mirror.source=elsewhere").returncode == 0
     assert dlog(node, *[word.format(name) for word in breaking]).returncode == 0
     for view in (f"of_{name}", f"over_{name}"):
         eventually(lambda: reason in error_of(sql, f"FROM {view}"), f"{view} stops")  # noqa: B023

@@ -163,8 +163,9 @@ def test_expressions_that_were_set_by_hand_are_judged_too(node):
         assert answer(connection, "INSERT INTO bait (a) VALUES (1)") == ["ERROR 0A000"]
         connection.execute("ALTER TABLE bait ALTER b DROP DEFAULT")
         connection.execute("INSERT INTO bait (a) VALUES (1)")
-        dlog(node, "topic", "alter", "bait", "--config", "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');")
-        assert answer(connection, "INSERT INTO bait (a) VALUES (2)") == ["ERROR 0A000"]
+        check = "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');"
+        dlog(node, "topic", "create", "lure", "--config", "schema=a INT", "--config", check)
+        assert answer(connection, "INSERT INTO lure (a) VALUES (2)") == ["ERROR 0A000"]
 
 
 @pytest.mark.parametrize("call", ["setval('loot', 7)", "set_config('a.b', 'c', false)", "pg_notify('a', 'b')",

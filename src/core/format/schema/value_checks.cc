@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ascii.h"
@@ -38,6 +39,29 @@ template <class Float>
 bool is_finite_as(std::string_view number) {
     const auto value = parse_as<Float>(number);
     return value && std::isfinite(*value);
+}
+
+/// DuckDB would read "1e999" as infinity, and "1e-999" as zero. `text` is a valid float.
+bool is_in_float_range(std::string_view text, const ColumnType& type) {
+    std::string number;
+    for (const char c : trim(text))
+        if (c != '_' && c != '+') number += c;
+    if (std::ranges::none_of(number, is_digit)) return true;
+    return type.name == "FLOAT" ? is_finite_as<float>(number) : is_finite_as<double>(number);
+}
+
+/// Whether the seconds have no more fractional digits than the n of a type such as TIMESTAMP(n).
+bool fits_precision(std::string_view time, const ValueType& type) {
+    if (!type.key_type.modifier || !time.contains('.')) return true;
+    std::string_view fraction = time.substr(time.rfind('.') + 1);
+    fraction = fraction.substr(0, fraction.find_first_not_of("0123456789"));
+    return std::cmp_less_equal(fraction.find_last_not_of('0') + 1, *type.key_type.modifier);
+}
+
+bool fits_scalar(std::string_view text, const ValueType& type) {
+    if (!fits_text(text, type.scalar)) return false;
+    if (type.scalar.kind == TypeKind::kFloat) return is_in_float_range(text, type.scalar);
+    return type.scalar.kind != TypeKind::kTimestamp || fits_precision(text, type);
 }
 
 /// A fast path of `is_decimal`, for a JSON number that needs no rounding.
@@ -245,7 +269,7 @@ Fit fit_of_json(std::string_view json, const ValueType& type) {
 Fit fit_of_text(std::string_view text, const ValueType& type) {
     switch (type.kind) {
         case kScalar:
-            if (type.scalar.kind != TypeKind::kText) return fit_if(fits_text(text, type.scalar));
+            if (type.scalar.kind != TypeKind::kText) return fit_if(fits_scalar(text, type));
             if (type.is_padded) text = text.substr(0, text.find_last_not_of(' ') + 1);
             return type.length_max ? fit_of_length(count_characters(text), type) : Fit::kFits;
         case kJson:
@@ -254,11 +278,11 @@ Fit fit_of_text(std::string_view text, const ValueType& type) {
         case kHugeInteger:
             return fit_if(is_huge_integer(text));
         case kTime:
-            return fit_if(is_time(text, false));
+            return fit_if(is_time(text, false) && fits_precision(text, type));
         case kTimeWithZone:
-            return fit_if(is_time_with_zone(text));
+            return fit_if(is_time_with_zone(text) && fits_precision(text, type));
         case kInterval:
-            return fit_if(is_interval(text));
+            return fit_if(is_interval(text) && fits_precision(text, type));
         case kBlob:
             return fit_if(is_blob(text));
         case kBits:

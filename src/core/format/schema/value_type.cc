@@ -83,7 +83,6 @@ void read_plain_type(std::string_view declared, ValueType& type) {
     type.kind = is_known ? known->kind : scalar ? ValueKind::kScalar : ValueKind::kOpaque;
     if (scalar) type.scalar = *std::move(scalar);
     type.is_padded = name == "char" || name == "character" || name == "bpchar";
-    // The precision of a time applies only when SQL writes it.
     const bool is_text = type.kind == ValueKind::kScalar && type.scalar.kind == TypeKind::kText;
     if (is_text || type.kind == ValueKind::kBits || type.kind == ValueKind::kVector)
         type.length_max = modifier;

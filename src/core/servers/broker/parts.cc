@@ -21,6 +21,7 @@
 #include "node/value_keys.h"
 #include "snapshots/definitions/leader_checks.h"
 #include "snapshots/definitions/recovery.h"
+#include "snapshots/definitions/sql_alterations.h"
 #include "snapshots/issuers/generators.h"
 #include "snapshots/issuers/leases.h"
 #include "snapshots/snapshots.h"
@@ -55,6 +56,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting,
     core.parts.add<snapshots::Snapshots>(core);
     core.parts.add<issuers::Generators>(core);
     core.parts.add<issuers::Leases>(core);
+    core.parts.add<definitions::SqlAlterations>();
     add_more(core);
     core.parts.add_if_absent<node::Tiering>();
     core.parts.add_if_absent<node::ValueKeys>();

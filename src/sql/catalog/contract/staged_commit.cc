@@ -66,7 +66,7 @@ bool outdates_rows(const Topic& before, const Topic& after) {
         return was == nullptr ? field.is_required || field.is_stored || !field.default_value.empty()
                               : field.is_required && !was->is_required;
     };
-    return before.constraints != after.constraints ||
+    return before.constraints != after.constraints || (before.is_stream() && !after.is_stream()) ||
            before.has_primary_key() != after.has_primary_key() ||
            !std::ranges::all_of(before.fields, stays) ||
            std::ranges::any_of(after.fields, asks_more);

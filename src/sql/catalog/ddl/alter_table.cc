@@ -12,6 +12,7 @@
 #include "ddl/relations.h"
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
+#include "ddl/settings.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/user_types.h"
@@ -55,15 +56,7 @@ class Alteration {
         if (SqlReader ahead = reader_; ahead.take({"set"}) && ahead.peek().is_sign('(')) {
             reader_ = ahead;
             DLOG_TRY_ASSIGN(Settings settings, read_settings(database_, reader_));
-            const bool had_row_ids = table_.topic->has_row_ids();
-            DLOG_TRY(save_table(database_, table_, std::move(settings)));
-            // The transaction's own rows would be lost.
-            if (table_.topic->has_row_ids() != had_row_ids)
-                return reject(
-                    "a setting cannot add or remove the row ids of " + quoted(table_.name),
-                    "ALTER TABLE ... SET WITH ROWID adds them.");
-            table_ = table_of(table_.topic);
-            return {};
+            return change_settings(database_, table_, std::move(settings));
         }
         if (take_storage_action()) return {};
         if (reader_.take({"alter"}) && !reader_.peek().is("constraint")) return alter_field();
@@ -100,14 +93,6 @@ class Alteration {
         return table_.field(name);
     }
 
-    Done check_filled(const std::string& column) {
-        DLOG_TRY_ASSIGN(const bool has_nulls,
-                        has_rows(database_, table_, quoted(column) + " IS NULL"));
-        if (!has_nulls) return {};
-        return fail(sqlstate::kNotNullViolation, "column " + quoted(column) + " of relation " +
-                                                     quoted(table_.name) + " contains null values");
-    }
-
     Done add_field() {
         reader_.take({"column"});
         const bool is_optional = reader_.take({"if", "not", "exists"});
@@ -134,7 +119,7 @@ class Alteration {
             DLOG_TRY(fill_column(database_, table_, name));
         }
         DLOG_TRY(save_table(database_, table_));
-        if (field.is_required) DLOG_TRY(check_filled(name));
+        if (field.is_required) DLOG_TRY(check_filled(database_, table_, name));
         DLOG_TRY(check_domain_values(database_, table_.name, field));
         for (Constraint& constraint : constraints)
             DLOG_TRY(add_constraint(database_, table_, std::move(constraint)));
@@ -221,7 +206,7 @@ class Alteration {
         }
         if (reader_.take({"set", "not", "null"})) {
             field->is_required = !field->is_key;
-            return check_filled(field->name);
+            return check_filled(database_, table_, field->name);
         }
         if (reader_.take({"drop", "not", "null"})) {
             field->is_required = false;
@@ -306,7 +291,7 @@ class Alteration {
         DLOG_TRY(set_domain(database_, table_, name, {}));
         DLOG_TRY(change_type(database_, table_, name, type, value));
         DLOG_TRY(set_domain(database_, table_, name, domain));
-        if (table_.find_field(name)->is_required) DLOG_TRY(check_filled(name));
+        if (table_.find_field(name)->is_required) DLOG_TRY(check_filled(database_, table_, name));
         const Constraint* const identity = find_identity(table_, name);
         if (identity == nullptr) return {};
         if (sequence_type(type).empty())

@@ -254,6 +254,13 @@ Done add_constraint(Database& database, Table& table, Constraint constraint, boo
     return {};
 }
 
+Done check_filled(Database& database, const Table& table, const std::string& column) {
+    DLOG_TRY_ASSIGN(const bool has_nulls, has_rows(database, table, quoted(column) + " IS NULL"));
+    if (!has_nulls) return {};
+    return fail(sqlstate::kNotNullViolation, "column " + quoted(column) + " of relation " +
+                                                 quoted(table.name) + " contains null values");
+}
+
 Done check_rows(Database& database, const Table& table, const Constraint& constraint) {
     // A stored constraint may have been written as a topic setting, without any check.
     DLOG_TRY(check_expressions(database, table, constraint));

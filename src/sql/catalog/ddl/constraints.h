@@ -25,6 +25,8 @@ void sort_for_adding(std::vector<schema::Constraint>& constraints);
 /// table, use `add_primary_key`.
 [[nodiscard]] Done add_constraint(Database& database, Table& table, schema::Constraint constraint,
                                   bool checks_rows = true);
+/// Fails with 23502 if the column has NULLs.
+[[nodiscard]] Done check_filled(Database& database, const Table& table, const std::string& column);
 /// Fails if existing rows violate the constraint.
 [[nodiscard]] Done check_rows(Database& database, const Table& table,
                               const schema::Constraint& constraint);

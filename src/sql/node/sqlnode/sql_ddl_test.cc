@@ -495,9 +495,9 @@ TEST_CASE("AlterConfigs changes a definition after every snapshot that any node 
     auto& clock = cluster.core(cluster.controller() % 3 + 1).shard.hybrid_clock();
     const HybridTime read = clock.stamp() + seconds(30).ns;
     clock.observe(read);
-    set("schema", "n INT");
+    set("view", "SELECT 1");
     for (const std::int32_t node : {1, 2, 3}) CHECK(cluster.table(node).current.time > read);
-    set("schema", "n INT");
+    set("view", "SELECT 1");
     CHECK(cluster.table(1).current.version == 1);
     set("retention.ms", "100000");
     CHECK(cluster.table(1).current.version == 2);
@@ -507,9 +507,14 @@ TEST_CASE("AlterConfigs changes a definition after every snapshot that any node 
     });
     const DdlWrite& ddl = cluster.migrate("next");
     REQUIRE(cluster.await_pending(cluster.controller(), true));
-    set("schema", "m INT");
+    set("view", "SELECT 2");
     CHECK(cluster.finish(ddl) == "done");
     CHECK(cluster.table(1).current.version == 4);
+    // These nodes have no engine, which alone can check a change of columns.
+    set("schema", "n INT");
+    cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
+        return set_only_setting(&wire, "schema", "m INT", protocol::ErrorCode::kInvalidConfig);
+    });
 }
 
 port::Task<void> set_ddl_quota(ddl_nodes::Wire* wire) {

@@ -13,10 +13,11 @@
 
 namespace dlog::supervisor {
 
-/// Forwards RPCs from other nodes' SQL services, and metadata changes, to the service.
+/// Forwards RPCs from other nodes' SQL services, metadata changes, and Kafka's changes of table
+/// definitions to the service.
 class ServicePart final : public node::Part {
   public:
-    ServicePart(node::Core& core, Service& service) : core_(core), service_(service) {}
+    ServicePart(node::Core& core, Service& service);
 
     void view_changed(const std::vector<coordination::DeletedTopic>& /*deleted_topics*/) override {
         service_.view_changed(core_.id());

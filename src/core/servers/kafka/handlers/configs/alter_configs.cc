@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/lookup.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -18,13 +19,20 @@
 #include "metadata/catalog/changes.h"
 #include "metadata/catalog/history.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
+#include "schema/columns.h"
+#include "schema/constraints.h"
+#include "schema/external.h"
+#include "schema/indexes.h"
+#include "schema/kind.h"
 #include "schema/live.h"
 #include "snapshots/definitions/redefinition.h"
+#include "snapshots/definitions/sql_alterations.h"
 
 namespace dlog::kafka {
 
@@ -44,10 +52,32 @@ metadata::ConfigOperation operation_of(
 
 constexpr Duration kAlterConflictWait = seconds(3);
 
-/// Returns the change of the catalog, if the resource is a topic that gets another definition.
-std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
-                                                       const metadata::AlterConfigs& request,
-                                                       const metadata::AlteredResource& resource) {
+struct Redefinition {
+    metadata::TopicPtr topic;
+    metadata::TopicChange change;
+    /// The settings that get another value, which is empty if they are removed.
+    metadata::ConfigMap changed = {};
+    /// The controller might accept the change a moment later, without the checks of SQL.
+    metadata::Rejection rejection = {};
+
+    /// Whether rows or other relations could be at odds with the new definition. An external table
+    /// has no records. A copy, or an operator's repartition, follows a source that was checked.
+    [[nodiscard]] bool needs_sql(const metadata::Author& author) const {
+        if (author.is_operator() && topic->configs.contains(metadata::kMirrorWriterSetting))
+            return false;
+        constexpr std::string_view kNames[] = {schema::kSetting, schema::kConstraintsSetting,
+                                               schema::kIndexesSetting, schema::kKindSetting,
+                                               "model"};
+        return metadata::mirror_source_of(topic->configs).empty() &&
+               !topic->configs.contains(schema::kExternalSetting) &&
+               std::ranges::any_of(kNames, [&](auto name) { return changed.contains(name); });
+    }
+};
+
+/// Returns nothing unless the resource is a topic that gets another definition.
+std::optional<Redefinition> find_redefinition(const node::Core& core,
+                                              const metadata::AlterConfigs& request,
+                                              const metadata::AlteredResource& resource) {
     if (request.validate_only || resource.type != metadata::ConfigResource::kTopic) return {};
     const metadata::State& state = core.view->state();
     const metadata::TopicPtr topic = state.topic(resource.name);
@@ -74,10 +104,45 @@ std::optional<metadata::TopicChange> find_redefinition(const node::Core& core,
                                       .now = core.shard.wall_now()};
     const metadata::AlterConfigs alone{
         .resources = {resource}, .replaces_all = request.replaces_all, .author = request.author};
-    const std::vector<metadata::Record> records = metadata::decide(state, alone, rules).records;
+    const auto [records, reply] = metadata::decide(state, alone, rules);
+    if (reply[0].code != protocol::ErrorCode::kNone)
+        return Redefinition{.topic = topic, .change = {}, .rejection = reply[0]};
     if (records.empty() || !std::holds_alternative<metadata::NextVersionRecord>(records.front()))
         return {};
-    return change;
+    Redefinition found{topic, std::move(change)};
+    for (const metadata::Record& record : records) {
+        const auto* const setting = std::get_if<metadata::TopicConfigRecord>(&record);
+        // The controller derives the authors from the other settings.
+        if (setting != nullptr && setting->name != schema::kAuthorsSetting)
+            found.changed[setting->name] = setting->value.value_or("");
+    }
+    return found;
+}
+
+port::Task<metadata::Rejection> redefine(const Request* request, Redefinition wanted,
+                                         metadata::Author author) {
+    if (wanted.rejection.code != protocol::ErrorCode::kNone) co_return wanted.rejection;
+    const auto& alter = request->core->part<definitions::SqlAlterations>().alter;
+    const bool needs_sql = wanted.needs_sql(author);
+    if (needs_sql && alter) {
+        const auto sets_authors = [&](const metadata::ConfigChange& change) {
+            return change.name == schema::kAuthorsSetting &&
+                   change.value.value_or("") != value_or_empty(wanted.topic->configs, change.name);
+        };
+        if (std::ranges::any_of(wanted.change.settings, sets_authors))
+            co_return metadata::Rejection{protocol::ErrorCode::kInvalidConfig,
+                                          "Change sql.authors in a request of its own."};
+        co_return co_await alter(*request->caller, wanted.topic->name, std::move(wanted.changed));
+    }
+    // The first columns of a topic take nothing away from SQL.
+    if (needs_sql && wanted.topic->configs.contains(schema::kSetting)) {
+        co_return metadata::Rejection{
+            protocol::ErrorCode::kInvalidConfig,
+            "The definition cannot be changed: the controller's node has no SQL engine to check it "
+            "against the rows. Use ALTER TABLE on a node that has one."};
+    }
+    co_return co_await definitions::commit_redefinition(request->core, std::move(wanted.change),
+                                                        std::move(author));
 }
 
 /// Only the SQL engine can check that a new query fits the view's rows and progress. A mirror,
@@ -106,14 +171,17 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
         co_return metadata::AlterConfigsReply(
             1, co_await alter_tenant(request, std::move(alteration)));
     std::vector<metadata::AlteredResource> resources = std::exchange(alteration.resources, {});
-    // The controller rejects a resource that is named twice.
     std::map<std::pair<metadata::ConfigResource, std::string>, int> times_named;
     for (const auto& resource : resources) ++times_named[{resource.type, resource.name}];
     metadata::AlterConfigsReply reply(resources.size());
     std::vector<std::size_t> others;
+    std::map<std::size_t, Redefinition> redefinitions;
     for (std::size_t i = 0; i < resources.size(); ++i) {
         co_await share_loop(request);
         reply[i] = check_tenant_role(*request, resources[i]);
+        if (times_named[{resources[i].type, resources[i].name}] > 1)
+            reply[i] = {protocol::ErrorCode::kInvalidRequest,
+                        "Each resource must appear at most once."};
         if (reply[i].code != protocol::ErrorCode::kNone) continue;
         if (replaces_live_query(*request->core, alteration, resources[i])) {
             reply[i] = {protocol::ErrorCode::kInvalidConfig,
@@ -126,18 +194,21 @@ port::Task<metadata::AlterConfigsReply> alter_resources(const Request* request,
                 co_await add_key_format(request->core, &resources[i], alteration.replaces_all);
             if (reply[i].code != protocol::ErrorCode::kNone) continue;
         }
-        auto change = find_redefinition(*request->core, alteration, resources[i]);
-        if (change && times_named[{resources[i].type, resources[i].name}] == 1) {
-            reply[i] = co_await definitions::commit_redefinition(request->core, *std::move(change),
-                                                                 alteration.author);
+        if (auto found = find_redefinition(*request->core, alteration, resources[i])) {
+            redefinitions.emplace(i, *std::move(found));
             continue;
         }
         others.push_back(i);
         alteration.resources.push_back(std::move(resources[i]));
     }
-    if (others.empty()) co_return reply;
-    auto decided = co_await control::change(*request->core, std::move(alteration));
-    for (std::size_t i = 0; i < others.size(); ++i) reply[others[i]] = std::move(decided[i]);
+    const metadata::Author author = alteration.author;
+    // These go first. While a redefinition waits for a lock, they could become redefinitions too.
+    if (!others.empty()) {
+        auto decided = co_await control::change(*request->core, std::move(alteration));
+        for (std::size_t i = 0; i < others.size(); ++i) reply[others[i]] = std::move(decided[i]);
+    }
+    for (auto& [i, wanted] : redefinitions)
+        reply[i] = co_await redefine(request, std::move(wanted), author);
     co_return reply;
 }
 

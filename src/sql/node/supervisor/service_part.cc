@@ -1,0 +1,72 @@
+#include "supervisor/service_part.h"
+
+#include <functional>
+#include <string>
+
+#include "base/joined.h"
+#include "base/quotes.h"
+#include "base/sqlstate.h"
+#include "metadata/catalog/changes.h"
+#include "snapshots/definitions/sql_alterations.h"
+#include "supervisor/detached.h"
+
+namespace dlog::supervisor {
+
+namespace {
+
+/// Below the 30 seconds after which Kafka's clients give up. The statement may wait for a lock.
+constexpr Duration kAlterationTimeout = seconds(25);
+
+metadata::Rejection kafka_rejection(const wire::Error& error) {
+    using protocol::ErrorCode;
+    ErrorCode code = ErrorCode::kInvalidConfig;
+    if (error.sqlstate == sqlstate::kInsufficientPrivilege)
+        code = ErrorCode::kTopicAuthorizationFailed;
+    if (error.sqlstate.starts_with("40")) code = metadata::kCatalogConflict;
+    // The outcome may be unknown.
+    if (error.sqlstate.starts_with("08") || error.sqlstate.starts_with("57"))
+        code = ErrorCode::kRequestTimedOut;
+    return {code, "The definition cannot be changed: " + error.message + '.' +
+                      (error.hint.empty() ? "" : ' ' + error.hint)};
+}
+
+port::Task<metadata::Rejection> run_alteration(Session* session) {
+    wire::Response response{.next = wire::Next::kOutput};
+    while (response.next == wire::Next::kOutput) response = co_await session->advance({});
+    co_return response.error ? kafka_rejection(*response.error) : metadata::Rejection{};
+}
+
+port::Task<metadata::Rejection> alter_in_sql(node::Core* core, Service* service,
+                                             access::Caller caller, std::string topic,
+                                             metadata::ConfigMap settings) {
+    const std::string list = joined(settings, ", ", [](const auto& setting) {
+        return in_quotes(setting.first, '\'') + " = " + in_quotes(setting.second, '\'');
+    });
+    wire::HttpStatement statement{
+        .text = "ALTER TABLE " + in_quotes(topic, '"') + " SET (" + list + ')',
+        .format = wire::RowFormat::kCsv,
+        .names_topics = true};
+    auto session =
+        co_await service->connect(core->ports.spawn, std::move(caller), std::move(statement));
+    if (!session) co_return kafka_rejection(session.error());
+    Instant deadline = core->ports.clock.now() + kAlterationTimeout;
+    const auto interrupt_when_due = [&] {
+        if (core->ports.clock.now() < deadline) return false;
+        deadline = kNever;
+        (*session)->interrupt(wire::Interrupt::kTimedOut);
+        return false;
+    };
+    const auto outcome =
+        co_await await_detached(core, run_alteration(session->get()), interrupt_when_due);
+    co_await (*session)->close();
+    co_return outcome.value_or(
+        metadata::Rejection{protocol::ErrorCode::kRequestTimedOut, "The node is stopping."});
+}
+
+}  // namespace
+
+ServicePart::ServicePart(node::Core& core, Service& service) : core_(core), service_(service) {
+    core.part<definitions::SqlAlterations>().alter = std::bind_front(alter_in_sql, &core, &service);
+}
+
+}  // namespace dlog::supervisor
