@@ -21,6 +21,7 @@
 #include "duck/types/jsonb_type.h"
 #include "duck/types/literals.h"
 #include "duck/types/numeric.h"
+#include "duck/types/postgres_casts.h"
 #include "duck/types/postgres_text.h"
 #include "duck/types/type_names.h"
 #include "duck/types/vector_type.h"
@@ -134,9 +135,10 @@ bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::
     if (is_numeric(type) && has_too_many_decimals(text)) return false;
     duckdb::Value value;
     std::string reason;
-    const bool fits = duckdb::Value(std::move(text)).DefaultTryCastAs(type, value, &reason, false);
-    if (fits) vector.SetValue(row, value);
-    return fits;
+    if (!duckdb::Value(text).DefaultTryCastAs(type, value, &reason, false)) return false;
+    if (type.IsFloating() && is_float_out_of_range(value.GetValue<double>(), text)) return false;
+    vector.SetValue(row, value);
+    return true;
 }
 
 bool starts_with_iso_date(std::string_view text) {

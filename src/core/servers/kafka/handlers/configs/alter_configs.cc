@@ -68,9 +68,17 @@ struct Redefinition {
         constexpr std::string_view kNames[] = {schema::kSetting, schema::kConstraintsSetting,
                                                schema::kIndexesSetting, schema::kKindSetting,
                                                "model"};
+        // Tools write back the values that were described to them, also the implied ones.
+        const auto differs = [&](std::string_view name) {
+            const auto next = changed.find(name);
+            return next != changed.end() &&
+                   next->second != metadata::describe_topic_config(
+                                       *metadata::find_topic_config(name), topic->configs, {})
+                                       .value;
+        };
         return metadata::mirror_source_of(topic->configs).empty() &&
                !topic->configs.contains(schema::kExternalSetting) &&
-               std::ranges::any_of(kNames, [&](auto name) { return changed.contains(name); });
+               std::ranges::any_of(kNames, differs);
     }
 };
 
