@@ -185,6 +185,7 @@ def test_a_translated_check_rejects_the_rows_for_which_sql_finds_it_false(node, 
     assert set(send(node, loose, values)) == {"ok"}
     for _ in range(count):
         check = random_check(chance)
+        sql.execute(f"TRUNCATE {strict}")
         dlog(node, "topic", "alter", strict, "-c", f"constraints=c CHECK ({check});")
         in_sql = answer(sql, f"SELECT ({check}) IS NOT FALSE FROM {loose} ORDER BY _offset").split(";")
         results = zip(values, send(node, strict, values), in_sql, strict=True)
