@@ -32,6 +32,7 @@
 #include "protocol/messages/metadata.h"
 #include "protocol/messages/unregister_broker.h"
 #include "protocol/messages/update_features.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::cli {
 
@@ -492,6 +493,7 @@ Task<client::Result<void>> add_configs(Session& session, metadata::State& state)
         const metadata::TopicPtr topic = state.topic(resource.resource_name);
         if (topic == nullptr) continue;
         for (const auto& config : resource.configs) {
+            if (schema::is_descriptor_setting(config.name)) continue;
             metadata::TopicConfigRecord record;
             record.topic_id = topic->id;
             record.name = config.name;

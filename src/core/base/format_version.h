@@ -9,7 +9,7 @@ namespace dlog {
 /// Until the first tagged release, raise this with every incompatible change of a format, or of
 /// what stored data means. Data directories, backups, tier manifests and peers with another number
 /// are rejected. Between releases, metadata/features.h applies instead.
-inline constexpr std::uint8_t kFormatVersion = 12;
+inline constexpr std::uint8_t kFormatVersion = 13;
 
 /// The remedy in an error about data of another format.
 inline constexpr std::string_view kOtherFormatHint =

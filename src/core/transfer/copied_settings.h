@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "client/copies.h"
-#include "metadata/catalog/history.h"
+#include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "schema/pipeline.h"
 #include "schema/pipeline_copy.h"
@@ -54,7 +54,7 @@ inline constexpr std::string_view kNotUpdatedSettings[] = {
 
 /// The cleanup policy must match a table's model at all times, so they change together.
 [[nodiscard]] inline bool changes_with_definition(std::string_view setting) {
-    return metadata::is_definition_setting(setting) || setting == "cleanup.policy";
+    return schema::is_descriptor_setting(setting) || setting == "cleanup.policy";
 }
 
 /// True for the `mirror.source` of a federation's topics. Their writer is a process of this

@@ -16,6 +16,7 @@
 #include "schema/authors.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
+#include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "schema/metric_packs.h"
 #include "schema/pipeline.h"
@@ -127,7 +128,8 @@ void forget_origin(TopicDefinition& topic) {
 }
 
 void complete_authors(Settings& settings) {
-    if (std::string authors = metadata::authors_of_copy(settings); !authors.empty())
+    if (std::string authors = metadata::authors_of_copy(schema::descriptor_of(settings));
+        !authors.empty())
         settings[std::string(schema::kAuthorsSetting)] = std::move(authors);
 }
 

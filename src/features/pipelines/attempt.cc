@@ -196,9 +196,7 @@ Task<Outcome> Attempt::check_definition() {
     if (!co_await control::catch_up_with_controller(&core, clock_.now() + kCatchUpTimeout))
         co_return unexpected(Failure(StatusKind::kRetrying, "the controller does not respond"));
     const node::TopicView* const topic = core.view ? core.view->find(plan_.topic_id) : nullptr;
-    if (topic == nullptr || !is_enabled(*topic) ||
-        deployments::revision_of(own_setting(*topic, schema::kPipelineSetting)) !=
-            reporter_.revision()) {
+    if (topic == nullptr || !is_enabled(*topic) || revision_of(*topic) != reporter_.revision()) {
         co_return unexpected(Failure(StatusKind::kRetrying, "its definition has changed"));
     }
     co_return Outcome();

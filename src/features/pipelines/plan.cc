@@ -5,6 +5,7 @@
 
 #include "access/caller_text.h"
 #include "base/ascii.h"
+#include "base/lookup.h"
 #include "base/result.h"
 #include "base/system_topics.h"
 #include "base/text.h"
@@ -13,7 +14,9 @@
 #include "metadata/value_rules.h"
 #include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
+#include "pipelines/deployments/state.h"
 #include "schema/attached_topics.h"
+#include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "web/receiver.h"
 
@@ -36,14 +39,14 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
         return unexpected("the input " + input.topic->name +
                           " has encryption=per-key, and `dlog forget` could not erase the copies");
     }
-    if (!own_setting(input, schema::kPipelineSetting).empty())
+    if (input.descriptor().pipeline)
         return unexpected("the input " + input.topic->name + " stores a function or trigger");
     // A pipeline's own commits append to some of these, so it would feed itself.
     if (input.is_internal && input.topic->name != kAuditTopicName)
         return unexpected("the input " + input.topic->name + " is an internal topic");
-    if (!own_setting(input, "view").empty())
+    if (!input.descriptor().view.empty())
         return unexpected("the input " + input.topic->name + " is a view without records");
-    if (!own_setting(input, "external.definition").empty())
+    if (input.descriptor().external)
         return unexpected("the input " + input.topic->name + " is external, and has no records");
     if (input.ranges != nullptr) {
         return unexpected("the input " + input.topic->name +
@@ -53,10 +56,10 @@ std::expected<void, std::string> check_input(const node::TopicView& input) {
 }
 
 std::expected<void, std::string> check_output(const node::TopicView& output) {
-    const bool is_managed = std::ranges::any_of(
-        std::initializer_list<std::string_view>{schema::kPipelineSetting, schema::kLiveQuerySetting,
-                                                "view", "external.definition", "sql.object"},
-        [&](std::string_view name) { return !own_setting(output, name).empty(); });
+    const schema::Descriptor& descriptor = output.descriptor();
+    const bool is_managed = descriptor.pipeline || descriptor.is_live() ||
+                            !descriptor.view.empty() || descriptor.external ||
+                            !descriptor.object.empty();
     if (is_managed || output.is_internal || output.config.is_copy) {
         return unexpected("the output " + output.topic->name +
                           " is a view, a mirror or another topic that producers cannot write to");
@@ -71,15 +74,15 @@ std::expected<void, std::string> check_output(const node::TopicView& output) {
 
 }  // namespace
 
-std::string_view own_setting(const node::TopicView& topic, std::string_view name) {
-    const auto found = topic.topic->configs.find(name);
-    return found == topic.topic->configs.end() ? std::string_view() : found->second;
+std::string revision_of(const node::TopicView& topic) {
+    return deployments::revision_of(
+        schema::setting_text(topic.descriptor(), schema::kPipelineSetting));
 }
 
 bool is_enabled(const node::TopicView& topic) {
     return !topic.is_hidden() && !topic.config.is_copy &&
            schema::is_pipeline_name(topic.topic->name) &&
-           own_setting(topic, schema::kPipelineEnabledSetting) ==
+           value_or_empty(topic.topic->configs, schema::kPipelineEnabledSetting) ==
                metadata::topic_id_hex(topic.topic->id);
 }
 
@@ -118,16 +121,14 @@ Planner::Planner(const node::MetadataSnapshot& view, const access::Policy& polic
 }
 
 void Planner::add_view_edges(const node::TopicView& view) {
-    const auto owner = access::parse_caller(own_setting(view, schema::kLiveOwnerSetting));
+    const auto owner = access::parse_caller(view.descriptor().live.owner);
     if (!owner) return;
     const std::string& name = view.topic->name;
-    for (schema::LiveInput& input :
-         schema::parse_inputs(own_setting(view, schema::kLiveInputsSetting))) {
-        if (find(*owner, Operation::kRead, input.topic))
-            edges_.emplace(std::move(input.topic), name);
+    for (const schema::LiveInput& input : view.descriptor().live.inputs) {
+        if (find(*owner, Operation::kRead, input.topic)) edges_.emplace(input.topic, name);
     }
     std::vector<std::string> outputs = schema::attached_topics(name);
-    outputs.push_back(schema::live_target_of(own_setting(view, schema::kLiveQuerySetting)));
+    outputs.push_back(schema::live_target_of(view.descriptor().live.query));
     for (std::string& output : outputs) {
         if (find(*owner, Operation::kWrite, output)) edges_.emplace(name, std::move(output));
     }
@@ -160,8 +161,8 @@ Planner::Check Planner::add_function(Plan& plan) const {
     plan.module_topic = schema::function_topic_of(plan.pipeline.function);
     DLOG_TRY_ASSIGN(const node::TopicView* const topic,
                     find(plan.owner, Operation::kRead, plan.module_topic));
-    auto function = schema::parse_pipeline(own_setting(*topic, schema::kPipelineSetting));
-    const auto author = access::parse_caller(own_setting(*topic, schema::kPipelineOwnerSetting));
+    auto function = topic->descriptor().pipeline;
+    const auto author = access::parse_caller(topic->descriptor().pipeline_owner);
     if (!function || !author || !function->is_function() || function->outputs.empty())
         return unexpected(subject + " is not a function with output topics");
     if (!is_enabled(*topic)) return unexpected(subject + " is paused");
@@ -178,9 +179,9 @@ Planner::Check Planner::add_function(Plan& plan) const {
 
 PlanResult Planner::resolve(const node::TopicView& topic) const {
     const std::string& name = topic.topic->name;
-    DLOG_TRY_ASSIGN(schema::Pipeline pipeline,
-                    schema::parse_pipeline(own_setting(topic, schema::kPipelineSetting)));
-    const auto owner = access::parse_caller(own_setting(topic, schema::kPipelineOwnerSetting));
+    if (!topic.descriptor().pipeline) return unexpected("it is neither a function nor a trigger");
+    schema::Pipeline pipeline = *topic.descriptor().pipeline;
+    const auto owner = access::parse_caller(topic.descriptor().pipeline_owner);
     if (!owner) return unexpected("it has no owner");
     if (pipeline.is_function() != name.ends_with(schema::kFunctionEnding))
         return unexpected(
@@ -193,7 +194,7 @@ PlanResult Planner::resolve(const node::TopicView& topic) const {
                         find(*owner, Operation::kRead, plan.pipeline.input));
         DLOG_TRY(check_input(*input));
         plan.input = planned_topic(*input);
-        plan.columns = metadata::rule_columns_of(input->topic->configs);
+        plan.columns = metadata::rule_columns_of(input->descriptor());
         plan.cdc = input->cdc;
         plan.subject_stem = subjects::subject_stem(*input);
     }

@@ -53,8 +53,8 @@ struct Plan {
 /// The error is a message for the pipeline's owner.
 using PlanResult = std::expected<Plan, std::string>;
 
-/// Returns a setting that is set on the topic itself, or an empty string.
-[[nodiscard]] std::string_view own_setting(const node::TopicView& topic, std::string_view name);
+/// See `deployments::revision_of`.
+[[nodiscard]] std::string revision_of(const node::TopicView& topic);
 
 /// False for an ordinary topic, and for a pipeline that is paused, dropped, or being copied.
 [[nodiscard]] bool is_enabled(const node::TopicView& topic);

@@ -51,8 +51,7 @@ void Service::view_changed(const std::vector<coordination::DeletedTopic>& /*dele
         writers_.erase(id);
         if (after == nullptr) return;
         if (is_enabled(*after)) enabled_.insert(id);
-        if (is_enabled(*after) || !own_setting(*after, schema::kLiveQuerySetting).empty())
-            writers_.insert(id);
+        if (is_enabled(*after) || after->descriptor().is_live()) writers_.insert(id);
     });
     if (!enabled_.empty() || !runs_.empty()) changed_.notify_all();
 }
@@ -91,9 +90,8 @@ void Service::reconcile() {
 }
 
 Assignment Service::assignment_of(const node::TopicView& topic) {
-    const std::string revision =
-        deployments::revision_of(own_setting(topic, schema::kPipelineSetting));
-    const auto owner = access::parse_caller(own_setting(topic, schema::kPipelineOwnerSetting));
+    const std::string revision = revision_of(topic);
+    const auto owner = access::parse_caller(topic.descriptor().pipeline_owner);
     const auto is_sibling = [&](const auto& entry) {
         const PlanResult& plan = entry.second->assignment().plan;
         return entry.first != topic.topic->id && plan && plan->owner.principal == owner->principal;

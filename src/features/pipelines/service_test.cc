@@ -193,7 +193,7 @@ struct Site : broker::testing::Nodes {
         }));
     }
     std::string setting(const std::string& topic, std::string_view name) {
-        return std::string(own_setting(*core(home).view->find(std::string_view(topic)), name));
+        return core(home).view->state().topic(topic)->spec().find(name).value_or("");
     }
 
     template <class T>
@@ -445,6 +445,13 @@ TEST_CASE("no ACL lets a user change what runs with another user's privileges") 
     CHECK(!site.alter(kBob, "ann.trigger", "pipeline.definition", "input=in\noutput=bob_out"));
     CHECK(site.alter(kBob, "ann.trigger", "retention.ms", "1000"));
 
+    // Resuming records the owner again, also if the request names no other setting.
+    access::Caller elsewhere = kAnn;
+    elsewhere.groups = {"sales", "support"};
+    const std::string enabled = site.setting("ann.trigger", "pipeline.enabled");
+    REQUIRE(site.alter(kAnn, "ann.trigger", "pipeline.enabled", ""));
+    CHECK(site.alter(elsewhere, "ann.trigger", "pipeline.enabled", enabled));
+
     // A new definition does not inherit a group that its owner has left.
     CHECK(site.setting("ann.trigger", "pipeline.owner").contains("sales"));
     REQUIRE(site.deploy(kAnn, "ann", copying("in", "bob_out")) == "");
@@ -532,8 +539,7 @@ TEST_CASE("a node with outdated metadata neither reads another topic nor resets 
     const node::MetadataPtr old = site.core(1).view;
     const node::TopicView& topic = *old->find(std::string_view("t.trigger"));
     Run zombie(context, topic.topic->id,
-               {deployments::revision_of(own_setting(topic, schema::kPipelineSetting)),
-                Planner(*old, site.core(1).config.access, {}, {}).plan(topic)});
+               {revision_of(topic), Planner(*old, site.core(1).config.access, {}, {}).plan(topic)});
     const auto with_zombie = [&](const std::string& input, const std::string& value) {
         site.core(1).ports.spawn.spawn(zombie.run());
         site.world.run_for(seconds(2));
@@ -654,7 +660,8 @@ TEST_CASE("a copy of all settings of a pipeline does not run") {
     site.create("in");
     site.create("out");
     REQUIRE(site.deploy(kRoot, "t", copying("in", "out")) == "");
-    const auto settings = site.core(1).view->find(std::string_view("t.trigger"))->topic->configs;
+    const auto settings =
+        site.core(1).view->find(std::string_view("t.trigger"))->topic->spec().settings();
     site.create("copy.trigger", 1, {settings.begin(), settings.end()});
     CHECK(site.describe("copy.trigger").state_name() == "paused");
     site.write("in", "once");

@@ -38,8 +38,7 @@ bool is_enforced(const node::Core& core, std::string_view subject) {
     const std::string_view name = confluent::topic_of(subject);
     const node::TopicView* const topic = name == subject ? nullptr : core.view->find(name);
     // A table's own columns and constraints bind its records under any schema.
-    return topic != nullptr &&
-           (metadata::asks_for_validation(topic->topic->configs) || topic->has_rule);
+    return topic != nullptr && (topic->descriptor().declared_validation == true || topic->has_rule);
 }
 
 Task<void> announce_change(node::Core* home) {

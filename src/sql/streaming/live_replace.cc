@@ -55,7 +55,7 @@ void check_new_continuous(ddl::Database& database, const contract::Topic& topic,
     if (old) {
         streams = describe_streams(*old);
     } else {
-        for (const schema::LiveInput& input : schema::parse_inputs(topic.live.inputs))
+        for (const schema::LiveInput& input : topic.live.inputs)
             if (const auto found = value_or_raise(database.find(input.topic));
                 found != nullptr && !found->is_keyed())
                 streams.push_back(found->name);
@@ -103,7 +103,7 @@ void replace_live_query(ddl::Database& database, LiveSession& session,
         .settings = {{std::string(schema::kLiveQuerySetting), definition_text(plan.definition)},
                      {std::string(schema::kLiveInputsSetting), inputs},
                      {std::string(schema::kLiveErrorSetting), ""}}};
-    if (query_text(was) != query_text(plan.definition) || inputs != existing->live.inputs) {
+    if (query_text(was) != query_text(plan.definition) || plan.named != existing->live.inputs) {
         const std::optional<LivePlan> old = try_plan(session, was);
         if (plan.is_continuous()) {
             check_new_continuous(database, *existing, old, plan);

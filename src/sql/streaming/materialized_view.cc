@@ -62,7 +62,7 @@ bool forms_cycle(contract::Log& log, const std::vector<std::string>& written,
         const auto definition = live::read_definition(topic->live.query);
         const std::string& output =
             definition && !definition->target.empty() ? definition->target : topic->name;
-        for (const schema::LiveInput& input : schema::parse_inputs(topic->live.inputs)) {
+        for (const schema::LiveInput& input : topic->live.inputs) {
             if (!topic->may_depend_on(input.topic)) continue;
             feeds.emplace(input.topic, output);
             feeds.emplace(input.topic, schema::errors_topic_of(topic->name));
@@ -84,8 +84,7 @@ void check_target(const contract::Topic& target, const LivePlan& plan) {
                    ddl::quoted(target.name) + " is not one",
                "Use CREATE MATERIALIZED VIEW to maintain rows by key.");
     // The query's rows bypass the engine's checks, and the leader trusts SQL's commits.
-    if (const auto constraints = schema::parse_constraints(target.constraints);
-        !constraints || std::ranges::any_of(*constraints, concerns_writes))
+    if (std::ranges::any_of(target.constraints, concerns_writes))
         reject("a continuous query cannot check the constraints of " + ddl::quoted(target.name),
                "Drop them, and use WHERE or a topic rule instead.");
     if (target.fields.empty()) return;
@@ -387,7 +386,7 @@ void MaterializedView::follow_topics() {
 void MaterializedView::check_plan(const LivePlan& plan) {
     constexpr const char* kAnew = "Drop it and create it again.";
     check_keepable(session_.log(), view_->name, plan);
-    const auto allowed = schema::parse_inputs(view_->live.inputs);
+    const auto allowed = view_->live.inputs;
     for (const schema::LiveInput& input : plan.named)
         if (std::ranges::count(allowed, input) == 0)
             stop("its input " + ddl::quoted(input.topic) +

@@ -149,7 +149,7 @@ std::optional<std::vector<MaterializedView*>> ViewRefresh::find_upstream() {
     bool has_other_owner = false;
     const auto inputs_of = [&](const std::string& view) {
         std::vector<std::string> names;
-        for (const schema::LiveInput& input : schema::parse_inputs(topics.at(view)->live.inputs)) {
+        for (const schema::LiveInput& input : topics.at(view)->live.inputs) {
             TopicPtr topic = value_or_raise(log.find(input.topic));
             if (!is_input_view(topic)) continue;
             // The owner's address and groups count too, because they affect its privileges.

@@ -178,6 +178,12 @@ def test_the_kind_is_listed_and_survives_a_dump(node, sql):
         assert re.findall(r"listed_(\w+)\W+(\w+)", listing) == [("stream", "stream"), ("table", "table")]
     options = sql.execute("SELECT reloptions FROM pg_class WHERE relname LIKE 'listed%' ORDER BY relname").fetchall()
     assert options == [(["kind=stream"],), (None,)]
+    sql.execute("ALTER TABLE listed_table SET (schema.validation = false, schema.undeclared.members = 'keep')")
+    url = f"postgresql://127.0.0.1:{node.postgres_port}/dlog"
+    dump = subprocess.check_output(["pg_dump", "--schema-only", "--table=listed_table", url], text=True)
+    sql.execute("DROP TABLE listed_table")
+    sql.execute(re.search(r"CREATE TABLE .*?;", dump, re.S)[0])
+    assert produce(node, "listed_table", '={"n":"x","more":1}') == ""
 
 
 def test_misfits_are_counted_in_a_notice_a_views_status_and_over_http(node, sql):

@@ -101,7 +101,7 @@ Task<RecoveryResult<void>> fold_metadata(partition::PartitionPtr log, metadata::
 Task<void> survey_topic(replicas::ReplicaLogs logs, const metadata::State* state,
                         metadata::TopicPtr topic, DirectorySurvey* survey) {
     const metadata::TopicConfig config = metadata::effective_topic_config(
-        topic->configs, state->broker_configs(metadata::kEveryNode));
+        topic->spec(), state->broker_configs(metadata::kEveryNode));
     survey->has_encrypted_topics = survey->has_encrypted_topics || config.encrypts_values;
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
         DirectorySurvey::Partition line{

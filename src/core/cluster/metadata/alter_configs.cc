@@ -23,7 +23,6 @@
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
 #include "metadata/settings/client_metrics.h"
-#include "metadata/settings/external_settings.h"
 #include "metadata/settings/query_settings.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/retention_lock.h"
@@ -35,7 +34,6 @@
 #include "metadata/topic_name.h"
 #include "metadata/value_rules.h"
 #include "schema/authors.h"
-#include "schema/live.h"
 
 namespace dlog::metadata {
 
@@ -209,46 +207,29 @@ class ConfigAlteration {
     }
     [[nodiscard]] std::vector<Record> take_records() { return std::move(records_); }
 
-    /// Returns the topic's validated settings after the changes.
-    [[nodiscard]] std::expected<ConfigMap, Rejection> next_settings(
+    /// Returns what the topic is after the changes, if that is valid.
+    [[nodiscard]] std::expected<TopicDraft, Rejection> next_spec(
         const TopicState& topic, const AlteredResource& resource) const {
-        const auto find = [&](std::string_view name) -> std::optional<Setting> {
-            const TopicConfigDefinition* entry = find_topic_config(name);
-            if (entry == nullptr) return std::nullopt;
-            return Setting{entry->definition.type,
-                           describe_topic_config(*entry, topic.configs, broker_).value};
-        };
-        auto next = changed(settings_before_changes(topic), resource, find);
-        if (!next) return std::unexpected(std::move(next.error()));
-        if (auto check = set_managed(topic.configs, *next); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
+        DLOG_TRY_ASSIGN(TopicDraft next, changed_draft(topic, resource));
         const ConfigMap broker = broker_.effective();
-        DLOG_TRY(check_protection_change(author_, topic.configs, *next, rules_.now));
-        DLOG_TRY(check_may_change_copy(author_, topic.configs, *next));
-        auto valid = keep_hash_ranges(topic, *next);
-        if (valid) valid = check_topic_configs(*next, broker);
-        if (valid) valid = change_tiering(author_, &topic.configs, *next, broker);
+        DLOG_TRY(check_protection_change(author_, topic.configs, next.configs, rules_.now));
+        DLOG_TRY(check_may_change_copy(author_, topic.configs, next.configs));
+        const std::size_t factor = smallest_factor(topic);
+        auto valid = keep_hash_ranges(topic, next.configs);
+        if (valid) valid = check_topic_configs(next, broker);
+        if (valid) valid = change_tiering(author_, &topic, next, broker);
+        if (valid) valid = check_replication(next.configs, factor, rules_.is_clustered);
+        if (valid) valid = check_new_quorum(topic.configs, next.configs, factor);
+        if (valid) valid = check_internal_topic(topic.catalog.current.name, next, broker);
+        if (valid) valid = check_immutable(topic.spec(), next);
         if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
-        if (auto check = check_replication(*next, smallest_factor(topic), rules_.is_clustered);
-            !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_new_quorum(topic.configs, *next, smallest_factor(topic)); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_internal_topic(topic.catalog.current.name, *next, broker); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        if (auto check = check_immutable(topic.configs, *next); !check) {
-            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
-        }
-        std::string reason = fault_of_checks(*next);
-        if (reason.empty()) reason = fault_of_rule_columns(topic.configs, *next);
-        if (reason.empty()) reason = fault_of_replaced_query(author_, topic.configs, *next);
-        if (reason.empty()) {
-            reason = fault_of_keyed_partitions(*next, topic.partitions.size());
-        }
+        std::string reason = fault_of_checks(next);
+        if (reason.empty()) reason = fault_of_rule_columns(topic.spec(), next);
+        if (reason.empty())
+            reason =
+                fault_of_replaced_query(author_, topic.descriptor().live, next.descriptor.live);
+        if (reason.empty())
+            reason = fault_of_keyed_partitions(next.descriptor, topic.partitions.size());
         if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));
         return next;
     }
@@ -263,25 +244,34 @@ class ConfigAlteration {
         if (known == now.end() && given != next.end() && given->second.empty()) next.erase(given);
     }
 
-    /// Returns the settings that the request's changes apply to. They always contain `sql.authors`,
-    /// so that the requesting user becomes the author of all of the topic's stored SQL only by
-    /// explicitly deleting that setting.
-    [[nodiscard]] ConfigMap settings_before_changes(const TopicState& topic) const {
-        ConfigMap settings = replaces_all_ ? ConfigMap() : topic.configs;
-        settings.try_emplace(std::string(schema::kAuthorsSetting));
-        return settings;
-    }
-
-    /// Updates the topic settings that the cluster derives itself, rather than taking them from the
-    /// client.
-    std::expected<void, std::string> set_managed(const ConfigMap& now, ConfigMap& next) const {
-        std::erase_if(next, [](const auto& entry) {
-            return schema::is_empty_live_setting(entry.first, entry.second) ||
-                   is_empty_external_setting(entry.first, entry.second);
-        });
-        keep_origin(now, next);
-        DLOG_TRY(record_pipeline_owner(author_, now, next));
-        return record_authors(author_, now, next);
+    /// Applies the changes, and updates what the cluster derives itself.
+    [[nodiscard]] std::expected<TopicDraft, Rejection> changed_draft(
+        const TopicState& topic, const AlteredResource& resource) const {
+        const auto find = [&](std::string_view name) -> std::optional<Setting> {
+            const TopicConfigDefinition* entry = find_topic_config(name);
+            if (entry == nullptr) return std::nullopt;
+            return Setting{entry->definition.type,
+                           describe_topic_config(*entry, topic.spec(), broker_).value};
+        };
+        TopicDraft next =
+            replaces_all_ ? TopicDraft() : TopicDraft{topic.configs, topic.descriptor()};
+        // Only by deleting `sql.authors` does a user become the author of all stored SQL.
+        bool takes_over = false;
+        std::expected<void, std::string> valid;
+        for (const ConfigChange& change : resource.changes) {
+            if (change.operation == ConfigOperation::kDelete) {
+                next.erase(change.name);
+                takes_over |= change.name == schema::kAuthorsSetting;
+                continue;
+            }
+            DLOG_TRY_ASSIGN(const std::string value, changed_value(change, find));
+            if (valid) valid = next.set(change.name, value);
+        }
+        keep_origin(topic.configs, next.configs);
+        if (valid) valid = record_pipeline_owner(author_, topic.spec(), next);
+        if (valid) valid = record_authors(author_, topic.descriptor(), next.descriptor, takes_over);
+        if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
+        return next;
     }
 
     std::expected<void, Rejection> alter_topic(const AlteredResource& resource) {
@@ -294,23 +284,20 @@ class ConfigAlteration {
                           "There is no topic named '" + resource.name + "'.");
         }
         DLOG_TRY(check_alterable(*topic));
-        DLOG_TRY_ASSIGN(const ConfigMap next, next_settings(*topic, resource));
-        if (needs_name_check(topic->configs, next)) {
-            if (auto check = RelationNames(state_).check(topic->name, next); !check) {
+        DLOG_TRY_ASSIGN(TopicDraft next, next_spec(*topic, resource));
+        if (needs_name_check(topic->descriptor(), next.descriptor)) {
+            if (auto check = RelationNames(state_).check(topic->name, next.descriptor); !check) {
                 return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
             }
         }
-        bool is_redefined = false;
-        record_difference(topic->configs, next, [&](const std::string& name, const auto&) {
-            is_redefined = is_redefined || is_definition_setting(name);
-        });
-        if (is_redefined) {
+        if (next.descriptor != topic->descriptor()) {
             NextVersionRecord record;
             record.topic_id = topic->id;
             record.time = std::max(now_, topic->catalog.current.time + 1).value;
-            records_.emplace_back(record);
+            record.descriptor = schema::SharedDescriptor(std::move(next.descriptor)).stored();
+            records_.emplace_back(std::move(record));
         }
-        record_difference(topic->configs, next, [&](const std::string& name, auto value) {
+        record_difference(topic->configs, next.configs, [&](const std::string& name, auto value) {
             TopicConfigRecord record;
             record.topic_id = topic->id;
             record.name = name;
@@ -484,9 +471,9 @@ class ConfigAlteration {
             is_another ? broker_configs(state_, target, rules_.at_start) : broker_;
         (target == kEveryNode ? candidate.every_node : candidate.own) = next;
         const ConfigMap effective = candidate.effective();
-        if (auto check = check_topic_configs({}, effective); !check) return check;
+        if (auto check = check_topic_configs(TopicDraft(), effective); !check) return check;
         const auto check_topic = [&](const Definition& definition, const ConfigMap& configs) {
-            auto check = check_topic_configs(configs, effective);
+            auto check = check_topic_configs({configs, *definition.descriptor}, effective);
             if (check) return check;
             check.error() = "Topic '" + definition.name +
                             "' conflicts with the new broker settings: " + check.error();
@@ -572,14 +559,13 @@ Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& reque
     return decision;
 }
 
-std::expected<ConfigMap, Rejection> altered_settings(const State& state, const TopicState& topic,
-                                                     std::vector<ConfigChange> changes,
-                                                     const Author& author,
-                                                     const BrokerRules& rules) {
+std::expected<TopicDraft, Rejection> altered_spec(const State& state, const TopicState& topic,
+                                                  std::vector<ConfigChange> changes,
+                                                  const Author& author, const BrokerRules& rules) {
     const AlterConfigs request{.resources = {{.name = topic.name, .changes = std::move(changes)}},
                                .author = author};
     DLOG_TRY(check_changes(request.resources.front()));
-    return ConfigAlteration(state, request, rules).next_settings(topic, request.resources.front());
+    return ConfigAlteration(state, request, rules).next_spec(topic, request.resources.front());
 }
 
 BrokerConfigs broker_configs(const State& state, NodeId node, const ConfigMap& at_start) {

@@ -12,6 +12,7 @@
 #include "base/time.h"
 #include "metadata/config_definition.h"
 #include "metadata/controller.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
@@ -75,11 +76,13 @@ using AlterConfigsReply = std::vector<Rejection>;
 [[nodiscard]] Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& request,
                                                  const BrokerRules& rules);
 
-/// Returns the topic's settings after incremental changes. Validates them as `decide` does, except
+/// Returns what the topic is after incremental changes. Validates them as `decide` does, except
 /// against the names of other topics (relation_names.h).
-[[nodiscard]] std::expected<ConfigMap, Rejection> altered_settings(
-    const State& state, const TopicState& topic, std::vector<ConfigChange> changes,
-    const Author& author, const BrokerRules& rules);
+[[nodiscard]] std::expected<TopicDraft, Rejection> altered_spec(const State& state,
+                                                                const TopicState& topic,
+                                                                std::vector<ConfigChange> changes,
+                                                                const Author& author,
+                                                                const BrokerRules& rules);
 
 /// Returns the settings of `node`, given its startup settings `at_start`.
 [[nodiscard]] BrokerConfigs broker_configs(const State& state, NodeId node,

@@ -52,7 +52,7 @@ struct Cluster {
     [[nodiscard]] const ConfigMap& topic_configs() const { return state.topic("orders")->configs; }
     [[nodiscard]] std::int64_t retention_ms() const {
         const ConfigMap broker = broker_configs(state, NodeId(1), kAtStart).effective();
-        return effective_topic_config(topic_configs(), broker).retention_ms;
+        return effective_topic_config(TopicDraft{topic_configs()}, broker).retention_ms;
     }
 
     State state;

@@ -19,23 +19,23 @@ namespace {
 
 constexpr std::size_t kAuthorsBytesMax = 32'767;
 
-std::set<std::string> sql_definitions(const ConfigMap& topic) {
-    std::set<std::string> definitions = {
-        std::string(value_or_empty(topic, "view")),
-        std::string(value_or_empty(topic, schema::kExternalSetting))};
-    if (const auto columns = schema::parse_columns(value_or_empty(topic, schema::kSetting)))
-        for (const schema::Column& column : *columns) definitions.insert(column.default_value);
-    const std::string_view object = value_or_empty(topic, schema::kObjectSetting);
-    if (object.starts_with("function ") || object.starts_with("domain "))
-        definitions.emplace(object);
+std::string external_of(const schema::Descriptor& topic) {
+    return topic.external ? schema::external_text(*topic.external) : "";
+}
+
+std::set<std::string> sql_definitions(const schema::Descriptor& topic) {
+    std::set<std::string> definitions = {topic.view, external_of(topic)};
+    for (const schema::Column& column : topic.schema.columns)
+        definitions.insert(column.default_value);
+    if (topic.object.starts_with("function ") || topic.object.starts_with("domain "))
+        definitions.insert(topic.object);
     definitions.erase("");
     return definitions;
 }
 
-bool is_external_location(const ConfigMap& topic, std::string_view definition) {
-    if (definition != value_or_empty(topic, schema::kExternalSetting)) return false;
-    const auto external = schema::parse_external(definition);
-    return external && external->kind == schema::External::Kind::kLocation;
+bool is_external_location(const schema::Descriptor& topic, std::string_view definition) {
+    return topic.external && topic.external->kind == schema::External::Kind::kLocation &&
+           definition == external_of(topic);
 }
 
 std::string_view principal_in(std::string_view user) {
@@ -71,16 +71,15 @@ std::string Author::principal() const {
     return caller->principal.text();
 }
 
-std::expected<void, std::string> record_authors(const Author& author, const ConfigMap& present,
-                                                ConfigMap& next) {
-    const std::string name(schema::kAuthorsSetting);
-    const std::string_view stored = value_or_empty(present, name);
-    const std::string_view given = value_or_empty(next, name);
-    auto kept = next.contains(name) ? sql_definitions(present) : std::set<std::string>();
+std::expected<void, std::string> record_authors(const Author& author,
+                                                const schema::Descriptor& present,
+                                                schema::Descriptor& next, bool takes_over) {
+    const std::string_view stored = present.authors;
+    const std::string_view given = next.authors;
+    auto kept = takes_over ? std::set<std::string>() : sql_definitions(present);
     // An external definition lends its author's privileges, so it must not inherit the author of a
     // default with the same text.
-    const std::string external(value_or_empty(next, schema::kExternalSetting));
-    if (external != value_or_empty(present, schema::kExternalSetting)) kept.erase(external);
+    if (next.external != present.external) kept.erase(external_of(next));
     const schema::AuthorList before(stored);
     const schema::AuthorList requested(given == stored ? "" : given);
 
@@ -99,18 +98,16 @@ std::expected<void, std::string> record_authors(const Author& author, const Conf
         return std::unexpected(
             "Configuration sql.authors would exceed 32767 bytes: the topic has too many column "
             "defaults, or their authors are in too many groups.");
-    next.erase(name);
-    if (!text.empty()) next[name] = std::move(text);
+    next.authors = std::move(text);
     return {};
 }
 
-std::string authors_of_copy(const ConfigMap& topic) {
-    schema::AuthorList list(value_or_empty(topic, schema::kAuthorsSetting));
+std::string authors_of_copy(const schema::Descriptor& topic) {
+    schema::AuthorList list(topic.authors);
     for (const std::string& sql : sql_definitions(topic)) list.complete(sql);
     // Unlike a view, this definition lends its author's privileges to others, and the source of a
     // copy can name any author.
-    if (const auto external = topic.find(schema::kExternalSetting); external != topic.end())
-        list.add(external->second, {std::string(schema::kUnknownAuthor)});
+    if (topic.external) list.add(external_of(topic), {std::string(schema::kUnknownAuthor)});
     return list.text();
 }
 

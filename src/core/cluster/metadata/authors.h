@@ -5,7 +5,7 @@
 #include <expected>
 #include <string>
 
-#include "metadata/config_definition.h"
+#include "schema/descriptor.h"
 
 namespace dlog::metadata {
 
@@ -31,17 +31,18 @@ struct Author {
     [[nodiscard]] bool is_operator() const;
 };
 
-/// Sets `sql.authors` in `next`: who wrote each stored SQL definition, such as a column default.
+/// Sets `next.authors`: who wrote each stored SQL definition, such as a column default.
 /// Unchanged definitions keep their authors, so they do not gain the privileges of an administrator
 /// who alters the table. A definition that the request attributes to another user never has the
-/// requesting user as its only author. If `next` lacks the setting, the requesting user becomes the
+/// requesting user as its only author. With `takes_over`, the requesting user becomes the
 /// author of all definitions.
 [[nodiscard]] std::expected<void, std::string> record_authors(const Author& author,
-                                                              const ConfigMap& present,
-                                                              ConfigMap& next);
+                                                              const schema::Descriptor& present,
+                                                              schema::Descriptor& next,
+                                                              bool takes_over);
 
 /// Returns `sql.authors` for a mirror or restored topic. It lists the authors of every stored SQL
 /// definition, so that the user who creates that topic does not become the author of any.
-[[nodiscard]] std::string authors_of_copy(const ConfigMap& topic);
+[[nodiscard]] std::string authors_of_copy(const schema::Descriptor& topic);
 
 }  // namespace dlog::metadata

@@ -29,7 +29,7 @@ struct AuthoredTopic : TestCluster {
         REQUIRE(ask(request, rules).at(0).code == protocol::ErrorCode::kNone);
     }
     Authors authors_of(std::string_view sql) const {
-        return schema::AuthorList(state.topic("t")->configs.at("sql.authors")).of(sql);
+        return schema::AuthorList(state.topic("t")->descriptor().authors).of(sql);
     }
 
     const Author bob{.user = "User:bob"};
@@ -62,7 +62,7 @@ TEST_CASE_FIXTURE(AuthoredTopic,
 }
 
 TEST_CASE_FIXTURE(AuthoredTopic, "a user who writes back another's definition does not adopt it") {
-    const ConfigMap seen = state.topic("t")->configs;
+    const ConfigMap seen = state.topic("t")->spec().settings();
     const auto write_back = [&](const Author& author) {
         alter(bob, {{.name = "schema", .value = "a INT"}});
         alter(author, {{.name = "schema", .value = "a INT DEFAULT 1, b INT DEFAULT 2"},
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(AuthoredTopic, "a user who writes back another's definition do
 }
 
 TEST_CASE_FIXTURE(AuthoredTopic, "an outdated list of authors does not adopt a newer view") {
-    const std::string seen = state.topic("t")->configs.at("sql.authors");
+    const std::string seen = state.topic("t")->descriptor().authors;
     alter(bob, {{.name = "view", .value = "FROM secret"}});
     alter(root, {{.name = "sql.authors", .value = seen}});
     CHECK(authors_of("FROM secret") == Authors{bob.user});
@@ -86,8 +86,8 @@ TEST_CASE_FIXTURE(AuthoredTopic,
                   "only deleting the setting adopts a definition without an author") {
     alter({}, {{.name = "schema", .value = "a INT DEFAULT 3"}});
     alter(root, {{.name = "retention.ms", .value = "1"}});
-    CHECK_FALSE(state.topic("t")->configs.contains("sql.authors"));
-    CHECK(schema::AuthorList(authors_of_copy(state.topic("t")->configs)).of("3") ==
+    CHECK(state.topic("t")->descriptor().authors.empty());
+    CHECK(schema::AuthorList(authors_of_copy(state.topic("t")->descriptor())).of("3") ==
           Authors{"unknown"});
     alter(root, {{.name = "sql.authors", .operation = ConfigOperation::kDelete}});
     CHECK(authors_of("3") == Authors{root.user});

@@ -28,9 +28,9 @@ TEST_CASE("a write quorum needs as many replicas") {
     }
     CHECK(create("2").code == ErrorCode::kNone);
     const ConfigMap& configs = cluster.state.topic("t")->configs;
-    CHECK(effective_topic_config(configs, {}).write_quorum == 2);
-    CHECK(effective_topic_config({{"write.quorum", "majority"}}, {}).write_quorum == 0);
-    CHECK(effective_topic_config({}, {}).write_quorum == 0);
+    CHECK(effective_topic_config(TopicDraft{configs}, {}).write_quorum == 2);
+    CHECK(effective_topic_config(TopicDraft{{{"write.quorum", "majority"}}}, {}).write_quorum == 0);
+    CHECK(effective_topic_config(TopicDraft(), {}).write_quorum == 0);
 }
 
 TEST_CASE("a node that is alone takes the write quorums that say what it does") {

@@ -18,6 +18,7 @@
 #include "metadata/config_definition.h"
 #include "metadata/records.h"
 #include "protocol/error_code.h"
+#include "schema/descriptor.h"
 
 namespace dlog::metadata {
 
@@ -89,6 +90,7 @@ struct CreatedTopic {
     std::int32_t partition_count = 0;
     std::int16_t replication_factor = 0;
     ConfigMap configs;
+    schema::SharedDescriptor descriptor = {};
 };
 
 /// One result for each topic in the request, in order.

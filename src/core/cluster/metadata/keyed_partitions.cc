@@ -5,16 +5,9 @@
 
 namespace dlog::metadata {
 
-namespace {
-
-bool is_keyed(const ConfigMap& topic) {
-    return model_of(topic) != "log";
-}
-
-}  // namespace
-
-std::string fault_of_keyed_partitions(const ConfigMap& topic, std::size_t partition_count) {
-    if (partition_count <= kKeyedPartitionsMax || !is_keyed(topic)) return {};
+std::string fault_of_keyed_partitions(const schema::Descriptor& topic,
+                                      std::size_t partition_count) {
+    if (partition_count <= kKeyedPartitionsMax || !topic.is_keyed()) return {};
     return "A table with a PRIMARY KEY or with changed rows can have at most " +
            std::to_string(kKeyedPartitionsMax) + " partitions, not " +
            std::to_string(partition_count) + ".";
@@ -23,9 +16,10 @@ std::string fault_of_keyed_partitions(const ConfigMap& topic, std::size_t partit
 std::string fault_of_more_partitions(const TopicState& topic, std::size_t count) {
     // A mirror topic must match the partition count of its source, which may have added partitions
     // before it got its primary key.
-    if (!is_keyed(topic.configs) || !mirror_source_of(topic.configs).empty()) return {};
+    if (!topic.descriptor().is_keyed() || !mirror_source_of(topic.configs).empty()) return {};
     // A row id names its partition.
-    if (is_keyless_table(topic.configs)) return fault_of_keyed_partitions(topic.configs, count);
+    if (topic.descriptor().is_keyless_table())
+        return fault_of_keyed_partitions(topic.descriptor(), count);
     return "Topic '" + topic.name +
            "' has a PRIMARY KEY, and adding partitions would remap its keys. Copy it with: dlog "
            "topic repartition " +

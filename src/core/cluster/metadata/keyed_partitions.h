@@ -6,6 +6,7 @@
 #include <string>
 
 #include "metadata/state.h"
+#include "schema/descriptor.h"
 
 namespace dlog::metadata {
 
@@ -13,7 +14,7 @@ inline constexpr std::size_t kKeyedPartitionsMax = 128;
 
 /// Returns an error message if a topic with these settings cannot have `partition_count`
 /// partitions, else an empty string.
-[[nodiscard]] std::string fault_of_keyed_partitions(const ConfigMap& topic,
+[[nodiscard]] std::string fault_of_keyed_partitions(const schema::Descriptor& topic,
                                                     std::size_t partition_count);
 
 /// Returns an error message if the topic cannot grow to `count` partitions, else an empty string.

@@ -8,28 +8,22 @@
 
 #include "access/principal.h"
 #include "metadata/authors.h"
-#include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
-/// True for a `pipeline.*` setting with the default empty value, as sent by tools that copy all
-/// settings. Such values are not stored.
-constexpr bool is_empty_pipeline_setting(std::string_view name, std::string_view value) {
-    return name.starts_with("pipeline.") && value.empty();
-}
-
 /// False if the topic is not a pipeline. The node's owner has the anonymous principal, but an
 /// anonymous client does not own its pipelines.
-[[nodiscard]] bool owns_pipeline(const ConfigMap& topic, const access::Principal& user);
+[[nodiscard]] bool owns_pipeline(const schema::Descriptor& topic, const access::Principal& user);
 
 /// Checks that the pipeline settings are valid, and agree with the topic's other settings.
-[[nodiscard]] std::expected<void, std::string> check_pipeline_settings(const ConfigMap& topic);
+[[nodiscard]] std::expected<void, std::string> check_pipeline_settings(TopicSpec topic);
 
 /// Authorizes a change of an existing topic, and sets `pipeline.owner` in `next`. An owner who
 /// changes or resumes the pipeline is recorded again, so that groups which the owner has left do
 /// not apply to the new definition. A super user acts on the owner's behalf.
 [[nodiscard]] std::expected<void, std::string> record_pipeline_owner(const Author& author,
-                                                                     const ConfigMap& present,
-                                                                     ConfigMap& next);
+                                                                     TopicSpec present,
+                                                                     TopicDraft& next);
 
 }  // namespace dlog::metadata

@@ -45,7 +45,7 @@ const PartitionState* find_partition(const TopicState* topic, std::int32_t numbe
 std::expected<void, Rejection> check_spread(const TopicState& topic,
                                             const PartitionState& partition, std::size_t factor) {
     const std::size_t most = std::max(partition.replicas.size(), partition.target_replicas.size());
-    if (factor >= most || !effective_topic_config(topic.configs, {}).spreads_records) return {};
+    if (factor >= most || !effective_topic_config(topic.spec(), {}).spreads_records) return {};
     return reject(ErrorCode::kInvalidReplicaAssignment,
                   "The topic has replication.mode=record: its partitions need at least " +
                       std::to_string(most) + " replicas.");
@@ -71,7 +71,7 @@ std::expected<void, Rejection> check_quorum_stays_majority(const TopicState& top
 std::expected<void, Rejection> check_quorums_still_intersect(const TopicState& topic,
                                                              const PartitionState& partition,
                                                              std::size_t factor) {
-    const TopicConfig config = effective_topic_config(topic.configs, {});
+    const TopicConfig config = effective_topic_config(topic.spec(), {});
     const std::size_t present = std::max(partition.replicas.size(), partition.full_replicas.size());
     if (do_quorums_intersect(config, factor) || !do_quorums_intersect(config, present)) return {};
     return reject(ErrorCode::kInvalidReplicaAssignment,

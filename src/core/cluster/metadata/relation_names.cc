@@ -6,15 +6,11 @@
 
 namespace dlog::metadata {
 
-bool is_relation(const ConfigMap& topic) {
-    const auto is_set = [&](std::string_view name) {
-        const auto found = topic.find(name);
-        return found != topic.end() && !found->second.empty();
-    };
-    return is_set("view") || is_set(schema::kSetting) || topic.contains(schema::kLiveQuerySetting);
+bool is_relation(const schema::Descriptor& topic) {
+    return !topic.view.empty() || topic.has_schema() || topic.is_live();
 }
 
-bool needs_name_check(const ConfigMap& present, const ConfigMap& next) {
+bool needs_name_check(const schema::Descriptor& present, const schema::Descriptor& next) {
     return is_relation(next) && !is_relation(present);
 }
 
@@ -22,12 +18,13 @@ std::set<std::string>& RelationNames::relations() {
     if (relations_) return *relations_;
     relations_.emplace();
     for (const auto& [name, topic] : state_.topics()) {
-        if (!topic->configs.empty() && is_relation(topic->configs) && !leaving_.contains(topic->id))
+        if (is_relation(topic->descriptor()) && !leaving_.contains(topic->id))
             relations_->insert(lower_ascii(name));
     }
     for (const auto& [change_id, change] : state_.pending_changes()) {
         for (const auto& [id, next] : change->topics) {
-            if (next.definition.visibility == Visibility::kVisible && is_relation(next.configs))
+            if (next.definition.visibility == Visibility::kVisible &&
+                is_relation(*next.definition.descriptor))
                 relations_->insert(lower_ascii(next.definition.name));
         }
     }
@@ -50,11 +47,11 @@ const std::multiset<std::string>& RelationNames::topics() {
 }
 
 std::expected<void, std::string> RelationNames::check(std::string_view name,
-                                                      const ConfigMap& configs) {
+                                                      const schema::Descriptor& descriptor) {
     const std::string small = lower_ascii(name);
     const TopicPtr own = state_.topic(name);
     const std::size_t own_count = own != nullptr && !leaving_.contains(own->id) ? 1 : 0;
-    const bool has_twin = is_relation(configs)
+    const bool has_twin = is_relation(descriptor)
                               ? added_.contains(small) || topics().count(small) > own_count
                               : relations().contains(small);
     if (!has_twin) return {};
@@ -63,9 +60,9 @@ std::expected<void, std::string> RelationNames::check(std::string_view name,
                            "is a table or view: SQL cannot distinguish them.");
 }
 
-void RelationNames::add(std::string_view name, const ConfigMap& configs) {
+void RelationNames::add(std::string_view name, const schema::Descriptor& descriptor) {
     added_.insert(lower_ascii(name));
-    if (is_relation(configs)) relations().insert(lower_ascii(name));
+    if (is_relation(descriptor)) relations().insert(lower_ascii(name));
 }
 
 }  // namespace dlog::metadata

@@ -11,14 +11,16 @@
 
 #include "metadata/config_definition.h"
 #include "metadata/state.h"
+#include "schema/descriptor.h"
 
 namespace dlog::metadata {
 
 /// Returns true for a view, and for a topic with declared columns.
-[[nodiscard]] bool is_relation(const ConfigMap& topic);
+[[nodiscard]] bool is_relation(const schema::Descriptor& topic);
 
 /// True if a change of settings needs a check of the topic's name.
-[[nodiscard]] bool needs_name_check(const ConfigMap& present, const ConfigMap& next);
+[[nodiscard]] bool needs_name_check(const schema::Descriptor& present,
+                                    const schema::Descriptor& next);
 
 /// Validates the topic names of one request, against existing topics and the results of pending
 /// changes. `state` must outlive this object.
@@ -28,11 +30,11 @@ class RelationNames {
     explicit RelationNames(const State& state, std::set<TopicId> leaving = {})
         : state_(state), leaving_(std::move(leaving)) {}
 
-    /// Returns an error message if a topic with these settings may not have this name.
+    /// Returns an error message if a topic with this descriptor may not have this name.
     [[nodiscard]] std::expected<void, std::string> check(std::string_view name,
-                                                         const ConfigMap& configs);
+                                                         const schema::Descriptor& descriptor);
     /// Records a topic that the request has created and that is not in `state` yet.
-    void add(std::string_view name, const ConfigMap& configs);
+    void add(std::string_view name, const schema::Descriptor& descriptor);
 
   private:
     [[nodiscard]] std::set<std::string>& relations();

@@ -212,6 +212,13 @@ struct Growth {
         is_unprivileged = true;
         replace(topic->configs, record);
     }
+    void operator()(const NextVersionRecord& record) {
+        const TopicPtr topic = state.topic(record.topic_id);
+        if (topic == nullptr) return;
+        is_unprivileged = true;
+        bytes +=
+            std::ssize(record.descriptor) - std::ssize(topic->catalog.current.descriptor.stored());
+    }
     void operator()(const CatalogEntryRecord& record) { bytes += stored_bytes(record); }
     /// A change is charged when it is prepared, because finishing it must not fail.
     void operator()(const PrepareRecord& record) {

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "metadata/acls.h"
 #include "metadata/topic_name.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::metadata {
 
@@ -243,6 +244,7 @@ void State::subtract_load(const PartitionState& partition) {
 }
 
 void State::fold(const TopicConfigRecord& record) {
+    DLOG_ASSERT(!schema::is_descriptor_setting(record.name), record.name);
     TopicState* const topic = change(record.topic_id);
     if (topic == nullptr) return;
     // Increment the generation only when an existing policy is replaced, so that loading a snapshot

@@ -81,13 +81,17 @@ struct TopicState {
     TopicId id;
     /// Indexed by partition number.
     std::vector<PartitionState> partitions;
-    /// Only settings that were set on the topic itself.
+    /// See `TopicSpec::configs`.
     ConfigMap configs;
     /// Incremented on each change of cleanup.policy, so that readers can detect that compaction was
     /// turned on and off again.
     std::int64_t cleanup_generation = 0;
     CatalogEntry catalog = {};
 
+    [[nodiscard]] const schema::Descriptor& descriptor() const {
+        return *catalog.current.descriptor;
+    }
+    [[nodiscard]] TopicSpec spec() const { return {configs, descriptor()}; }
     bool operator==(const TopicState&) const = default;
 };
 using TopicPtr = std::shared_ptr<const TopicState>;

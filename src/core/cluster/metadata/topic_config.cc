@@ -1,6 +1,7 @@
 #include "metadata/topic_config.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/lookup.h"
@@ -20,17 +21,11 @@
 #include "metadata/settings/retention_lock.h"
 #include "metadata/settings/tiering.h"
 #include "metadata/value_rules.h"
-#include "schema/columns.h"
-#include "schema/comments.h"
-#include "schema/constraints.h"
-#include "schema/external.h"
-#include "schema/generated.h"
-#include "schema/indexes.h"
+#include "schema/descriptor_settings.h"
 #include "schema/kind.h"
 #include "schema/live.h"
 #include "schema/object.h"
-#include "schema/sequence.h"
-#include "serde/cdc/topic_settings.h"
+#include "serde/cdc/table_descriptor.h"
 
 namespace dlog::metadata {
 
@@ -45,14 +40,14 @@ std::string scaled(std::string_view value, std::int64_t factor) {
     return std::to_string(number * factor);
 }
 
-std::optional<std::string_view> implied_value(const ConfigMap& topic, std::string_view name);
+std::optional<std::string_view> implied_value(const schema::Descriptor& topic,
+                                              std::string_view name);
 
 /// Returns a setting's value as a string: the topic's, else the one that its definition implies,
 /// else the broker's, else the default.
-std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
-                     const ConfigMap& broker) {
-    if (const auto own = topic.find(entry.definition.name); own != topic.end()) return own->second;
-    if (const auto implied = implied_value(topic, entry.definition.name))
+std::string value_of(const TopicConfigDefinition& entry, TopicSpec topic, const ConfigMap& broker) {
+    if (auto own = topic.find(entry.definition.name)) return *std::move(own);
+    if (const auto implied = implied_value(topic.descriptor, entry.definition.name))
         return std::string(*implied);
     for (const BrokerSynonym& synonym : entry.synonyms) {
         if (synonym.name.empty()) break;
@@ -65,7 +60,7 @@ std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
 /// Reads typed values from the topic and broker settings.
 class Values {
   public:
-    Values(const ConfigMap& topic, const ConfigMap& broker) : topic_(topic), broker_(broker) {}
+    Values(TopicSpec topic, const ConfigMap& broker) : topic_(topic), broker_(broker) {}
 
     [[nodiscard]] std::string text(std::string_view name) const {
         const TopicConfigDefinition* entry = find_topic_config(name);
@@ -86,7 +81,7 @@ class Values {
     }
 
   private:
-    const ConfigMap& topic_;
+    TopicSpec topic_;
     const ConfigMap& broker_;
 };
 
@@ -129,54 +124,29 @@ bool encrypts_values(const ConfigMap& topic) {
     return found != topic.end() && trim(found->second) == "per-key";
 }
 
-std::string_view object_kind_of(const ConfigMap& topic) {
-    const auto found = topic.find(schema::kObjectSetting);
-    return found == topic.end() ? std::string_view() : schema::object_kind(found->second);
-}
-
-constexpr std::string_view kModel = "model";
-
-std::vector<schema::Column> columns_of(const ConfigMap& topic) {
-    const auto found = topic.find(schema::kSetting);
-    if (found == topic.end()) return {};
-    return schema::parse_columns(found->second).value_or(std::vector<schema::Column>());
-}
-
-bool has_primary_key(const ConfigMap& topic) {
-    return schema::has_key(columns_of(topic));
-}
-
-std::string_view own_kind(const ConfigMap& topic) {
-    return trim(value_or_empty(topic, schema::kKindSetting));
-}
-
-bool has_row_ids(const ConfigMap& topic) {
-    return is_keyless_table(topic) && model_of(topic) == "table";
-}
-
 /// Returns the setting that keeps a table without a key append-only, or an empty string.
 /// Compaction would end its promise without an error.
-std::string_view find_append_only_setting(const ConfigMap& topic, const ConfigMap& broker) {
+std::string_view find_append_only_setting(TopicSpec topic, const ConfigMap& broker) {
     const TopicConfig config = effective_topic_config(topic, broker);
     if (config.retention_ms >= 0) return "a retention.ms other than -1";
     if (config.retention_bytes >= 0) return "a retention.bytes other than -1";
     if (config.verification) return "verification=true";
     if (config.encrypts_values) return "encryption=per-key";
     if (config.spreads_records) return "replication.mode=record";
-    if (tiering_of(topic, broker).is_enabled) return "remote.storage.enable=true";
-    if (trim(value_or_empty(topic, "partitioning")) == "range") return "partitioning=range";
+    if (tiering_of(topic.configs, broker).is_enabled) return "remote.storage.enable=true";
+    if (trim(value_or_empty(topic.configs, "partitioning")) == "range") return "partitioning=range";
     return {};
 }
 
-std::expected<void, std::string> check_kind(const ConfigMap& topic, const ConfigMap& broker) {
-    if (own_kind(topic) == schema::kStreamKind && model_of(topic) != "log") {
+std::expected<void, std::string> check_kind(TopicSpec topic, const ConfigMap& broker) {
+    const schema::Descriptor& table = topic.descriptor;
+    if (table.declared_kind == schema::Kind::kStream && table.is_keyed()) {
         return std::unexpected(
             "Configuration kind=stream allows no PRIMARY KEY and no model other than log, which "
             "would make records replace each other. Set kind=table.");
     }
-    if (!is_keyless_table(topic)) return {};
-    // A table may have dropped all its columns.
-    if (trim(value_or_empty(topic, schema::kSetting)).empty())
+    if (!table.is_keyless_table()) return {};
+    if (!table.has_schema())
         return std::unexpected("Configuration kind=table needs a schema that declares columns.");
     if (effective_topic_config(topic, broker).cleanup_compact) {
         return std::unexpected(
@@ -184,18 +154,17 @@ std::expected<void, std::string> check_kind(const ConfigMap& topic, const Config
             "whatever its key. Declare a PRIMARY KEY, or set kind=stream.");
     }
     const std::string_view obstacle =
-        has_row_ids(topic) ? find_append_only_setting(topic, broker) : "";
+        table.has_row_ids() ? find_append_only_setting(topic, broker) : "";
     if (obstacle.empty()) return {};
     return std::unexpected("A table without a PRIMARY KEY cannot have both changed rows and " +
                            std::string(obstacle) + '.');
 }
 
-std::expected<void, std::string> check_column_files(const ConfigMap& topic,
-                                                    const TopicConfig& config) {
-    if (trim(value_or_empty(topic, kColumnsSetting)) != "always") return {};
+std::expected<void, std::string> check_column_files(TopicSpec topic, const TopicConfig& config) {
+    if (trim(value_or_empty(topic.configs, kColumnsSetting)) != "always") return {};
     const char* const obstacle =
         config.encrypts_values ? "encryption=per-key, because the files could not be erased"
-        : config.cleanup_compact && model_of(topic) == "log"
+        : config.cleanup_compact && !topic.descriptor.is_keyed()
             ? "cleanup.policy=compact, unless the schema declares a PRIMARY KEY"
             : nullptr;
     if (obstacle == nullptr) return {};
@@ -206,79 +175,64 @@ std::expected<void, std::string> check_column_files(const ConfigMap& topic,
 /// Returns the default of a setting that depends on the topic's definition, or else nothing. A
 /// table does not inherit these from the node, which can restart with other defaults under which
 /// its rows would be deleted.
-std::optional<std::string_view> implied_value(const ConfigMap& topic, std::string_view name) {
+std::optional<std::string_view> implied_value(const schema::Descriptor& topic,
+                                              std::string_view name) {
     if (name == "cleanup.policy") {
-        if (topic.contains(schema::kLiveQuerySetting) || has_primary_key(topic)) return "compact";
-        if (is_keyless_table(topic)) return "delete";
+        if (topic.is_live() || topic.has_primary_key()) return "compact";
+        if (topic.is_keyless_table()) return "delete";
     }
-    if ((name == "retention.ms" || name == "retention.bytes") && is_keyless_table(topic))
+    if ((name == "retention.ms" || name == "retention.bytes") && topic.is_keyless_table())
         return "-1";
-    if (name == "min.compaction.lag.ms" && is_keyless_table(topic)) return "604800000";
-    if (name == kModel) return model_of(topic);
-    if (name == schema::kKindSetting && is_table(topic)) return schema::kTableKind;
-    if (name == schema::kValidationSetting && is_validated(topic)) return "true";
-    if (name == schema::kUndeclaredMembersSetting && rejects_undeclared_members(topic))
+    if (name == "min.compaction.lag.ms" && topic.is_keyless_table()) return "604800000";
+    if (name == schema::kModelSetting)
+        return schema::kModelNames[std::to_underlying(topic.model())];
+    if (name == schema::kKindSetting && topic.is_table()) return schema::kTableKind;
+    if (name == schema::kValidationSetting && topic.is_validated()) return "true";
+    if (name == schema::kUndeclaredMembersSetting && topic.rejects_undeclared_members())
         return "reject";
     return std::nullopt;
 }
 
 /// Returns an error message if the settings conflict with the topic's SQL data model.
-std::expected<void, std::string> check_model(const ConfigMap& topic, const ConfigMap& broker) {
+std::expected<void, std::string> check_model(TopicSpec topic, const ConfigMap& broker) {
     // Retention must not end unnoticed, so the policy that a new PRIMARY KEY implies does not
     // count.
-    const std::string policy = topic.contains("cleanup.policy")
-                                   ? topic.find("cleanup.policy")->second
-                                   : Values({}, broker).text("cleanup.policy");
+    const schema::Descriptor none;
+    const std::string policy = Values({topic.configs, none}, broker).text("cleanup.policy");
     const bool only_compacts = list_has(policy, "compact") && !list_has(policy, "delete");
-    const auto columns = columns_of(topic);
-    const bool has_key = schema::has_key(columns);
-    if (model_of(topic) == "document" &&
+    const schema::Descriptor& table = topic.descriptor;
+    const std::vector<schema::Column>& columns = table.schema.columns;
+    const bool has_key = table.has_primary_key();
+    const schema::Model model = table.model();
+    if (model == schema::Model::kDocument &&
         std::ranges::count(columns, false, &schema::Column::is_key) != 1) {
         return std::unexpected(
             "Configuration model=document needs a schema with exactly one column besides the "
             "PRIMARY KEY.");
     }
-    const std::string_view model = model_of(topic);
     for (const schema::Column& column : columns)
-        if (schema::is_generated(column) && (column.is_key || !column.default_value.empty() ||
-                                             (model != "log" && model != "table")))
+        if (column.is_generated() &&
+            (column.is_key || !column.default_value.empty() || model > schema::Model::kTable))
             return std::unexpected("The generated column " + column.name +
                                    " needs model=log or model=table, and can have neither a "
                                    "DEFAULT nor a PRIMARY KEY.");
     // The rows of a materialized view are identified by their record keys alone.
-    const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
-    if ((model != "log") != has_key && !is_materialized && !has_row_ids(topic)) {
+    const bool is_materialized = model == schema::Model::kTable && table.is_live();
+    if (table.is_keyed() != has_key && !is_materialized && !table.has_row_ids()) {
         return std::unexpected(
-            "Configuration model=" + std::string(model) +
+            "Configuration model=" + std::string(schema::kModelNames[std::to_underlying(model)]) +
             (has_key ? " allows no PRIMARY KEY in schema." : " needs a PRIMARY KEY in schema."));
     }
-    const auto indexes = topic.find(schema::kIndexesSetting);
-    if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
+    if (columns.empty() && !table.indexes.empty()) {
         return std::unexpected("Configuration indexes needs a schema that declares columns.");
     }
-    if (topic.contains(schema::kLiveQuerySetting) && !only_compacts) {
+    if (table.is_live() && !only_compacts) {
         return std::unexpected("Configuration live.query needs cleanup.policy=compact.");
     }
     if (has_key && !only_compacts) {
         return std::unexpected(
             "Configuration schema has a PRIMARY KEY: it needs cleanup.policy=compact.");
     }
-    return {};
-}
-
-/// Validates the settings whose values are SQL or CEL. Accepts any value for other settings.
-std::expected<void, std::string> check_sql_setting(std::string_view name, std::string_view value) {
-    const auto verdict = [](const auto& parsed) -> std::expected<void, std::string> {
-        if (!parsed) return std::unexpected(parsed.error());
-        return {};
-    };
-    if (name == schema::kSetting) return verdict(schema::parse_columns(value));
-    if (name == schema::kIndexesSetting) return schema::check_indexes(value);
-    if (name == schema::kConstraintsSetting) return verdict(schema::parse_constraints(value));
-    if (name == schema::kCommentsSetting) return verdict(schema::parse_comments(value));
-    if (name == schema::kSequenceSetting) return verdict(schema::parse_sequence(value));
-    if (name == kRuleSetting && !trim(value).empty())
-        return verdict(rules::RecordRule::compile_condition(value));
     return {};
 }
 
@@ -303,21 +257,6 @@ std::int32_t quorum_of(std::string_view text) {
 }
 
 }  // namespace
-
-std::string_view model_of(const ConfigMap& topic) {
-    const auto model = topic.find(kModel);
-    if (model != topic.end()) return trim(model->second);
-    return has_primary_key(topic) ? "table" : "log";
-}
-
-bool is_table(const ConfigMap& topic) {
-    return own_kind(topic) == schema::kTableKind || model_of(topic) != "log";
-}
-
-bool is_keyless_table(const ConfigMap& topic) {
-    return own_kind(topic) == schema::kTableKind && !topic.contains(schema::kLiveQuerySetting) &&
-           !has_primary_key(topic);
-}
 
 std::string unknown_config_text(std::string_view kind, std::string_view name,
                                 std::span<const std::string> known) {
@@ -346,18 +285,14 @@ std::string unknown_topic_config_text(std::string_view name) {
 std::expected<void, std::string> check_topic_config(std::string_view name, std::string_view value) {
     const TopicConfigDefinition* entry = find_topic_config(name);
     if (entry == nullptr) return std::unexpected(unknown_topic_config_text(name));
-    if (const auto checked = check_sql_setting(name, value); !checked) {
-        return std::unexpected("Invalid value for configuration " + std::string(name) + ": " +
-                               checked.error() + ".");
+    if (name == kRuleSetting && !trim(value).empty()) {
+        if (const auto rule = rules::RecordRule::compile_condition(value); !rule)
+            return std::unexpected("Invalid value for configuration rule: " + rule.error() + ".");
     }
     return check_config(entry->definition, value);
 }
 
-std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
-                                                     const ConfigMap& broker) {
-    for (const auto& [name, value] : topic) {
-        if (auto check = check_topic_config(name, value); !check) return check;
-    }
+std::expected<void, std::string> check_topic_configs(TopicSpec topic, const ConfigMap& broker) {
     const TopicConfig config = effective_topic_config(topic, broker);
     if (config.segment_jitter_ms > config.segment_ms) {
         return std::unexpected("Invalid value " + std::to_string(config.segment_jitter_ms) +
@@ -376,14 +311,14 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     if (auto check = check_model(topic, broker); !check) return check;
     if (auto check = check_column_files(topic, config); !check) return check;
     if (auto check = check_strategy(topic); !check) return check;
-    if (const auto format = cdc::table_format_of(topic); !format)
+    if (const auto format = cdc::table_format_of(topic.descriptor); !format)
         return std::unexpected("Configuration " + format.error() + '.');
-    if (auto check = check_unclean_election(topic); !check) return check;
+    if (auto check = check_unclean_election(topic.configs); !check) return check;
     if (auto check = check_pipeline_settings(topic); !check) return check;
     if (auto check = check_external_settings(topic); !check) return check;
     if (auto check = check_lease_table(topic, config); !check) return check;
     if (auto check = check_range_partitioning(topic, config.cleanup_compact); !check) return check;
-    if (auto check = check_range_thresholds(topic); !check) return check;
+    if (auto check = check_range_thresholds(topic.configs); !check) return check;
     if (auto check = check_tiering(topic, broker); !check) return check;
     if (config.spreads_records && config.cleanup_compact) {
         return std::unexpected(
@@ -405,7 +340,7 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
             "Configuration encryption=per-key needs replication.mode=partition: "
             "a replica decrypts the values of its own records.");
     }
-    if (config.encrypts_values && model_of(topic) == "facts") {
+    if (config.encrypts_values && topic.descriptor.model() == schema::Model::kFacts) {
         return std::unexpected(
             "Configuration encryption=per-key cannot protect RDF triples: they are stored in "
             "record keys, and only values are encrypted.");
@@ -418,24 +353,25 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     return {};
 }
 
-std::expected<void, std::string> check_internal_topic(std::string_view name, const ConfigMap& topic,
+std::expected<void, std::string> check_internal_topic(std::string_view name, TopicSpec topic,
                                                       const ConfigMap& broker) {
     const SystemTopic::Cleanup cleanup = topic_properties(name).cleanup;
     const bool must_be_compacted = cleanup != SystemTopic::kAnyPolicy;
-    if (has_system_prefix(name) && strategy_of(topic).is_ranked()) {
+    if (has_system_prefix(name) && strategy_of(topic.configs).is_ranked()) {
         return std::unexpected(
             "The topic " + std::string(name) +
             " needs compaction.strategy=offset: names that begin with __ are for internal topics.");
     }
-    if ((is_written_by_nodes(name) || must_be_compacted) && tiering_of(topic, broker).is_enabled) {
+    if ((is_written_by_nodes(name) || must_be_compacted) &&
+        tiering_of(topic.configs, broker).is_enabled) {
         return std::unexpected("The internal topic " + std::string(name) +
                                " cannot have remote.storage.enable=true.");
     }
     if (name.starts_with(kMirrorJournalPrefix) &&
-        !mirror_source_of(topic).starts_with("journal:")) {
+        !mirror_source_of(topic.configs).starts_with("journal:")) {
         return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
     }
-    if (name == kAuditTopicName && !mirror_source_of(topic).empty())
+    if (name == kAuditTopicName && !mirror_source_of(topic.configs).empty())
         return std::unexpected("The audit log cannot be a mirror, which would reject its events.");
     if (!must_be_compacted) return {};
     const TopicConfig config = effective_topic_config(topic, broker);
@@ -455,42 +391,42 @@ std::expected<void, std::string> check_internal_topic(std::string_view name, con
         " needs cleanup.policy=compact: the latest record of each key must never expire.");
 }
 
-std::expected<void, std::string> check_immutable(const ConfigMap& present, const ConfigMap& next) {
-    if (strategy_of(present) != strategy_of(next)) {
+std::expected<void, std::string> check_immutable(TopicSpec present, TopicSpec next) {
+    if (strategy_of(present.configs) != strategy_of(next.configs)) {
         return std::unexpected(
             "Configuration compaction.strategy can only be set at topic creation. Create a new "
             "topic, and copy the records into it.");
     }
     // A mirror may return to an earlier definition of its source.
-    if (has_row_ids(present) && model_of(next) == "log" && mirror_source_of(next).empty()) {
+    const bool is_copy = !mirror_source_of(next.configs).empty();
+    const schema::Descriptor& was = present.descriptor;
+    const schema::Descriptor& now = next.descriptor;
+    if (was.has_row_ids() && !now.is_keyed() && !is_copy) {
         return std::unexpected(
             "A table whose rows have changed cannot become a stream, which would show its deleted "
             "and replaced rows again. Copy it with CREATE TABLE ... WITH (kind = 'stream') AS.");
     }
-    if (has_row_ids(next) && !has_row_ids(present) && mirror_source_of(next).empty()) {
-        if (model_of(present) != "log")
+    if (now.has_row_ids() && !was.has_row_ids() && !is_copy) {
+        if (was.is_keyed())
             return std::unexpected("A table cannot lose its PRIMARY KEY and keep its records.");
-        if (protected_age_ms(present) > 0)
+        if (protected_age_ms(present.configs) > 0)
             return std::unexpected(
                 "A table without a PRIMARY KEY cannot have both changed rows "
                 "and a retention lock or a legal hold.");
     }
     std::string_view changed;
-    if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
-    if (is_verified(present) != is_verified(next)) changed = "verification";
-    if (encrypts_values(present) != encrypts_values(next)) changed = "encryption";
-    if (is_lease_table(present) != is_lease_table(next)) changed = "lease.table";
-    for (const std::string_view name : {schema::kLiveOwnerSetting, kMirrorOriginSetting}) {
-        const auto before = present.find(name);
-        const auto after = next.find(name);
-        const bool stays = before == present.end() ? after == next.end()
-                                                   : after != next.end() && *before == *after;
-        if (!stays) changed = name;
-    }
-    for (const std::string_view name : {schema::kLiveQuerySetting, schema::kExternalSetting}) {
-        if (present.contains(name) != next.contains(name)) changed = name;
-    }
-    if (object_kind_of(present) != object_kind_of(next)) changed = schema::kObjectSetting;
+    if (spreads_records(present.configs) != spreads_records(next.configs))
+        changed = kReplicationMode;
+    if (is_verified(present.configs) != is_verified(next.configs)) changed = "verification";
+    if (encrypts_values(present.configs) != encrypts_values(next.configs)) changed = "encryption";
+    if (was.holds_leases != now.holds_leases) changed = "lease.table";
+    if (was.live.owner != now.live.owner) changed = schema::kLiveOwnerSetting;
+    if (present.find(kMirrorOriginSetting) != next.find(kMirrorOriginSetting))
+        changed = kMirrorOriginSetting;
+    if (was.is_live() != now.is_live()) changed = schema::kLiveQuerySetting;
+    if (was.external.has_value() != now.external.has_value()) changed = schema::kExternalSetting;
+    if (schema::object_kind(was.object) != schema::object_kind(now.object))
+        changed = schema::kObjectSetting;
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
                            " can only be set at topic creation.");
@@ -545,12 +481,11 @@ std::size_t group_quorum_of(const TopicConfig& config, std::size_t replicas) {
     return quorum == majority ? 0 : quorum;
 }
 
-TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker) {
+TopicConfig effective_topic_config(TopicSpec topic, const ConfigMap& broker) {
     const Values values(topic, broker);
     TopicConfig config;
     const std::string policy = values.text("cleanup.policy");
-    const bool is_keyless = is_keyless_table(topic);
-    config.compacts_rows = is_keyless && model_of(topic) == "table";
+    config.compacts_rows = topic.descriptor.has_row_ids();
     config.cleanup_compact = list_has(policy, "compact");
     config.cleanup_delete = list_has(policy, "delete") && !config.compacts_rows;
     config.compression_type = compression_type_of(trim(values.text("compression.type")));
@@ -575,19 +510,19 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     values.read("min.insync.replicas", config.min_insync_replicas);
     values.read("retention.bytes", config.retention_bytes);
     values.read("retention.ms", config.retention_ms);
-    config.protected_age_ms = protected_age_ms(topic);
+    config.protected_age_ms = protected_age_ms(topic.configs);
     values.read("segment.bytes", config.segment_bytes);
-    if (topic.contains("internal.segment.bytes")) {
+    if (topic.configs.contains("internal.segment.bytes")) {
         values.read("internal.segment.bytes", config.segment_bytes);
     }
     values.read("segment.index.bytes", config.segment_index_bytes);
     values.read("segment.jitter.ms", config.segment_jitter_ms);
     values.read("segment.ms", config.segment_ms);
-    config.verification = is_verified(topic);
-    config.encrypts_values = encrypts_values(topic);
+    config.verification = is_verified(topic.configs);
+    config.encrypts_values = encrypts_values(topic.configs);
     values.read("write.caching", config.write_caching);
-    config.is_copy = !mirror_source_of(topic).empty();
-    config.spreads_records = spreads_records(topic);
+    config.is_copy = !mirror_source_of(topic.configs).empty();
+    config.spreads_records = spreads_records(topic.configs);
     if (!config.verification && !config.spreads_records && config.protected_age_ms == 0) {
         values.read(kUncleanElection, config.unclean_leader_election);
     }
@@ -595,18 +530,19 @@ TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& brok
     if (const std::string reads = values.text(kReadQuorum); trim(reads) != "none") {
         config.read_quorum = quorum_of(reads);
     }
-    config.compaction_strategy = strategy_of(topic);
-    config.compaction_strategy.uses_row_ids = is_keyless;
+    config.compaction_strategy = strategy_of(topic.configs);
+    config.compaction_strategy.uses_row_ids = topic.descriptor.is_keyless_table();
     return config;
 }
 
-DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
-                                      const ConfigMap& topic, const BrokerConfigs& broker) {
+DescribedConfig describe_topic_config(const TopicConfigDefinition& definition, TopicSpec topic,
+                                      const BrokerConfigs& broker) {
     DescribedConfig described;
     described.definition = &definition;
     described.value = value_of(definition, topic, broker.effective());
-    if (const auto own = topic.find(definition.definition.name); own != topic.end()) {
-        described.synonyms.push_back({own->first, own->second, ConfigSource::kTopic});
+    if (auto own = topic.find(definition.definition.name)) {
+        described.synonyms.push_back(
+            {std::string(definition.definition.name), *std::move(own), ConfigSource::kTopic});
     }
     std::size_t names = 0;
     for (const BrokerSynonym& synonym : definition.synonyms) {

@@ -12,6 +12,7 @@
 
 #include "base/compaction_strategy.h"
 #include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
@@ -45,30 +46,21 @@ struct TopicConfigDefinition {
                                               std::span<const std::string> known);
 [[nodiscard]] std::string unknown_topic_config_text(std::string_view name);
 
-/// Returns an error message if the name or the value is invalid for a topic.
+/// Returns an error message if the name or the value is invalid for a topic. It does not parse the
+/// settings of a descriptor: see `TopicDraft::set`.
 [[nodiscard]] std::expected<void, std::string> check_topic_config(std::string_view name,
                                                                   std::string_view value);
 
-/// Validates a whole set of topic settings, including the constraints between them. `broker`
+/// Validates the constraints between a topic's settings, each of which must be valid. `broker`
 /// provides the values that `topic` does not set.
-[[nodiscard]] std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
+[[nodiscard]] std::expected<void, std::string> check_topic_configs(TopicSpec topic,
                                                                    const ConfigMap& broker);
 
 /// Returns an error message if the settings are invalid for an internal topic. For example, without
 /// compaction, retention would delete committed group offsets.
 [[nodiscard]] std::expected<void, std::string> check_internal_topic(std::string_view name,
-                                                                    const ConfigMap& topic,
+                                                                    TopicSpec topic,
                                                                     const ConfigMap& broker);
-
-/// Returns the data model in which SQL reads the topic: the `model` setting, or the one implied by
-/// its schema.
-[[nodiscard]] std::string_view model_of(const ConfigMap& topic);
-
-/// Whether the setting `kind` is table, or is implied by the model.
-[[nodiscard]] bool is_table(const ConfigMap& topic);
-/// Whether the topic is a table without a PRIMARY KEY, whose rows are identified by their position
-/// (base/row_id.h). Its model is log until SQL first changes a row, and then table.
-[[nodiscard]] bool is_keyless_table(const ConfigMap& topic);
 
 /// Returns an error message if the topic's write quorum or replication mode is invalid for this
 /// number of replicas.
@@ -83,8 +75,7 @@ struct TopicConfigDefinition {
 /// Whether the topic itself has unclean.leader.election.enable=true.
 [[nodiscard]] bool sets_unclean_election(const ConfigMap& topic);
 /// Returns an error message if `next` would change how the topic's existing records are stored.
-[[nodiscard]] std::expected<void, std::string> check_immutable(const ConfigMap& present,
-                                                               const ConfigMap& next);
+[[nodiscard]] std::expected<void, std::string> check_immutable(TopicSpec present, TopicSpec next);
 
 struct TopicConfig;
 /// The number of `replicas` that must hold a record before it is committed: write.quorum, but at
@@ -147,7 +138,7 @@ inline constexpr const char* kLacksProofs =
 
 /// Returns the effective settings, given the topic's own settings and the broker's. Both must have
 /// been validated.
-[[nodiscard]] TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker);
+[[nodiscard]] TopicConfig effective_topic_config(TopicSpec topic, const ConfigMap& broker);
 
 struct DescribedConfig {
     const TopicConfigDefinition* definition = nullptr;
@@ -159,7 +150,6 @@ struct DescribedConfig {
 
 /// The description of one topic setting, as DescribeConfigs returns it.
 [[nodiscard]] DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
-                                                    const ConfigMap& topic,
-                                                    const BrokerConfigs& broker);
+                                                    TopicSpec topic, const BrokerConfigs& broker);
 
 }  // namespace dlog::metadata

@@ -2,8 +2,26 @@
 
 #include <doctest/doctest.h>
 
+#include "base/result.h"
+
 namespace dlog::metadata {
 namespace {
+
+std::expected<TopicDraft, std::string> parsed(const ConfigMap& settings) {
+    TopicDraft draft;
+    for (const auto& [name, value] : settings) DLOG_TRY(draft.set(name, value));
+    return draft;
+}
+
+TopicConfig config_of(const ConfigMap& settings, const ConfigMap& broker) {
+    return effective_topic_config(parsed(settings).value(), broker);
+}
+
+std::expected<void, std::string> check_settings(const ConfigMap& settings,
+                                                const ConfigMap& broker) {
+    DLOG_TRY_ASSIGN(const TopicDraft draft, parsed(settings));
+    return check_topic_configs(draft, broker);
+}
 
 TEST_CASE("every default in the table is a value that the table allows") {
     for (const TopicConfigDefinition& entry : topic_config_table()) {
@@ -15,20 +33,20 @@ TEST_CASE("every default in the table is a value that the table allows") {
 }
 
 TEST_CASE("the typed defaults are the table's defaults") {
-    CHECK(effective_topic_config({}, {}) == TopicConfig{});
+    CHECK(config_of({}, {}) == TopicConfig{});
 }
 
 TEST_CASE("a topic's own value goes before the broker's, and the broker's before the default") {
     const ConfigMap broker = {{"log.retention.ms", "5000"}, {"log.retention.hours", "2"}};
-    CHECK(effective_topic_config({}, broker).retention_ms == 5000);
-    CHECK(effective_topic_config({{"retention.ms", "7"}}, broker).retention_ms == 7);
+    CHECK(config_of({}, broker).retention_ms == 5000);
+    CHECK(config_of({{"retention.ms", "7"}}, broker).retention_ms == 7);
 }
 
 TEST_CASE("retention in hours and minutes becomes milliseconds, and minutes go before hours") {
-    CHECK(effective_topic_config({}, {{"log.retention.hours", "2"}}).retention_ms == 7'200'000);
+    CHECK(config_of({}, {{"log.retention.hours", "2"}}).retention_ms == 7'200'000);
     const ConfigMap both = {{"log.retention.hours", "2"}, {"log.retention.minutes", "3"}};
-    CHECK(effective_topic_config({}, both).retention_ms == 180'000);
-    CHECK(effective_topic_config({}, {{"log.retention.hours", "-1"}}).retention_ms == -1);
+    CHECK(config_of({}, both).retention_ms == 180'000);
+    CHECK(config_of({}, {{"log.retention.hours", "-1"}}).retention_ms == -1);
 }
 
 TEST_CASE("an unknown setting is refused with the nearest name") {
@@ -58,23 +76,23 @@ TEST_CASE("a word that is not allowed is refused with the words that are") {
 TEST_CASE("a topic is compacted, loses what is old, or both") {
     CHECK(check_topic_config("cleanup.policy", "compact").has_value());
     CHECK(!check_topic_config("cleanup.policy", "compress").has_value());
-    const auto both = effective_topic_config({{"cleanup.policy", "delete, compact"}}, {});
+    const auto both = config_of({{"cleanup.policy", "delete, compact"}}, {});
     CHECK(both.cleanup_compact);
     CHECK(both.cleanup_delete);
-    const auto alone = effective_topic_config({}, {{"log.cleanup.policy", "compact"}});
+    const auto alone = config_of({}, {{"log.cleanup.policy", "compact"}});
     CHECK(alone.cleanup_compact);
     CHECK(!alone.cleanup_delete);
-    const auto neither = effective_topic_config({{"cleanup.policy", "delete"}}, {});
+    const auto neither = config_of({{"cleanup.policy", "delete"}}, {});
     CHECK(!neither.cleanup_compact);
     CHECK(neither.cleanup_delete);
 }
 
 TEST_CASE("a topic's compaction settings fall back on the broker's") {
-    const auto config = effective_topic_config({{"min.compaction.lag.ms", "5"}},
-                                               {{"log.cleaner.min.cleanable.ratio", "0.25"},
-                                                {"log.cleaner.delete.retention.ms", "7"},
-                                                {"log.cleaner.min.compaction.lag.ms", "1"},
-                                                {"log.cleaner.max.compaction.lag.ms", "9"}});
+    const auto config =
+        config_of({{"min.compaction.lag.ms", "5"}}, {{"log.cleaner.min.cleanable.ratio", "0.25"},
+                                                     {"log.cleaner.delete.retention.ms", "7"},
+                                                     {"log.cleaner.min.compaction.lag.ms", "1"},
+                                                     {"log.cleaner.max.compaction.lag.ms", "9"}});
     CHECK(config.min_cleanable_dirty_ratio == 0.25);
     CHECK(config.delete_retention_ms == 7);
     CHECK(config.min_compaction_lag_ms == 5);
@@ -84,23 +102,19 @@ TEST_CASE("a topic's compaction settings fall back on the broker's") {
 }
 
 TEST_CASE("a record must be compacted no earlier than it may be") {
-    CHECK(
-        !check_topic_configs({{"min.compaction.lag.ms", "10"}, {"max.compaction.lag.ms", "9"}}, {})
-             .has_value());
+    CHECK(!check_settings({{"min.compaction.lag.ms", "10"}, {"max.compaction.lag.ms", "9"}}, {})
+               .has_value());
 }
 
 TEST_CASE("the jitter of a segment's age may not exceed the age") {
-    CHECK(
-        check_topic_configs({{"segment.ms", "100"}, {"segment.jitter.ms", "100"}}, {}).has_value());
-    CHECK(!check_topic_configs({{"segment.ms", "100"}, {"segment.jitter.ms", "101"}}, {})
-               .has_value());
-    CHECK(
-        !check_topic_configs({{"segment.jitter.ms", "101"}}, {{"log.roll.ms", "100"}}).has_value());
+    CHECK(check_settings({{"segment.ms", "100"}, {"segment.jitter.ms", "100"}}, {}).has_value());
+    CHECK(!check_settings({{"segment.ms", "100"}, {"segment.jitter.ms", "101"}}, {}).has_value());
+    CHECK(!check_settings({{"segment.jitter.ms", "101"}}, {{"log.roll.ms", "100"}}).has_value());
 }
 
 TEST_CASE("documents are one column besides the key") {
     const auto check = [](const char* schema) {
-        return check_topic_configs(
+        return check_settings(
             {{"model", "document"}, {"cleanup.policy", "compact"}, {"schema", schema}}, {});
     };
     CHECK(check("id VARCHAR PRIMARY KEY, doc JSON").has_value());
@@ -117,11 +131,11 @@ TEST_CASE("documents are one column besides the key") {
 TEST_CASE("a table without a key is never compacted by key, and keeps its rows by default") {
     const ConfigMap broker = {{"log.cleanup.policy", "compact"}, {"log.retention.ms", "5"}};
     ConfigMap table = {{"schema", "n INT"}, {"kind", "table"}};
-    CHECK(check_topic_configs(table, broker).has_value());
-    TopicConfig config = effective_topic_config(table, broker);
+    CHECK(check_settings(table, broker).has_value());
+    TopicConfig config = config_of(table, broker);
     CHECK((config.retention_ms == -1 && !config.cleanup_compact && !config.compacts_rows));
     table["model"] = "table";
-    config = effective_topic_config(table, broker);
+    config = config_of(table, broker);
     CHECK((config.compacts_rows && config.compaction_strategy.uses_row_ids));
     CHECK((!config.cleanup_compact && !config.cleanup_delete));
     for (const auto& [name, value] : ConfigMap{{"cleanup.policy", "compact"},
@@ -131,14 +145,14 @@ TEST_CASE("a table without a key is never compacted by key, and keeps its rows b
                                                {"verification", "true"}}) {
         ConfigMap changed = table;
         changed[name] = value;
-        CHECK_MESSAGE(!check_topic_configs(changed, {}).has_value(), name);
+        CHECK_MESSAGE(!check_settings(changed, {}).has_value(), name);
     }
 }
 
 TEST_CASE("a small segment is for tests only, by Kafka's internal name") {
     CHECK(!check_topic_config("segment.bytes", "1000").has_value());
     CHECK(check_topic_config("internal.segment.bytes", "1000").has_value());
-    CHECK(effective_topic_config({{"internal.segment.bytes", "1000"}}, {}).segment_bytes == 1000);
+    CHECK(config_of({{"internal.segment.bytes", "1000"}}, {}).segment_bytes == 1000);
 }
 
 TEST_CASE("a description lists every place that could give the value, nearest first") {
@@ -146,8 +160,8 @@ TEST_CASE("a description lists every place that could give the value, nearest fi
         .own = {{"log.retention.ms", "5"}},
         .every_node = {{"log.retention.ms", "6"}},
         .at_start = {{"log.retention.minutes", "3"}, {"log.retention.hours", "2"}}};
-    const auto described =
-        describe_topic_config(*find_topic_config("retention.ms"), {{"retention.ms", "9"}}, broker);
+    const auto described = describe_topic_config(*find_topic_config("retention.ms"),
+                                                 TopicDraft{{{"retention.ms", "9"}}}, broker);
     CHECK(described.value == "9");
     CHECK(described.source == ConfigSource::kTopic);
     CHECK(described.synonyms == std::vector<DescribedSynonym>{
@@ -160,14 +174,14 @@ TEST_CASE("a description lists every place that could give the value, nearest fi
 
     const BrokerConfigs only_at_start{.at_start = broker.at_start};
     const auto from_broker =
-        describe_topic_config(*find_topic_config("retention.ms"), {}, only_at_start);
+        describe_topic_config(*find_topic_config("retention.ms"), TopicDraft(), only_at_start);
     CHECK(from_broker.value == "180000");
     CHECK(from_broker.source == ConfigSource::kStaticBroker);
 }
 
 TEST_CASE("a default is a synonym if the broker has one setting for it, as in Kafka") {
     const auto synonyms = [](std::string_view name) {
-        const auto described = describe_topic_config(*find_topic_config(name), {}, {});
+        const auto described = describe_topic_config(*find_topic_config(name), TopicDraft(), {});
         CHECK(described.source == ConfigSource::kDefault);
         return described.synonyms;
     };
@@ -194,32 +208,32 @@ TEST_CASE("settings of Kafka that have one value here are refused with the reaso
 
 TEST_CASE("indexes need columns, but may name a column that is gone") {
     const auto check = [](const char* schema, const char* indexes) {
-        return check_topic_configs(
+        return check_settings(
             {{"cleanup.policy", "compact"}, {"schema", schema}, {"indexes", indexes}}, {});
     };
     CHECK(check("id BIGINT PRIMARY KEY", "a btree (id)\nb hash (gone)"));
     CHECK(check("id BIGINT PRIMARY KEY", "a gin (id)").error().contains("unknown kind gin"));
     CHECK(check("id BIGINT", "a btree (id)"));
-    CHECK(check_topic_configs({{"indexes", "a btree (id)"}}, {}).error() ==
+    CHECK(check_settings({{"indexes", "a btree (id)"}}, {}).error() ==
           "Configuration indexes needs a schema that declares columns.");
 }
 
 TEST_CASE("retention never applies to a table with a primary key") {
     ConfigMap table{{"schema", "id INT PRIMARY KEY"}};
     const ConfigMap deleting{{"log.cleanup.policy", "compact,delete"}};
-    CHECK(check_topic_configs(table, {{"log.cleanup.policy", "compact"}}));
-    CHECK_FALSE(check_topic_configs(table, deleting));
+    CHECK(check_settings(table, {{"log.cleanup.policy", "compact"}}));
+    CHECK_FALSE(check_settings(table, deleting));
     // No request is validated if a node restarts with another default.
-    CHECK_FALSE(effective_topic_config(table, deleting).cleanup_delete);
-    CHECK(effective_topic_config(table, {}).cleanup_compact);
+    CHECK_FALSE(config_of(table, deleting).cleanup_delete);
+    CHECK(config_of(table, {}).cleanup_compact);
     table["cleanup.policy"] = "compact,delete";
-    CHECK_FALSE(check_topic_configs(table, {}));
+    CHECK_FALSE(check_settings(table, {}));
 }
 
 TEST_CASE("a compaction strategy needs compaction alone and its own settings, and stays") {
     const auto fits = [](ConfigMap topic) {
         topic.emplace("cleanup.policy", "compact");
-        return check_topic_configs(topic, {}).has_value();
+        return check_settings(topic, {}).has_value();
     };
     const std::string name = "compaction.strategy";
     CHECK(fits({{name, "header"}, {name + ".header", "version"}}));
@@ -235,9 +249,10 @@ TEST_CASE("a compaction strategy needs compaction alone and its own settings, an
     CHECK_FALSE(fits({{name, "rule"}, {rule, "value."}}));
     CHECK_FALSE(fits({{name, "rule"}}));
     CHECK_FALSE(fits({{rule, "value.n"}}));
-    CHECK_FALSE(check_immutable({{name, "rule"}, {rule, "1"}}, {{name, "rule"}, {rule, "2"}}));
-    CHECK(check_immutable({}, {{name, "offset"}}));
-    CHECK_FALSE(check_immutable({}, {{name, "first"}}));
+    CHECK_FALSE(check_immutable(TopicDraft{{{name, "rule"}, {rule, "1"}}},
+                                TopicDraft{{{name, "rule"}, {rule, "2"}}}));
+    CHECK(check_immutable(TopicDraft(), TopicDraft{{{name, "offset"}}}));
+    CHECK_FALSE(check_immutable(TopicDraft(), TopicDraft{{{name, "first"}}}));
 }
 
 }  // namespace

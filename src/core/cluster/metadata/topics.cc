@@ -119,25 +119,28 @@ Assignments place(Placer& placer, std::size_t count, std::size_t factor) {
     return assignments;
 }
 
-std::expected<ConfigMap, Rejection> topic_configs(const NewTopic& topic, const ConfigMap& broker) {
-    ConfigMap configs;
+std::expected<TopicDraft, Rejection> draft_of(const NewTopic& topic, const ConfigMap& broker) {
+    TopicDraft draft;
+    std::set<std::string_view> names;
     for (const auto& [name, value] : topic.configs) {
         if (!value) {
             return reject(ErrorCode::kInvalidConfig,
                           "The topic configuration " + name + " has no value.");
         }
-        if (!configs.emplace(name, *value).second) {
+        if (!names.insert(name).second) {
             return reject(ErrorCode::kInvalidConfig,
                           "The topic configuration " + name + " is given twice.");
         }
+        if (auto set = draft.set(name, *value); !set)
+            return reject(ErrorCode::kInvalidConfig, std::move(set.error()));
     }
     // Mirroring and provisioning tools create internal topics like any other topic.
     if (topic_properties(topic.name).cleanup != SystemTopic::kAnyPolicy)
-        configs.try_emplace("cleanup.policy", "compact");
-    auto valid = check_topic_configs(configs, broker);
-    if (valid) valid = check_internal_topic(topic.name, configs, broker);
+        draft.configs.try_emplace("cleanup.policy", "compact");
+    auto valid = check_topic_configs(draft, broker);
+    if (valid) valid = check_internal_topic(topic.name, draft, broker);
     if (!valid) return reject(ErrorCode::kInvalidConfig, std::move(valid.error()));
-    return configs;
+    return draft;
 }
 
 std::int32_t partitions_wanted(const NewTopic& topic, const Defaults& defaults) {
@@ -165,7 +168,7 @@ PartitionState new_partition(const std::vector<NodeId>& replicas, const TopicCon
 
 void record_partitions(std::vector<Record>& records, const TopicState& topic,
                        const Assignments& assignments, const ConfigMap& broker) {
-    const TopicConfig config = effective_topic_config(topic.configs, broker);
+    const TopicConfig config = effective_topic_config(topic.spec(), broker);
     for (std::size_t i = 0; i < assignments.size(); ++i) {
         const auto number = static_cast<std::int32_t>(topic.partitions.size() + i);
         records.emplace_back(
@@ -193,7 +196,8 @@ void record_created_topic(std::vector<Record>& records, const CreatedTopic& crea
                      .partitions = {},
                      .configs = created.configs,
                      .catalog = std::move(entry)};
-    const TopicConfig config = effective_topic_config(created.configs, broker);
+    topic.catalog.current.descriptor = created.descriptor;
+    const TopicConfig config = effective_topic_config(topic.spec(), broker);
     for (const auto& replicas : assignments) {
         topic.partitions.push_back(new_partition(replicas, config));
     }
@@ -228,41 +232,42 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
                             const Defaults& defaults, Placer& placer) {
     auto layout = layout_of(state, topic, defaults, placer);
     if (!layout) return std::unexpected(std::move(layout.error()));
-    auto configs = topic_configs(topic, defaults.broker);
-    if (!configs) return std::unexpected(std::move(configs.error()));
+    DLOG_TRY_ASSIGN(TopicDraft draft, draft_of(topic, defaults.broker));
     // The audit log and its like are always verified, and nodes write them in every build.
     if (!defaults.has_proofs && !topic_properties(topic.name).is_internal &&
-        effective_topic_config(*configs, defaults.broker).needs_proofs()) {
+        effective_topic_config(draft, defaults.broker).needs_proofs()) {
         return reject(ErrorCode::kInvalidConfig, kLacksProofs);
     }
     const auto partition_count = static_cast<std::int32_t>(layout->count);
-    if (auto check = begin_hash_ranges(topic.name, partition_count, *configs); !check) {
+    if (auto check = begin_hash_ranges(topic.name, partition_count, draft.configs); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (auto check = record_authors(author, {}, *configs); !check) {
+    if (auto check = record_authors(author, {}, draft.descriptor, true); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    DLOG_TRY(check_protection_change(author, {}, *configs));
-    DLOG_TRY(check_may_change_copy(author, {}, *configs));
-    if (auto check = change_tiering(author, nullptr, *configs, defaults.broker); !check) {
+    DLOG_TRY(check_protection_change(author, {}, draft.configs));
+    DLOG_TRY(check_may_change_copy(author, {}, draft.configs));
+    if (auto check = change_tiering(author, nullptr, draft, defaults.broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (auto check = check_replication(*configs, layout->factor, defaults.is_clustered); !check) {
+    if (auto check = check_replication(draft.configs, layout->factor, defaults.is_clustered);
+        !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (auto check = check_new_quorum({}, *configs, layout->factor); !check) {
+    if (auto check = check_new_quorum({}, draft.configs, layout->factor); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
-    if (std::string fault = fault_of_checks(*configs); !fault.empty()) {
+    if (std::string fault = fault_of_checks(draft); !fault.empty()) {
         return reject(ErrorCode::kInvalidConfig, std::move(fault));
     }
-    if (auto fault = fault_of_keyed_partitions(*configs, layout->count); !fault.empty()) {
+    if (auto fault = fault_of_keyed_partitions(draft.descriptor, layout->count); !fault.empty()) {
         return reject(ErrorCode::kInvalidConfig, std::move(fault));
     }
     CreatedTopic created{.name = topic.name,
                          .partition_count = partition_count,
                          .replication_factor = static_cast<std::int16_t>(layout->factor),
-                         .configs = *std::move(configs)};
+                         .configs = std::move(draft.configs),
+                         .descriptor = schema::SharedDescriptor(std::move(draft.descriptor))};
     Assignments assignments = layout->manual.empty() ? place(placer, layout->count, layout->factor)
                                                      : std::move(layout->manual);
     return std::pair{std::move(created), std::move(assignments)};
@@ -399,11 +404,11 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
             continue;
         }
         auto& [created, assignments] = *checked;
-        if (auto check = relation_names.check(topic.name, created.configs); !check) {
+        if (auto check = relation_names.check(topic.name, *created.descriptor); !check) {
             add_rejection(ErrorCode::kInvalidTopicException, std::move(check.error()));
             continue;
         }
-        relation_names.add(topic.name, created.configs);
+        relation_names.add(topic.name, *created.descriptor);
         accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];

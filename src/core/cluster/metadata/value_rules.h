@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 #include "schema/value_rules.h"
 
 namespace dlog::rules {
@@ -18,21 +19,15 @@ namespace dlog::metadata {
 
 inline constexpr std::string_view kRuleSetting = "rule";
 
-/// The settings schema.validation and schema.undeclared.members, or their defaults for the topic.
-[[nodiscard]] bool is_validated(const ConfigMap& topic);
-[[nodiscard]] bool rejects_undeclared_members(const ConfigMap& topic);
-/// Whether the topic sets schema.validation=true itself.
-[[nodiscard]] bool asks_for_validation(const ConfigMap& topic);
-
 /// Returns no rules unless the topic is validated, and has columns.
-[[nodiscard]] std::optional<schema::ValueRules> value_rules_of(const ConfigMap& topic);
+[[nodiscard]] std::optional<schema::ValueRules> value_rules_of(const schema::Descriptor& topic);
 
 /// Returns the columns that give a rule's `value` its types. A document has none.
-[[nodiscard]] std::vector<schema::Column> rule_columns_of(const ConfigMap& topic);
+[[nodiscard]] std::vector<schema::Column> rule_columns_of(const schema::Descriptor& topic);
 /// Returns null if the topic has no rule, and no constraint that binds Kafka's writers.
-[[nodiscard]] std::shared_ptr<const rules::TopicRules> topic_rules_of(const ConfigMap& topic);
+[[nodiscard]] std::shared_ptr<const rules::TopicRules> topic_rules_of(TopicSpec topic);
 /// Returns an error message if the topic asks for validation, and has a CHECK that this cannot
 /// enforce. Else returns an empty string.
-[[nodiscard]] std::string fault_of_checks(const ConfigMap& topic);
+[[nodiscard]] std::string fault_of_checks(TopicSpec topic);
 
 }  // namespace dlog::metadata

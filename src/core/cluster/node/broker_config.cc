@@ -427,7 +427,7 @@ std::expected<void, std::string> check_settings(const ConfigMap& settings) {
         if (name == metadata::kSiteLeaseSetting && !value.empty())
             return std::unexpected("Only dlog mirror arm can set " + name + ".");
     }
-    return metadata::check_topic_configs({}, settings);
+    return metadata::check_topic_configs(metadata::TopicDraft(), settings);
 }
 
 constexpr std::string_view kDynamicSettings[] = {

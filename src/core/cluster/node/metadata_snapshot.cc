@@ -9,10 +9,9 @@
 #include "base/system_topics.h"
 #include "base/trim.h"
 #include "metadata/config_definition.h"
-#include "metadata/settings/lease_table.h"
 #include "metadata/settings/range_partitioning.h"
 #include "metadata/settings/tiering.h"
-#include "serde/cdc/topic_settings.h"
+#include "serde/cdc/table_descriptor.h"
 
 namespace dlog::node {
 
@@ -56,19 +55,18 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
                              const Viewer& viewer, const metadata::State& state) {
     auto view = std::make_shared<TopicView>();
     view->topic = topic;
-    view->config = metadata::effective_topic_config(topic->configs, settings);
+    view->config = metadata::effective_topic_config(topic->spec(), settings);
     view->log_config = log_config_of(view->config);
     view->log_config.tier = tier_config_of(metadata::tiering_of(topic->configs, settings));
     view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
     view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
-    view->is_table = metadata::is_table(topic->configs);
-    view->set_rules(topic->configs);
+    view->set_rules(topic->spec());
     const std::string_view tenant = access::tenant_of(topic->catalog.current.name);
     if (state.tenants().contains(tenant)) view->tenant = tenant;
-    view->cdc = cdc::table_format_of(topic->configs).value_or(nullptr);
-    view->undecided_key = cdc::undecided_key_of(topic->configs);
+    view->cdc = cdc::table_format_of(topic->descriptor()).value_or(nullptr);
+    if (!view->config.is_copy) view->undecided_key = cdc::undecided_key_of(topic->descriptor());
     view->is_internal = topic_properties(topic->name).is_internal;
-    view->holds_leases = metadata::is_lease_table(topic->configs);
+
     view->ranges = metadata::hash_ranges_of(topic->configs);
     view->core_count = viewer.core_count;
     view->self = viewer.self;
@@ -78,13 +76,13 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
 
 }  // namespace
 
-void TopicView::set_rules(const metadata::ConfigMap& settings) {
+void TopicView::set_rules(metadata::TopicSpec spec) {
     using enum schema::ValueRules::Undeclared;
-    value_rules = metadata::value_rules_of(settings);
-    undeclared = value_rules && metadata::rejects_undeclared_members(settings) ? kReject : kKeep;
-    is_validated = metadata::is_validated(settings);
-    rules = metadata::topic_rules_of(settings);
-    has_rule = !trim(value_or_empty(settings, metadata::kRuleSetting)).empty();
+    value_rules = metadata::value_rules_of(spec.descriptor);
+    undeclared = value_rules && spec.descriptor.rejects_undeclared_members() ? kReject : kKeep;
+    is_validated = spec.descriptor.is_validated();
+    rules = metadata::topic_rules_of(spec);
+    has_rule = !trim(value_or_empty(spec.configs, metadata::kRuleSetting)).empty();
 }
 
 MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfigs broker,

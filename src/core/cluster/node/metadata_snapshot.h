@@ -36,8 +36,7 @@ struct TopicView {
     metadata::TopicConfig config;
     storage::LogConfig log_config;
     record::ProduceLimits limits;
-    /// The setting `kind`.
-    bool is_table = false;
+
     /// `set_rules` derives the members from `value_rules` to `has_rule` from the settings.
     std::optional<schema::ValueRules> value_rules = {};
     schema::ValueRules::Undeclared undeclared = schema::ValueRules::Undeclared::kKeep;
@@ -56,8 +55,7 @@ struct TopicView {
     std::uint32_t core_count = 1;
     /// True for a topic that only the brokers write.
     bool is_internal = false;
-    /// True for a lease table, which only its partitions' leaders write.
-    bool holds_leases = false;
+
     /// This node's id in a cluster; unset for a standalone node.
     std::optional<NodeId> self;
     /// The nodes that share a partition of this topic with this node, including this node.
@@ -65,8 +63,9 @@ struct TopicView {
     /// Empty unless the topic is in the namespace of an existing tenant.
     std::string tenant = {};
 
-    void set_rules(const metadata::ConfigMap& settings);
-    /// See `metadata::is_keyless_table`.
+    void set_rules(metadata::TopicSpec spec);
+    [[nodiscard]] const schema::Descriptor& descriptor() const { return topic->descriptor(); }
+    /// See `schema::Descriptor::is_keyless_table`.
     [[nodiscard]] bool uses_row_ids() const { return config.compaction_strategy.uses_row_ids; }
     [[nodiscard]] std::int32_t partition_count() const {
         return static_cast<std::int32_t>(topic->partitions.size());

@@ -25,9 +25,9 @@ namespace {
 
 /// Goes by the table's own columns, so that deleting its view does not expose it.
 bool is_state_table(const metadata::TopicState& topic) {
-    const auto columns = schema::parse_columns(value_or_empty(topic.configs, schema::kSetting));
-    return columns && columns->size() > 1 && (*columns)[0].name == schema::kStateKeyColumn &&
-           (*columns)[1].name == "c0";
+    const std::vector<schema::Column>& columns = topic.descriptor().schema.columns;
+    return columns.size() > 1 && columns[0].name == schema::kStateKeyColumn &&
+           columns[1].name == "c0";
 }
 
 bool is_cluster_administrator(const metadata::State& state, const access::Policy& policy,
@@ -47,12 +47,9 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
     const bool is_administrator = is_cluster_administrator(state, policy, caller);
     const metadata::TopicPtr view =
         state.topic(name.substr(0, name.size() - schema::kStateEnding.size()));
-    const std::string_view inputs =
-        view ? value_or_empty(view->configs, schema::kLiveInputsSetting) : "";
-    if (!schema::has_input(inputs, name))
+    if (view == nullptr || !schema::has_input(view->descriptor().live.inputs, name))
         return is_administrator || acts_as(state, caller, creator);
-    const auto owner =
-        access::parse_caller(value_or_empty(view->configs, schema::kLiveOwnerSetting));
+    const auto owner = access::parse_caller(view->descriptor().live.owner);
     // If the view and the table have different creators, one of them was created again. The view
     // must not write its rows to another user's table.
     if (!owner || (creator != view->catalog.current.owner && creator != owner->principal.text()))
@@ -64,21 +61,18 @@ bool may_use_view_state(const metadata::State& state, const access::Policy& poli
                 may_use_topic(state, policy, caller, operation, input.topic));
     };
     return operation == Operation::kRead &&
-           std::ranges::all_of(schema::parse_inputs(inputs), is_readable);
+           std::ranges::all_of(view->descriptor().live.inputs, is_readable);
 }
 
 /// A webhook's URL and a function's environment may hold credentials. DescribeCatalog also returns
 /// the earlier definitions.
 bool has_pipeline_secrets(const metadata::TopicState& topic) {
-    const auto has_any = [](const metadata::ConfigMap& configs) {
-        const auto found = configs.find(schema::kPipelineSetting);
-        if (found == configs.end()) return false;
-        const auto pipeline = schema::parse_pipeline(found->second);
-        return !pipeline || !pipeline->webhook.empty() || !pipeline->environment.empty();
+    const auto has_any = [](const metadata::Definition& definition) {
+        const auto& pipeline = definition.descriptor->pipeline;
+        return pipeline && (!pipeline->webhook.empty() || !pipeline->environment.empty());
     };
-    return has_any(topic.configs) ||
-           std::ranges::any_of(topic.catalog.history,
-                               [&](const auto& version) { return has_any(version.configs); });
+    return has_any(topic.catalog.current) ||
+           std::ranges::any_of(topic.catalog.history, has_any, &metadata::TopicVersion::definition);
 }
 
 bool may_use_pipeline(const metadata::State& state, const access::Policy& policy,
@@ -89,8 +83,8 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
         is_change || operation == Operation::kRead || operation == Operation::kDescribeConfigs;
     if (!is_limited || !schema::is_pipeline_name(name)) return true;
     const metadata::TopicPtr topic = state.topic(name);
-    if (topic == nullptr || !topic->configs.contains(schema::kPipelineSetting) ||
-        metadata::owns_pipeline(topic->configs, caller.principal) ||
+    if (topic == nullptr || !topic->descriptor().pipeline ||
+        metadata::owns_pipeline(topic->descriptor(), caller.principal) ||
         is_cluster_administrator(state, policy, caller)) {
         return true;
     }
@@ -99,10 +93,7 @@ bool may_use_pipeline(const metadata::State& state, const access::Policy& policy
                access::is_tenant_administrator(state.rules(), caller);
     if (operation == Operation::kDescribeConfigs) return !has_pipeline_secrets(*topic);
     // The log and the status quote input records.
-    const auto pipeline =
-        schema::parse_pipeline(value_or_empty(topic->configs, schema::kPipelineSetting));
-    if (!pipeline) return false;
-    const std::string& input = pipeline->input;
+    const std::string& input = topic->descriptor().pipeline->input;
     return input.empty() ||
            (state.rules().may(policy, caller, operation, ResourceType::kTopic, input) &&
             may_use_view_state(state, policy, caller, operation, input));

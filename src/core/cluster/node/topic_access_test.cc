@@ -4,6 +4,7 @@
 
 #include "metadata/acls.h"
 #include "metadata/catalog/hidden_names.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::node {
 namespace {
@@ -59,11 +60,12 @@ TEST_CASE("a prefix ACL for a view does not expose its state table") {
     const auto create = [&](TopicId id, const std::string& name, const std::string& owner,
                             const metadata::ConfigMap& settings) {
         state.apply(metadata::TopicRecord{.name = name, .topic_id = id});
+        const schema::SharedDescriptor descriptor(schema::descriptor_of(settings));
         state.apply(metadata::CatalogEntryRecord{
-            .topic_id = id, .first_name = name, .versions = {{.name = name, .owner = owner}}});
-        for (const auto& [setting, value] : settings)
-            state.apply(
-                metadata::TopicConfigRecord{.topic_id = id, .name = setting, .value = value});
+            .topic_id = id,
+            .first_name = name,
+            .versions = {
+                {.name = name, .owner = owner, .descriptor = std::string(descriptor.stored())}}});
     };
     const auto create_view = [&](TopicId id, const std::string& owner) {
         create(id, "v", owner, {{"live.inputs", "t,v.state"}, {"live.owner", owner}});

@@ -9,9 +9,8 @@
 #include "base/system_topics.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
-#include "metadata/pipeline_settings.h"
-#include "metadata/settings/external_settings.h"
 #include "node/core.h"
+#include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "schema/object.h"
 #include "schema/pipeline.h"
@@ -49,7 +48,7 @@ bool is_first_database(const Core& core, const metadata::NewTopic& topic) {
     return std::ranges::any_of(topic.configs, is_database) &&
            std::ranges::none_of(core.view->topics(), [&](const auto& other) {
                return other.second->topic->name.ends_with("..") &&
-                      std::ranges::any_of(other.second->topic->configs, is_database);
+                      schema::object_kind(other.second->descriptor().object) == "database";
            });
 }
 
@@ -84,10 +83,7 @@ bool authorize_settings(const Core& core, const access::Caller& caller, metadata
         return false;
     }
     std::erase_if(topic.configs, [](const auto& config) {
-        return config.second &&
-               (schema::is_empty_live_setting(config.first, *config.second) ||
-                metadata::is_empty_external_setting(config.first, *config.second) ||
-                metadata::is_empty_pipeline_setting(config.first, *config.second));
+        return config.second == "" && schema::is_descriptor_setting(config.first);
     });
     const auto has = [&](std::string_view name) {
         return std::ranges::any_of(topic.configs,

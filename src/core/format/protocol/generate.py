@@ -22,7 +22,8 @@ CPP_SCALARS = {
     "int32": "std::int32_t", "uint32": "std::uint32_t", "int64": "std::int64_t", "float64": "double",
     "uuid": "TopicId", "error": "protocol::ErrorCode",
 }
-CPP_BLOBS = {"string": "std::string", "bytes": "protocol::Bytes", "records": "protocol::Records"}
+CPP_BLOBS = {"string": "std::string", "bytes": "protocol::Bytes", "records": "protocol::Records",
+             "blob": "std::string"}
 SCALAR_SIZES = {"bool": 1, "float64": 8, "uuid": 16} | {name: bits // 8 for name, bits in INTEGER_BITS.items()}
 CPP_KEYWORDS = {
     "and", "auto", "bool", "break", "case", "catch", "char", "class", "const", "continue", "default", "delete", "do",
@@ -95,7 +96,7 @@ def differs_from_default(field, x="x"):
     name = f"{x}.{member(field)}"
     if is_cpp_optional(field):
         return f"{name}.has_value()" if field.default is None else f"(!{name} || !{name}->empty())"
-    if field.is_array or field.type in ("string", "bytes"):
+    if field.is_array or field.type in ("string", "bytes", "blob"):
         return f"!{name}.empty()"
     if field.type == "records":
         return f"!{name}.is_null()"
@@ -153,7 +154,7 @@ def smallest_size(message, struct, version):
     for f in struct.fields:
         if version not in f.versions or f.tag is not None:
             continue
-        if f.is_array or f.type in ("bytes", "records"):
+        if f.is_array or f.type in ("bytes", "records", "blob"):
             total += 1 if is_flexible else 4
         elif f.type == "string":
             total += 1 if is_flexible and not f.classic else 2

@@ -118,6 +118,12 @@ void Reader::string(std::optional<std::string>& out, bool compact, bool may_be_n
     if (!is_null) out.emplace(as_text(view));
 }
 
+void Reader::blob(std::string& out, bool compact) {
+    Bytes view;
+    bytes(view, compact);
+    out.assign(as_text(view));
+}
+
 void Reader::bytes(Bytes& out, bool compact) {
     bool is_null = false;
     const ByteView view = take(compact, false, false, is_null);

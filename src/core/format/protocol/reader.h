@@ -67,6 +67,7 @@ class Reader {
 
     void string(std::string& out, bool compact);
     void string(std::optional<std::string>& out, bool compact, bool may_be_null);
+    void blob(std::string& out, bool compact);
     void bytes(Bytes& out, bool compact);
     void bytes(std::optional<Bytes>& out, bool compact, bool may_be_null);
     void records(Records& out, bool compact, bool may_be_null);

@@ -9,7 +9,7 @@ from pathlib import Path
 
 INTEGER_BITS = {"int8": 8, "int16": 16, "uint16": 16, "int32": 32, "uint32": 32, "int64": 64, "error": 16}
 SCALARS = set(INTEGER_BITS) | {"bool", "float64", "uuid"}
-BLOBS = {"string", "bytes", "records"}
+BLOBS = {"string", "bytes", "records", "blob"}
 BUILT_IN = SCALARS | BLOBS
 NO_UPPER_BOUND = 32767
 
@@ -262,7 +262,7 @@ class Parser:
         type_name = type_text[2:] if is_array else type_text
         if type_name not in BUILT_IN:
             self.type_name(type_name)
-        if is_array and type_name in ("records", "bool", "error", "bytes"):
+        if is_array and type_name in ("records", "bool", "error", "bytes", "blob"):
             self.fail(f"arrays of {type_name} are not supported")
         result = Field(self.line, name, type_name, is_array, None, None, None, False, False, "unset")
         if rest and rest[0][0].isdigit():

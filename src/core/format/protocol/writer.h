@@ -67,6 +67,7 @@ class Writer {
 
     void string(std::string_view value, bool compact);
     void string(const std::optional<std::string>& value, bool compact, bool may_be_null);
+    void blob(std::string_view value, bool compact) { bytes(as_bytes(value), compact); }
     void bytes(ByteView value, bool compact);
     void bytes(const std::optional<Bytes>& value, bool compact, bool may_be_null);
     void records(const Records& value, bool compact, bool may_be_null);

@@ -12,8 +12,10 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "schema/generated.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
+#include "schema/user_types.h"
 
 namespace dlog::schema {
 
@@ -132,6 +134,10 @@ Column read_column(std::string_view text) {
     text = trim(text.substr(0, end));
     take_constraints();
     read.type = text;
+    Generation generation = split_generation(read.type);
+    read.generation = std::move(generation.expression);
+    read.is_stored = generation.is_stored;
+    read.domain = split_domain(read.type);
     if (read.is_key) read.is_required = false;
     return read;
 }
@@ -261,7 +267,9 @@ std::string schema_text(const Schema& schema) {
         }
         const Column& column = *next++;
         const std::string name = quoted_if_needed(column.name);
-        text += name + ' ' + column.type;
+        text += name + ' ' +
+                with_generation(with_domain(column.type, column.domain),
+                                {column.generation, column.is_stored});
         if (column.member() != column.name) text += member_clause_text(column.member());
         if (!column.default_value.empty()) text += " DEFAULT " + column.default_value;
         if (column.is_required) text += " NOT NULL";

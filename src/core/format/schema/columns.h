@@ -1,4 +1,4 @@
-/// The `schema` topic setting: the topic's column definitions in SQL syntax.
+/// A topic's columns, and their SQL syntax in the `schema` setting.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +22,21 @@ struct Column {
     std::string default_value = {};  ///< SQL: `0`, `now()`; empty if there is none.
     /// The MEMBER clause. Empty if the member has the column's name.
     std::string member_clause = {};
+    /// The SQL expression of a generated column, such as "price * 2". Empty for other columns.
+    std::string generation = {};
+    /// STORED: SQL also writes the generated value to the record. Reads always compute it.
+    bool is_stored = false;
+    /// A copy of the definition of the column's domain (user_types.h), or empty. `type` is then the
+    /// domain's base type, or an array of it.
+    std::string domain = {};
+
+    [[nodiscard]] bool is_generated() const { return !generation.empty(); }
 
     /// The JSON member that holds the column in a record. A rename does not change it.
     [[nodiscard]] const std::string& member() const {
         return member_clause.empty() ? name : member_clause;
     }
+    void set_member(const std::string& member) { member_clause = member == name ? "" : member; }
     bool operator==(const Column&) const = default;
 };
 

@@ -10,7 +10,7 @@ namespace dlog::schema {
 
 namespace {
 
-using Kind = SqlToken::Kind;
+using TokenKind = SqlToken::Kind;
 
 /// A space-delimited list of keywords and types that may precede a parenthesis, and of functions
 /// whose cost is bounded by their arguments.
@@ -23,8 +23,8 @@ constexpr std::string_view kPlainCalls =
 
 /// Returns true if PostgreSQL's lexer and ours may disagree on where the token ends.
 bool is_ambiguous(const SqlToken& token) {
-    if (token.kind == Kind::kString) return token.text.contains("\\'");
-    return token.kind == Kind::kWord && is_digit(token.text[0]) && token.text.contains('$');
+    if (token.kind == TokenKind::kString) return token.text.contains("\\'");
+    return token.kind == TokenKind::kWord && is_digit(token.text[0]) && token.text.contains('$');
 }
 
 /// The parser expands these clauses: a short CUBE becomes 32,768 grouping sets.
@@ -40,7 +40,7 @@ std::optional<std::string> self_contained(std::string_view sql) {
     SqlLexer lexer(sql);
     int depth = 0;
     bool has_ended = false;
-    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+    for (SqlToken token = lexer.next(); token.kind != TokenKind::kEnd; token = lexer.next()) {
         if (token.is_sign(';')) {
             has_ended = true;
             continue;
@@ -67,7 +67,7 @@ bool is_quick_to_parse(std::string_view sql) {
     bool is_label = false;
     std::vector<OpenCase> open;
     SqlLexer lexer(sql);
-    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+    for (SqlToken token = lexer.next(); token.kind != TokenKind::kEnd; token = lexer.next()) {
         if (++count > kTokensMax) return false;
         if (std::exchange(is_label, !is_label && (token.is_sign('.') || token.is("as")))) continue;
         if (token.is("case")) open.push_back({.start = count});
@@ -95,7 +95,7 @@ bool is_small_query(std::string_view sql) {
     int choices = 0;
     int withs = 0;
     SqlLexer lexer(*text);
-    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
+    for (SqlToken token = lexer.next(); token.kind != TokenKind::kEnd; token = lexer.next()) {
         withs += token.is("with") ? 1 : 0;
         depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
         choices += token.is("when") ? 1 : 0;
@@ -110,9 +110,9 @@ bool is_plain_query(std::string_view sql) {
     const std::string text = self_contained(sql).value();
     SqlLexer lexer(text);
     SqlToken previous;
-    for (SqlToken token = lexer.next(); token.kind != Kind::kEnd; token = lexer.next()) {
-        const bool is_call =
-            token.is_sign('(') && (previous.kind == Kind::kWord || previous.kind == Kind::kName);
+    for (SqlToken token = lexer.next(); token.kind != TokenKind::kEnd; token = lexer.next()) {
+        const bool is_call = token.is_sign('(') && (previous.kind == TokenKind::kWord ||
+                                                    previous.kind == TokenKind::kName);
         if (is_call && !kPlainCalls.contains(' ' + lower_ascii(previous.value()) + ' '))
             return false;
         if (token.is("with")) return false;

@@ -1,5 +1,6 @@
 #include "schema/generated.h"
 
+#include <functional>
 #include <utility>
 
 #include "base/trim.h"
@@ -36,13 +37,8 @@ std::string with_generation(std::string_view type, const Generation& generation)
            (generation.is_stored ? ") STORED" : ") VIRTUAL");
 }
 
-bool is_generated(const Column& column) {
-    std::string type = column.type;
-    return !split_generation(type).expression.empty();
-}
-
 std::vector<Column> without_generated(std::vector<Column> columns) {
-    std::erase_if(columns, is_generated);
+    std::erase_if(columns, std::mem_fn(&Column::is_generated));
     return columns;
 }
 

@@ -1,5 +1,5 @@
-/// Generated columns in the `schema` setting. The clause is stored at the end of `Column::type`, as
-/// in `total BIGINT GENERATED ALWAYS AS (price * count) STORED`. Only the SQL engine evaluates it.
+/// The clause of a generated column in the `schema` setting, as in `total BIGINT GENERATED ALWAYS
+/// AS (price * count) STORED`. Only the SQL engine evaluates it.
 #pragma once
 
 #include <optional>
@@ -24,7 +24,6 @@ struct Generation {
 /// The inverse of `split_generation`.
 [[nodiscard]] std::string with_generation(std::string_view type, const Generation& generation);
 
-[[nodiscard]] bool is_generated(const Column& column);
 /// Returns the columns that are read from records.
 [[nodiscard]] std::vector<Column> without_generated(std::vector<Column> columns);
 

@@ -34,8 +34,8 @@ std::vector<LiveInput> parse_inputs(std::string_view text) {
     return inputs;
 }
 
-bool has_input(std::string_view text, std::string_view topic) {
-    return std::ranges::count(parse_inputs(text), topic, &LiveInput::topic) > 0;
+bool has_input(const std::vector<LiveInput>& inputs, std::string_view topic) {
+    return std::ranges::count(inputs, topic, &LiveInput::topic) > 0;
 }
 
 }  // namespace dlog::schema

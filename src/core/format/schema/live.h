@@ -17,12 +17,6 @@ inline constexpr std::string_view kLiveOwnerSetting = "live.owner";
 /// The error that has stopped maintenance of the topic. Unset if there is no error.
 inline constexpr std::string_view kLiveErrorSetting = "live.error";
 
-/// True for a `live.*` setting with the default empty value, as sent by tools that copy all
-/// settings. Such values are not stored, so only a topic with a query has `live.query`.
-constexpr bool is_empty_live_setting(std::string_view name, std::string_view value) {
-    return name.starts_with("live.") && value.empty();
-}
-
 /// A header on the first record of a refresh: the offset at which that record must be appended. If
 /// two refreshes start from the same state, the log therefore accepts only one.
 inline constexpr std::string_view kExpectEndHeader = "dlog-expect-end";
@@ -75,6 +69,6 @@ struct LiveInput {
 /// Formats the inputs as `orders,big_orders:3f9a`.
 [[nodiscard]] std::string inputs_text(const std::vector<LiveInput>& inputs);
 [[nodiscard]] std::vector<LiveInput> parse_inputs(std::string_view text);
-[[nodiscard]] bool has_input(std::string_view text, std::string_view topic);
+[[nodiscard]] bool has_input(const std::vector<LiveInput>& inputs, std::string_view topic);
 
 }  // namespace dlog::schema

@@ -214,7 +214,7 @@ ValueRules::ValueRules(const Schema& schema, bool is_document)
       by_member_(columns_.size()),
       is_document_(is_document) {
     for (const Column& column : schema.columns) {
-        if (!is_generated(column)) continue;
+        if (!column.is_generated()) continue;
         generated_.push_back(column.member());
         if (column.is_required)
             obstacle_ = shown_text(column.name) + ": only SQL can check that a generated column " +
@@ -304,7 +304,7 @@ std::string misspelled_member_text(std::string_view column, std::string_view mem
 
 const Column* find_null_violation(const std::vector<Column>& columns, std::string_view object) {
     for (const Column& column : columns) {
-        if (!column.is_required || is_generated(column)) continue;
+        if (!column.is_required || column.is_generated()) continue;
         JsonChildren members(object);
         std::optional<JsonChild> member = members.next();
         while (member && string_in(member->key) != column.member()) member = members.next();

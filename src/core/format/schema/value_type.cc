@@ -130,14 +130,12 @@ ValueType type_named(std::string_view declared, int depth) {
 }
 
 ValueType type_of_column(const Column& column, int depth) {
-    std::string declared = column.type;
-    const bool is_computed = !split_generation(declared).expression.empty();
-    const std::optional<UserType> domain = parse_domain(split_domain(declared));
-    ValueType type = type_named(declared, depth);
+    const std::optional<UserType> domain = parse_domain(column.domain);
+    ValueType type = type_named(column.type, depth);
     type.member = column.member();
     type.name = column.name;
     type.is_required = column.is_required;
-    if (is_computed) type.kind = ValueKind::kOpaque;
+    if (column.is_generated()) type.kind = ValueKind::kOpaque;
     if (!domain) return type;
     const bool is_array = type.kind == ValueKind::kList;
     type.is_required |= domain->is_required && !is_array;

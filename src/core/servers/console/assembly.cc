@@ -23,26 +23,13 @@ namespace {
 using monitor::GroupSnapshot;
 using monitor::PartitionSnapshot;
 
-std::string model_of(const metadata::ConfigMap& settings) {
-    if (settings.contains(schema::kLiveQuerySetting)) {
-        return metadata::model_of(settings) == "table" ? "live view" : "live query";
-    }
-    if (const auto text = settings.find(schema::kExternalSetting); text != settings.end()) {
-        const auto external = schema::parse_external(text->second);
-        return external && external->format.empty() ? "location" : "external";
-    }
-    if (const auto text = settings.find(schema::kObjectSetting); text != settings.end())
-        return std::string(schema::object_kind(text->second));
-    const auto view = settings.find("view");
-    if (view != settings.end() && !view->second.empty()) return "view";
-    const std::string_view model = metadata::model_of(settings);
-    if (model != "log") return std::string(model);
-    return metadata::is_table(settings) ? "table" : "stream";
-}
-
-bool declares_columns(const metadata::ConfigMap& settings) {
-    const auto columns = settings.find(schema::kSetting);
-    return columns != settings.end() && !columns->second.empty();
+std::string_view model_of(const schema::Descriptor& topic) {
+    if (topic.is_live()) return topic.model() == schema::Model::kTable ? "live view" : "live query";
+    if (topic.external) return topic.external->format.empty() ? "location" : "external";
+    if (!topic.object.empty()) return schema::object_kind(topic.object);
+    if (!topic.view.empty()) return "view";
+    if (topic.is_keyed()) return schema::kModelNames[std::to_underlying(topic.model())];
+    return topic.is_table() ? "table" : "stream";
 }
 
 std::vector<monitor::Bucket> buckets_of(const std::vector<std::int64_t>& counts) {
@@ -156,9 +143,10 @@ Layout::Layout(node::MetadataPtr from) : view(std::move(from)) {
                  .id = state->id,
                  .partition_count = state->partitions.size(),
                  .settings = {state, &state->configs},
-                 .model = console::model_of(state->configs),
+                 .descriptor = state->catalog.current.descriptor,
+                 .model = std::string(model_of(state->descriptor())),
                  .is_verified = topic.config.verification,
-                 .has_columns = declares_columns(state->configs),
+                 .has_columns = state->descriptor().has_schema(),
                  .ranges = topic.ranges});
         for (const metadata::PartitionState& partition : state->partitions) {
             replica_counts.push_back(static_cast<std::int32_t>(

@@ -39,7 +39,7 @@ port::Task<RouteResult<RecordQuery>> record_query(const Request* request, std::s
     }
     DLOG_CO_TRY(as_route_result(allowed));
     if (const node::TopicView* const found = request->core().view->find(std::string_view(topic));
-        found != nullptr && found->topic->configs.contains(schema::kExternalSetting)) {
+        found != nullptr && found->descriptor().external) {
         co_return unexpected(web::json_rejection(400, "An external table has no records.",
                                                  "Read its rows with POST /v1/sql."));
     }

@@ -71,7 +71,8 @@ Task<Response> topic_from_history(const Request* request, std::string name) {
     described.topic = std::make_shared<const client::TopicInfo>(std::move(info));
     if (may_do(Operation::kDescribeConfigs)) {
         described.settings.emplace();
-        for (const auto& [key, value] : *topic.settings) {
+        for (const auto& [key, value] :
+             metadata::TopicSpec{*topic.settings, *topic.descriptor}.settings()) {
             // It may hold the credentials of an owner whom the present ACLs do not name.
             if (key == schema::kPipelineSetting) continue;
             described.settings->push_back({key, value, client::ConfigOrigin::kTopic});

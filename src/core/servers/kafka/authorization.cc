@@ -145,7 +145,7 @@ bool may_use_transactional_id(const Request& request, std::string_view id) {
         const node::TopicView* const topic =
             topic_id ? request.core->view->find(*topic_id) : nullptr;
         if (topic == nullptr || !schema::is_pipeline_name(topic->topic->name) ||
-            !topic->topic->configs.contains(schema::kPipelineSetting)) {
+            !topic->descriptor().pipeline) {
             // A deleted pipeline's last commit would put its progress into a successor of the same
             // name. An administrator may still abort it.
             return request.api->key != kProduceKey &&

@@ -9,10 +9,11 @@
 #include "base/result.h"
 #include "base/text.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/subjects/topic_subjects.h"
 #include "node/topic_access.h"
-#include "serde/cdc/topic_settings.h"
+#include "serde/cdc/table_descriptor.h"
 #include "serde/decoding/table_keys.h"
 #include "serde/frame.h"
 #include "snapshots/cuts.h"
@@ -53,12 +54,9 @@ bool may_be_foreign(std::string_view key, std::span<const schema::Column> column
            cdc::KeyFormat::is_structured(key, columns);
 }
 
-std::vector<std::string> key_members_of(const metadata::ConfigMap& settings) {
+std::vector<std::string> key_members_of(const schema::Descriptor& table) {
     std::vector<std::string> members;
-    const auto columns = settings.find(schema::kSetting);
-    if (columns == settings.end()) return members;
-    for (const schema::Column& column :
-         schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
+    for (const schema::Column& column : table.schema.columns)
         if (column.is_key) members.push_back(column.member());
     return members;
 }
@@ -95,12 +93,12 @@ port::Task<Decided<std::optional<std::string>>> find_any_batch(node::Core* core,
     co_return std::move(cut->last_batch);
 }
 
-/// Returns the `key.format` of a table with these settings and this key, or an empty string if the
+/// Returns the `key.format` of a table with this descriptor and this key, or an empty string if the
 /// key is not foreign. An error does not quote the key, which the user may not be allowed to read.
 port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string topic,
-                                               metadata::ConfigMap settings, std::string key) {
-    const bool has_events = cdc::format_settings_of(settings).format == "debezium";
-    const std::vector<schema::Column> columns = cdc::undecided_key_of(settings);
+                                               schema::Descriptor descriptor, std::string key) {
+    const bool has_events = descriptor.conversion.has_events;
+    const std::vector<schema::Column> columns = cdc::undecided_key_of(descriptor);
     if (!may_be_foreign(key, columns, has_events)) co_return "";
     std::string json;
     bool is_json_schema = false;
@@ -116,7 +114,7 @@ port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string top
         if (version == nullptr || !version->codec.decode(frame->payload, json)) co_return "";
         is_json_schema = version->codec.type() == serde::SchemaType::kJson;
     }
-    std::string& format = settings[std::string(cdc::kKeyFormatSetting)] =
+    std::string& format = descriptor.conversion.key_format =
         frame ? cdc::KeyFormat::setting_for(json, columns, frame->schema_id, is_json_schema)
               : cdc::KeyFormat::setting_for(key, columns);
     const auto fault = [&](const std::string& reason) {
@@ -126,7 +124,7 @@ port::Task<Decided<std::string>> format_of_key(node::Core* core, std::string top
     };
     if (format.size() > kAdoptedFormatBytesMax || !is_utf8(format))
         co_return fault("their format is too long, or not UTF-8");
-    const auto table = cdc::table_format_of(settings);
+    const auto table = cdc::table_format_of(descriptor);
     if (!table) co_return fault(table.error());
     if (const auto read = (*table)->keys->read(frame ? json : key); !read)
         co_return fault(is_utf8(read.error()) ? read.error() : "they are not UTF-8");
@@ -157,7 +155,7 @@ port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, st
                                    const access::Caller* producer) {
     const metadata::TopicPtr topic = view->topic;
     if (topic->catalog.is_pending()) co_return adoption_delay("its definition is being changed");
-    const auto format = co_await format_of_key(core, topic->name, topic->configs, key);
+    const auto format = co_await format_of_key(core, topic->name, topic->descriptor(), key);
     if (!format || format->empty()) co_return format ? Rejection{} : format.error();
     const std::int64_t version = topic->catalog.current.version;
     Rejection rejection = co_await require_no_records(core, topic, version, *format);
@@ -251,16 +249,21 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
     if (topic == nullptr ||
         std::ranges::count(resource->changes, setting, &metadata::ConfigChange::name) > 0)
         co_return {};
-    metadata::ConfigMap next = replaces_all ? metadata::ConfigMap() : topic->configs;
+    metadata::TopicDraft next;
+    if (!replaces_all) next = {topic->configs, topic->descriptor()};
     for (const metadata::ConfigChange& change : resource->changes) {
         next.erase(change.name);
-        if (change.operation == metadata::ConfigOperation::kSet && change.value)
-            next.emplace(change.name, *change.value);
+        // The controller reports an invalid value.
+        if (change.operation == metadata::ConfigOperation::kSet && change.value &&
+            !next.set(change.name, *change.value))
+            co_return {};
     }
-    if (cdc::undecided_key_of(next).empty()) co_return {};
-    std::string format(cdc::format_settings_of(topic->configs).key_format);
+    if (!metadata::mirror_source_of(next.configs).empty() ||
+        cdc::undecided_key_of(next.descriptor).empty())
+        co_return {};
+    std::string format = topic->descriptor().conversion.key_format;
     // The rows of an unchanged PRIMARY KEY must keep their keys, as at the end of a restore.
-    if (key_members_of(next) != key_members_of(topic->configs)) {
+    if (key_members_of(next.descriptor) != key_members_of(topic->descriptor())) {
         const auto batch = co_await find_any_batch(core, topic, -1);
         if (!batch) co_return Rejection{ErrorCode::kLeaderNotAvailable, batch.error().message};
         std::string key;
@@ -268,7 +271,7 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
             record::ReaderScratch scratch;
             if (*batch) key = first_key_of(as_bytes(**batch), scratch);
         });
-        const auto found = co_await format_of_key(core, topic->name, next, key);
+        const auto found = co_await format_of_key(core, topic->name, next.descriptor, key);
         if (!found) co_return Rejection{ErrorCode::kInvalidConfig, found.error().message};
         format = *found;
     }

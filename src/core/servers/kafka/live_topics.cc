@@ -10,7 +10,7 @@
 namespace dlog::kafka {
 
 bool is_live(const node::TopicView& topic) {
-    return topic.config.cleanup_compact && topic.topic->configs.contains(schema::kLiveQuerySetting);
+    return topic.config.cleanup_compact && topic.descriptor().is_live();
 }
 
 bool checks_end_offset(const node::TopicView& topic) {

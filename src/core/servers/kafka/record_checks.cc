@@ -21,14 +21,13 @@ namespace dlog::kafka {
 
 namespace {
 
-/// Whether a record that is valid with one set of settings is valid with the other.
-bool validates_alike(const metadata::ConfigMap& one, const metadata::ConfigMap& other) {
-    const auto stays = [&](std::string_view name) {
-        return value_or_empty(one, name) == value_or_empty(other, name);
-    };
-    if (!stays(cdc::kKeyFormatSetting) || !stays(schema::kKindSetting)) return false;
-    return (stays(schema::kSetting) && stays(schema::kConstraintsSetting)) ||
-           !(metadata::is_validated(other) || metadata::is_table(other));
+/// Whether a record that is valid under one descriptor is valid under the other.
+bool validates_alike(const schema::Descriptor& one, const schema::Descriptor& other) {
+    if (one.conversion.key_format != other.conversion.key_format ||
+        one.declared_kind != other.declared_kind)
+        return false;
+    return (one.schema == other.schema && one.constraints == other.constraints) ||
+           !(other.is_validated() || other.is_table());
 }
 
 /// In a table with a `key.format`, an embedded schema with a null payload deletes the row too.
@@ -198,15 +197,16 @@ bool misses_definition(const node::MetadataSnapshot& view, const node::TopicView
     const node::TopicView* const present = view.find(checked.topic->id);
     if (present == nullptr) return false;
     const metadata::TopicState& topic = *present->topic;
-    const metadata::ConfigMap& settings = checked.topic->configs;
+
     if (topic.catalog.current.version != checked.topic->catalog.current.version &&
-        !validates_alike(settings, topic.configs))
+        !validates_alike(checked.descriptor(), topic.descriptor()))
         return true;
     if (!topic.catalog.is_pending()) return false;
     const auto& changed =
         view.state().pending_changes().find(topic.catalog.pending)->second->topics;
     return std::ranges::any_of(changed, [&](const metadata::PendingTopic& one) {
-        return one.id == topic.id && !validates_alike(settings, one.next.configs);
+        return one.id == topic.id &&
+               !validates_alike(checked.descriptor(), *one.next.definition.descriptor);
     });
 }
 

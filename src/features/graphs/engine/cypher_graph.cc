@@ -117,7 +117,7 @@ void collect_elements(duckdb::ClientContext& context, KeyedTable& table,
 /// Adds the changes to the transaction, and queues them for the checks of the graph's constraints.
 void change_elements(duckdb::ClientContext& context, const contract::TopicPtr& topic,
                      std::vector<RowChange> changes) {
-    if (constraints_of(context, *topic)) {
+    if (constraints_of(topic)) {
         auto& table = graph_entry(context, topic->name).Cast<KeyedTable>();
         collect_elements(context, table, changes, true, false);
         collect_elements(context, table, changes, true, true);

@@ -54,7 +54,7 @@ TEST_CASE("Cypher makes and drops an index of a property") {
     CHECK(cypher("CREATE INDEX taken FOR (u:User) ON (u.age)").starts_with("42P07"));
     CHECK(cypher("CREATE INDEX taken IF NOT EXISTS FOR (u:User) ON (u.age)").starts_with("42P07"));
     CHECK(cypher("create index `a b` if not exists for (t:Tag) on (t.a, t.b)") == "");
-    CHECK((*log->find("g"))->indexes ==
+    CHECK(indexes_text((*log->find("g"))->indexes) ==
           "\"g_User_name_idx\" property \"User\" (name)\n\"a b\" property \"Tag\" (a, b)");
     CHECK(cypher("MATCH (u:User {name: \"Ada\"}) RETURN count(u)") == "1\n");
     CHECK(cypher("CREATE INDEX FOR ()-[r:KNOWS]-() ON (r.since)").starts_with("0A000"));
@@ -65,7 +65,8 @@ TEST_CASE("Cypher makes and drops an index of a property") {
     const Answer listed = sql.run("SELECT indexdef FROM pg_indexes WHERE indexname ~ '.*idx'");
     REQUIRE(sql("DROP INDEX \"g_User_name_idx\"") == "");
     CHECK(sql(listed.rows.at(0).at(0)) == "");
-    CHECK((*log->find("g"))->indexes == "\"g_User_name_idx\" property \"User\" (name)");
+    CHECK(indexes_text((*log->find("g"))->indexes) ==
+          "\"g_User_name_idx\" property \"User\" (name)");
 }
 
 }  // namespace

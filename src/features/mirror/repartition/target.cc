@@ -8,9 +8,9 @@
 #include "base/key_partition.h"
 #include "base/system_topics.h"
 #include "metadata/copy_origin.h"
-#include "metadata/settings/lease_table.h"
 #include "schema/columns.h"
 #include "schema/constraints.h"
+#include "schema/descriptor_settings.h"
 #include "transfer/describe_configs.h"
 
 namespace dlog::repartition {
@@ -66,7 +66,7 @@ std::string source_problem(const transfer::TopicDefinition& source) {
     if (settings.contains("sql.object")) return "it is a SQL object without records";
     if (settings.contains("external.definition")) return "it is an external table or location";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
-    if (metadata::is_lease_table(settings))
+    if (schema::descriptor_of(settings).holds_leases)
         return "it is a lease table, whose fencing tokens would change";
     if (source.is_pipeline()) return "it stores a function or trigger";
     if (!value_in(settings, "partition.ranges").empty())

@@ -91,11 +91,6 @@ void add_hidden_topics(const Request& request, const node::MetadataSnapshot& vie
     }
 }
 
-std::vector<schema::Column> declared_columns_of(const node::TopicView& topic) {
-    return schema::parse_columns(value_or_empty(topic.topic->configs, schema::kSetting))
-        .value_or(std::vector<schema::Column>());
-}
-
 /// Whether a row of the table can be stored under exactly these bytes.
 bool is_row_key(const node::TopicView& topic, const decoding::TopicSchemasPtr& schemas,
                 std::span<const schema::Column> columns, const std::string& key) {
@@ -109,7 +104,7 @@ bool is_row_key(const node::TopicView& topic, const decoding::TopicSchemasPtr& s
 /// producer may have used it. Returns the reason why some key is no value of the PRIMARY KEY, if
 /// there is one.
 std::string add_canonical_keys(const node::TopicView& topic, std::vector<std::string>& keys) {
-    const std::vector<schema::Column> columns = declared_columns_of(topic);
+    const std::vector<schema::Column>& columns = topic.descriptor().schema.columns;
     std::string fault;
     for (const std::string& key : std::vector(keys)) {
         auto canonical = schema::encode_key(key, columns);
@@ -200,7 +195,7 @@ port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* t
     for (const NodeId node : reply.pending) response.pending_nodes.push_back(node.value);
     if (reply.code != ErrorCode::kNone || !topic->config.cleanup_compact) co_return response;
     // A table rejects a batch that has a key with another spelling.
-    const std::vector<schema::Column> columns = declared_columns_of(*topic);
+    const std::vector<schema::Column>& columns = topic->descriptor().schema.columns;
     std::erase_if(
         keys, [&](const std::string& key) { return !is_row_key(*topic, schemas, columns, key); });
     if (keys.empty()) co_return response;

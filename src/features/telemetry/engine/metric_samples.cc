@@ -95,7 +95,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_samples(duckdb::ClientContext& con
     if (call->topic == nullptr)
         raise(sqlstate::kUndefinedTable, "relation \"" + name + "\" does not exist");
     const contract::Topic& topic = *call->topic;
-    if (topic.fields.empty() || topic.is_keyed() || !topic.view.empty() || !topic.external.empty())
+    if (topic.fields.empty() || topic.is_keyed() || !topic.view.empty() || topic.external)
         reject(name + " is not a log with columns, so it has no packs");
     if (as_of(context)) reject("packed samples cannot be read as of an earlier time");
     for (std::size_t i = 0; i < topic.fields.size(); ++i) {

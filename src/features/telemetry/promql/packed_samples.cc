@@ -22,8 +22,7 @@ Result<void> PackedSamples::find_topics() {
     DLOG_TRY_ASSIGN(packs_, found);
     if (packs_ == nullptr) return {};
     DLOG_TRY_ASSIGN(topic_, log_.find(kSampleTopic));
-    if (topic_ == nullptr || topic_->is_keyed() || !topic_->view.empty() ||
-        !topic_->external.empty()) {
+    if (topic_ == nullptr || topic_->is_keyed() || !topic_->view.empty() || topic_->external) {
         packs_ = nullptr;
         return {};
     }

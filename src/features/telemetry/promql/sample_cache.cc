@@ -65,8 +65,7 @@ class NewMemoryBlock final : public contract::NewBlock {
 /// be encrypted.
 bool can_be_cached(const contract::Topic& topic) {
     return topic.is_readable && topic.columns != contract::ColumnPolicy::kNever &&
-           topic.secrecy.empty() && !topic.is_keyed() && topic.view.empty() &&
-           topic.external.empty();
+           topic.secrecy.empty() && !topic.is_keyed() && topic.view.empty() && !topic.external;
 }
 
 std::size_t bytes_of_blocks(const std::vector<BlockPtr>& blocks) {

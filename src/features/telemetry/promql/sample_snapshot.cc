@@ -22,7 +22,7 @@ contract::Result<void> SampleSnapshot::take(contract::Log& log, const contract::
     }
     // The other kinds of tables are not read by offsets.
     if (topic != nullptr && topic->is_readable && !topic->is_keyed() && topic->view.empty() &&
-        topic->external.empty()) {
+        !topic->external) {
         auto* const pins = dynamic_cast<contract::CutPins*>(&log);
         // An earlier attempt of the request may have pinned its snapshot.
         if (pins != nullptr) pins->unpin(id);

@@ -1,14 +1,38 @@
 #include "contract/log.h"
 
+#include <utility>
 #include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "base/trim.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::contract {
 namespace {
 
 constexpr const char* kOutdatedDetail = "The statement was bound to an outdated definition.";
+
+void swap_definitions(Topic& topic, schema::Descriptor& other) {
+    std::swap(topic.declared_kind, other.declared_kind);
+    std::swap(topic.declared_validation, other.declared_validation);
+    std::swap(topic.declared_rejection, other.declared_rejection);
+    std::swap(topic.fields, other.schema.columns);
+    std::swap(topic.dropped, other.schema.dropped);
+    std::swap(topic.constraints, other.constraints);
+    std::swap(topic.indexes, other.indexes);
+    std::swap(topic.comments, other.comments);
+    std::swap(topic.clustering, other.clustering);
+    std::swap(topic.view, other.view);
+    std::swap(topic.view_columns, other.view_columns);
+    std::swap(topic.live.query, other.live.query);
+    std::swap(topic.live.inputs, other.live.inputs);
+    std::swap(topic.live.owner, other.live.owner);
+    std::swap(topic.sequence, other.sequence);
+    std::swap(topic.external, other.external);
+    std::swap(topic.object, other.object);
+    std::swap(topic.pipeline, other.pipeline);
+    std::swap(topic.authors, other.authors);
+}
 
 std::unexpected<Error> no_catalog() {
     return fail(sqlstate::kFeatureNotSupported, "this log has no versioned catalog");
@@ -28,33 +52,25 @@ bool is_outdated_definition(const Error& error) {
     return error.sqlstate == sqlstate::kSerializationFailure && error.detail == kOutdatedDetail;
 }
 
+void set_descriptor(Topic& topic, schema::Descriptor descriptor) {
+    topic.model = schema::kModelNames[std::to_underlying(descriptor.model())];
+    swap_definitions(topic, descriptor);
+}
+
 Topic changed_topic(Topic topic, const TopicChange& change) {
-    if (change.fields) {
-        topic.fields = *change.fields;
-        topic.dropped = change.dropped;
-    }
+    schema::Descriptor descriptor;
+    swap_definitions(topic, descriptor);
+    if (change.fields) descriptor.schema = {*change.fields, change.dropped};
     for (const auto& [name, value] : change.settings) {
+        // The log rejects an invalid value.
+        if (schema::is_descriptor_setting(name)) (void)schema::set_setting(descriptor, name, value);
         if (name == "model") topic.model = value;
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
             topic.secrecy = "0";
-        if (name == "kind") topic.kind = trim(value);
-        if (name == "schema.undeclared.members") topic.undeclared_members = trim(value);
-        if (name == "schema.validation")
-            topic.allows_validation = !equal_ignoring_case(trim(value), "false");
-        if (name == "view") topic.view = value;
-        if (name == "external.definition") topic.external = value;
-        if (name == "sql.authors") topic.authors = value;
-        if (name == "sql.object") topic.object = value;
-        if (name == "indexes") topic.indexes = value;
-        if (name == "clustering.columns") topic.clustering = value;
-        if (name == "constraints") topic.constraints = value;
-        if (name == "comments") topic.comments = value;
-        if (name == "sequence") topic.sequence = value;
-        if (name == "live.query") topic.live.query = value;
-        if (name == "live.inputs") topic.live.inputs = value;
         if (name == "live.error") topic.live.error = value;
         if (name == "min.compaction.lag.ms") topic.history_ms = parse_prefix<std::int64_t>(value);
     }
+    swap_definitions(topic, descriptor);
     return topic;
 }
 

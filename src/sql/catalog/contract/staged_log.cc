@@ -35,7 +35,8 @@ Error unreadable(const Topic& topic) {
 auto definition_of(const Topic& topic) {
     return std::tie(topic.version, topic.fields, topic.dropped, topic.partition_count,
                     topic.constraints, topic.indexes, topic.view, topic.sequence, topic.secrecy,
-                    topic.comments, topic.live.error, topic.object, topic.subjects.digest);
+                    topic.comments, topic.view_columns, topic.live.error, topic.object,
+                    topic.subjects.digest);
 }
 
 /// An earlier definition has its own cuts, because they start at its own offsets.

@@ -12,6 +12,7 @@
 
 #include "base/ascii.h"
 #include "base/compaction_strategy.h"
+#include "schema/descriptor.h"
 
 namespace dlog::cdc {
 struct TableFormat;
@@ -23,33 +24,7 @@ struct TopicSchemas;
 
 namespace dlog::contract {
 
-/// A column of a topic's schema. The type is SQL text, such as "BIGINT" or "DECIMAL(18,2)".
-struct Field {
-    std::string name;
-    std::string type;
-    /// Part of the PRIMARY KEY, which is stored as the record key.
-    bool is_key = false;
-    /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
-    bool is_required = false;
-    std::string default_value = {};  ///< SQL: "0", "now()"; empty if there is none.
-    /// The MEMBER clause. Empty if the member has the column's name.
-    std::string member_clause = {};
-    /// The SQL expression of a generated column, such as "price * 2". Empty for other columns.
-    std::string generation = {};
-    /// STORED: SQL also writes the generated value to the record. Reads always compute it.
-    bool is_stored = false;
-    /// A copy of the definition of the column's domain (schema/user_types.h), or empty. `type` is
-    /// then the domain's base type, or an array of it.
-    std::string domain = {};
-
-    [[nodiscard]] bool is_generated() const { return !generation.empty(); }
-    /// The JSON member that holds the column in a record. Only SQL uses `name`.
-    [[nodiscard]] const std::string& member() const {
-        return member_clause.empty() ? name : member_clause;
-    }
-    void set_member(const std::string& member) { member_clause = member == name ? "" : member; }
-    bool operator==(const Field&) const = default;
-};
+using Field = schema::Column;
 
 /// The members of a table's dropped columns, by column id. The remaining columns have the other
 /// ids from 1, in order.
@@ -65,7 +40,7 @@ enum class ColumnPolicy : std::uint8_t {
 /// The settings of a topic that the node maintains from a live query (schema/live.h).
 struct Live {
     std::string query = {};  ///< empty for all other topics
-    std::string inputs = {};
+    std::vector<schema::LiveInput> inputs = {};
     std::string error = {};
     /// The session's user owns the live query.
     bool is_own = false;
@@ -116,15 +91,13 @@ struct Topic {
     /// How long compaction retains a tombstone, in addition to `history_ms`. If unset, tombstones
     /// are retained forever.
     std::optional<std::int64_t> deletions_ms = {};
-    /// The raw `indexes` setting (schema/indexes.h).
-    std::string indexes = {};
+    std::vector<schema::Index> indexes = {};
     ColumnPolicy columns = ColumnPolicy::kAuto;
-    /// The raw `clustering.columns` setting: comma-separated column names.
-    std::string clustering = {};
-    /// The raw settings of the same names (schema/constraints.h, comments.h and sequence.h).
-    std::string constraints = {};
-    std::string comments = {};
-    std::string sequence = {};
+    std::vector<std::string> clustering = {};
+    std::vector<schema::Constraint> constraints = {};
+    std::vector<schema::Comment> comments = {};
+    std::optional<schema::Sequence> sequence = {};
+    schema::ViewColumns view_columns = {};
     Live live = {};
     /// For a mirror topic or restored topic, the id of the original. Otherwise empty.
     std::string origin_id = {};
@@ -155,18 +128,15 @@ struct Topic {
     /// (docs/guides/sql/change-data-capture.md). The log does that in its cursors, writers and
     /// locks.
     std::shared_ptr<const cdc::TableFormat> cdc = {};
-    /// The raw setting `pipeline.definition`.
-    std::string pipeline = {};
-    /// The raw setting `external.definition` of an external table or location. Otherwise empty.
-    std::string external = {};
+    /// Set only for a function that the user can call in SQL.
+    std::optional<schema::Pipeline> pipeline = {};
+    std::optional<schema::External> external = {};
     /// The raw setting `sql.object` (schema/object.h) of a database, schema, enum, domain or
     /// function. Such a topic has no records, and is not a relation.
     std::string object = {};
-    /// The raw settings `kind` and `schema.undeclared.members`, or empty strings.
-    std::string kind = {};
-    std::string undeclared_members = {};
-    /// False if the topic sets `schema.validation=false`.
-    bool allows_validation = true;
+    std::optional<schema::Kind> declared_kind = {};
+    std::optional<bool> declared_validation = {};
+    std::optional<bool> declared_rejection = {};
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
@@ -190,7 +160,7 @@ struct Topic {
     }
     /// A table whose rows are identified by row ids (base/row_id.h).
     [[nodiscard]] bool is_keyless_table() const {
-        return kind == "table" && !is_live() && !has_primary_key();
+        return declared_kind == schema::Kind::kTable && !is_live() && !has_primary_key();
     }
     /// Rows of a keyless table have changed. From then on, cursors show each record's row id as its
     /// key. Before, the table is read as a stream is (docs/decisions/0066).
@@ -215,5 +185,8 @@ struct Topic {
     }
 };
 using TopicPtr = std::shared_ptr<const Topic>;
+
+/// Copies the members that a topic has in common with its descriptor.
+void set_descriptor(Topic& topic, schema::Descriptor descriptor);
 
 }  // namespace dlog::contract

@@ -257,7 +257,7 @@ class Alteration {
     Done change_identity_sequence(const Constraint& identity,
                                   const schema::SequenceOptions& options) {
         DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity.name));
-        const auto definition = schema::parse_sequence(sequence.topic->sequence);
+        const auto& definition = sequence.topic->sequence;
         if (!definition || definition->owner_table != table_.name)
             return fail(sqlstate::kObjectNotInPrerequisiteState,
                         "sequence " + quoted(sequence.name) + " is not owned by table " +
@@ -418,7 +418,7 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     }
     if (!topic->object.empty()) return check_is_table(*topic);
     // pg_dump and Rails write ALTER TABLE for sequences too.
-    if (!topic->sequence.empty()) return alter_sequence(database, sequence);
+    if (topic->sequence) return alter_sequence(database, sequence);
     if (!topic->view.empty() && topic->fields.empty() && reader.peek().is("rename"))
         return alter_view(database, sequence, text);
     return Alteration(database, reader, table_of(topic)).run();

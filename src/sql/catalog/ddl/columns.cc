@@ -7,9 +7,9 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/joined.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
-#include "base/trim.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
 #include "ddl/dependents.h"
@@ -171,17 +171,11 @@ Done rename_in(Database& database, Table& table, const std::string& from, const 
 /// Returns the settings other than the table's definition that name the column in SQL.
 Settings renamed_settings(const contract::Topic& topic, const std::string& from,
                           const std::string& to) {
-    std::string clustering;
-    bool is_named = false;
-    for (std::string_view rest = topic.clustering; !rest.empty();) {
-        const std::size_t end = std::min(rest.find(','), rest.size());
-        const std::string_view name = trim(rest.substr(0, end));
-        const bool is_renamed = equal_ignoring_case(name, from);
-        is_named = is_named || is_renamed;
-        clustering.append(clustering.empty() ? "" : ",").append(is_renamed ? to : name);
-        rest.remove_prefix(std::min(end + 1, rest.size()));
-    }
-    return is_named ? Settings{{"clustering.columns", clustering}} : Settings();
+    std::vector<std::string> clustering = topic.clustering;
+    std::ranges::replace_if(
+        clustering, [&](auto& name) { return equal_ignoring_case(name, from); }, to);
+    if (clustering == topic.clustering) return {};
+    return {{"clustering.columns", joined(clustering, ",")}};
 }
 
 }  // namespace

@@ -16,6 +16,7 @@
 #include "ddl/table.h"
 #include "ddl/views.h"
 #include "schema/authors.h"
+#include "schema/descriptor_settings.h"
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/sql_parts.h"
@@ -347,8 +348,8 @@ Done rename_function(Database& database, const contract::TopicPtr& function,
 Done redefine(Database& database, const contract::TopicPtr& topic, const std::string& definition) {
     const bool is_view = !topic->view.empty();
     Settings settings = {{std::string(is_view ? "view" : schema::kObjectSetting), definition}};
-    if (is_view && !topic->comments.empty())
-        settings.emplace(schema::kCommentsSetting, comments_for_query(*topic, definition));
+    if (is_view)
+        settings.emplace(schema::kViewColumnsSetting, view_columns_for_query(*topic, definition));
     schema::AuthorList list(topic->authors);
     const schema::Authors authors = list.of(is_view ? topic->view : topic->object);
     if (!authors.empty()) {

@@ -32,7 +32,7 @@ Result<std::vector<std::string>> find_topics(Database& database,
         if (topic == nullptr && !is_optional) return Failure(database.missing(name));
         if (topic == nullptr)
             DLOG_TRY(database.skip_drop("table " + quoted(name)));
-        else if (!topic->sequence.empty())
+        else if (topic->sequence)
             return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table",
                         "It is a sequence.");
         else if (!has(found, topic->name))

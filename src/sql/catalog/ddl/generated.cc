@@ -31,8 +31,7 @@ Done set_generation(contract::Field& field, std::string_view sql) {
     }
     field.generation = trim(text);
     const std::vector<schema::Column> kept = {
-        {.name = "a", .type = schema::with_generation("INT", {field.generation})},
-        {.name = "b", .type = "INT"}};
+        {.name = "a", .type = "INT", .generation = field.generation}, {.name = "b", .type = "INT"}};
     if (field.is_generated() && schema::parse_columns(schema::columns_text(kept)) == kept)
         return {};
     return reject("the expression of column " + quoted(field.name) +

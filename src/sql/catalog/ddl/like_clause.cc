@@ -42,7 +42,7 @@ Result<LikeParts> read_like_parts(SqlReader& reader) {
 /// The copy of an identity column gets a sequence of its own, with the same options.
 Result<Identity> identity_like(Database& database, const schema::Constraint& source) {
     DLOG_TRY_ASSIGN(const Table table, read_table(database, source.name));
-    const auto sequence = schema::parse_sequence(table.topic->sequence);
+    const auto& sequence = table.topic->sequence;
     if (!sequence)
         return fail(sqlstate::kWrongObjectType, quoted(table.name) + " is not a sequence");
     return Identity{.is_always = source.is_always,
@@ -104,7 +104,7 @@ Done read_like_clause(Database& database, SqlReader& reader, Definition& definit
     };
     if (database.is_temporary(name)) return reject_source();
     DLOG_TRY_ASSIGN(Table source, read_table(database, name));
-    if (source.fields.empty() || !source.topic->sequence.empty()) return reject_source();
+    if (source.fields.empty() || source.topic->sequence) return reject_source();
     if (definition.columns.size() + source.fields.size() > kLikeColumnsMax)
         return fail(sqlstate::kTooManyColumns,
                     "tables can have at most " + std::to_string(kLikeColumnsMax) + " columns");

@@ -10,34 +10,32 @@
 #include "crypto/digest/hash.h"
 #include "ddl/syntax.h"
 #include "ddl/table.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::ddl {
 
 namespace {
 
-/// The record shares the size limit of a setting with the user's comments.
-constexpr std::size_t kRecordedBytesMax = 16 << 10;
+/// Leaves room for the canonical form within the limit of a setting.
+constexpr std::size_t kRecordedBytesMax = 30 << 10;
 
-schema::Comment query_digest(const std::string& query) {
-    return {"query", "sha256", hex(digest::hash_of(digest::Hash::kSha256, as_bytes(query)))};
-}
-
-std::vector<schema::Comment> comments_in(std::string_view text) {
-    return schema::parse_comments(text).value_or(std::vector<schema::Comment>());
+std::string query_digest(const std::string& query) {
+    return hex(digest::hash_of(digest::Hash::kSha256, as_bytes(query)));
 }
 
 /// `lines` has the types. Without it, the view has no record.
 Done save_record(Database& database, const std::string& view,
                  const std::optional<std::string>& lines) {
     DLOG_TRY_ASSIGN(Table table, read_table(database, view));
-    std::erase_if(table.comments, [](const schema::Comment& comment) {
-        return comment.kind == "query" || comment.kind == "type";
-    });
+    schema::ViewColumns recorded;
     if (lines && lines->size() <= kRecordedBytesMax) {
-        table.comments.push_back(query_digest(table.topic->view));
-        std::ranges::move(comments_in(*lines), std::back_inserter(table.comments));
+        recorded = schema::parse_view_columns(*lines).value_or(recorded);
+        recorded.query_sha256 = query_digest(table.topic->view);
     }
-    return save_table(database, table);
+    if (recorded == table.topic->view_columns) return {};
+    return save_table(
+        database, table,
+        {{std::string(schema::kViewColumnsSetting), schema::view_columns_text(recorded)}});
 }
 
 }  // namespace
@@ -81,18 +79,16 @@ Done record_columns_above(Database& database, const std::string& relation,
 }
 
 std::vector<contract::Field> recorded_columns(const contract::Topic& view) {
-    std::vector<contract::Field> fields;
-    const auto comments = comments_in(view.comments);
-    if (std::ranges::count(comments, query_digest(view.view)) == 0) return fields;
-    for (const auto& [kind, name, type] : comments)
-        if (kind == "type") fields.push_back({name, type == "VARCHAR" ? "TEXT" : type});
+    if (view.view_columns.query_sha256 != query_digest(view.view)) return {};
+    std::vector<contract::Field> fields = view.view_columns.columns;
+    for (contract::Field& field : fields)
+        if (field.type == "VARCHAR") field.type = "TEXT";
     return fields;
 }
 
-std::string comments_for_query(const contract::Topic& view, const std::string& query) {
-    auto comments = comments_in(view.comments);
-    std::ranges::replace(comments, query_digest(view.view), query_digest(query));
-    return schema::comments_text(comments);
+std::string view_columns_for_query(const contract::Topic& view, const std::string& query) {
+    if (recorded_columns(view).empty()) return {};
+    return schema::view_columns_text({query_digest(query), view.view_columns.columns});
 }
 
 }  // namespace dlog::ddl

@@ -1,11 +1,7 @@
 /// The names and types of a view's columns, recorded when the view is defined. The catalog cannot
 /// bind an arbitrary query of another user in bounded time, so it falls back to this record.
 ///
-/// It is kept in the setting `comments`, whose readers ignore unknown kinds. A digest of the query
-/// invalidates it if the setting `view` is changed by other means than SQL:
-///
-///     query sha256 '9f86...'
-///     type price 'DECIMAL(8,2)'
+/// A digest of the query invalidates it if the setting `view` is changed by other means than SQL.
 #pragma once
 
 #include <string>
@@ -23,7 +19,9 @@ namespace dlog::ddl {
                                         const std::string& column);
 /// Returns no columns if there is no record for the view's current query.
 [[nodiscard]] std::vector<contract::Field> recorded_columns(const contract::Topic& view);
-/// Returns the setting `comments` that keeps the record valid for a query with the same columns.
-[[nodiscard]] std::string comments_for_query(const contract::Topic& view, const std::string& query);
+/// Returns the setting `view.columns` that keeps the record valid for a query with the same
+/// columns.
+[[nodiscard]] std::string view_columns_for_query(const contract::Topic& view,
+                                                 const std::string& query);
 
 }  // namespace dlog::ddl

@@ -57,7 +57,7 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY(database.rename(table.topic, name));
     if (conflicts) DLOG_TRY(database.rename(conflicts, conflict_table_name(name)));
     DLOG_TRY(change_owner(database, sequences, name, {}));
-    if (table.topic->view.empty() && table.topic->external.empty())
+    if (table.topic->view.empty() && !table.topic->external)
         database.notice("Kafka clients see the topic " + quoted(old) + " deleted and " +
                         quoted(name) + " created with its records; ACLs and consumer group " +
                         "offsets do not follow");

@@ -49,7 +49,7 @@ std::string object_text(const contract::Topic& topic) {
     const std::string_view kind = topic.object_kind();
     const char* word = "TABLE ";
     if (!kind.empty()) word = kind == "domain" ? "DOMAIN " : "TYPE ";
-    if (!topic.sequence.empty()) word = "SEQUENCE ";
+    if (topic.sequence) word = "SEQUENCE ";
     if (!topic.view.empty() && topic.fields.empty()) word = "VIEW ";
     if (topic.is_live())
         word = topic.is_materialized() ? "MATERIALIZED VIEW " : "CONTINUOUS QUERY ";
@@ -61,7 +61,7 @@ std::string object_text(const contract::Topic& topic) {
 int drop_rank(const TopicPtr& topic) {
     if (is_namespace_topic(*topic)) return 5;
     if (!topic->object.empty()) return 4;
-    if (!topic->sequence.empty() || !check_not_reserved(topic->name)) return 3;
+    if (topic->sequence || !check_not_reserved(topic->name)) return 3;
     if (is_external_location(*topic)) return 2;
     return topic->is_live() || !topic->view.empty() ? 0 : 1;
 }

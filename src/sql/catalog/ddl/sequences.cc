@@ -39,7 +39,7 @@ Result<SequenceOptions> read_options(SqlReader& reader) {
 Result<contract::TopicPtr> find_sequence(Database& database, const std::string& name,
                                          bool is_optional) {
     DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.lock(name));
-    if (topic != nullptr && topic->sequence.empty())
+    if (topic != nullptr && !topic->sequence)
         return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a sequence");
     if (topic == nullptr && !is_optional) return Failure(database.missing(name));
     return topic;
@@ -235,7 +235,7 @@ Result<std::string> add_column_sequence(Database& database, const Table& table,
 
 Done change_sequence(Database& database, const contract::TopicPtr& topic,
                      const SequenceOptions& options) {
-    DLOG_TRY_ASSIGN(const Sequence before, checked(schema::parse_sequence(topic->sequence)));
+    const Sequence before = topic->sequence.value();
     DLOG_TRY_ASSIGN(Sequence sequence, checked(schema::make_sequence(options, before)));
     if (options.owner_table) DLOG_TRY(resolve_owner(database, sequence));
     Table table = table_of(topic);
@@ -275,10 +275,10 @@ Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
         return owner && std::ranges::none_of(owner->fields, uses) && !database.may_alter(name);
     };
     std::erase_if(topics, [&](const contract::TopicPtr& topic) {
-        if (topic->sequence.empty() || access::tenant_of(topic->name) != access::tenant_of(table))
+        if (!topic->sequence || access::tenant_of(topic->name) != access::tenant_of(table))
             return true;
-        const auto sequence = schema::parse_sequence(topic->sequence);
-        return !sequence || sequence->owner_table != table ||
+        const auto& sequence = topic->sequence;
+        return sequence->owner_table != table ||
                (!column.empty() && sequence->owner_column != column) || is_foreign(topic->name);
     });
     return topics;
@@ -303,7 +303,7 @@ std::string next_value_of(const std::string& sequence) {
 Done change_owner(Database& database, const std::vector<contract::TopicPtr>& sequences,
                   const std::string& table, const std::string& column) {
     for (const contract::TopicPtr& topic : sequences) {
-        const auto before = schema::parse_sequence(topic->sequence).value_or(schema::Sequence());
+        const auto before = topic->sequence.value_or(schema::Sequence());
         DLOG_TRY(change_sequence(
             database, topic,
             {.owner_table = table, .owner_column = column.empty() ? before.owner_column : column}));

@@ -13,10 +13,8 @@
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "ddl/views.h"
-#include "schema/columns.h"
-#include "schema/generated.h"
+#include "schema/descriptor_settings.h"
 #include "schema/key_text.h"
-#include "schema/user_types.h"
 
 namespace dlog::ddl {
 
@@ -26,37 +24,24 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// Moves a setting to `into`, if it is given.
-template <class Parsed>
-Done take_setting(Settings& settings, std::string_view name,
-                  std::expected<Parsed, std::string> (*parse)(std::string_view), Parsed& into) {
-    const auto given = settings.extract(std::string(name));
-    if (given.empty()) return {};
-    auto parsed = parse(given.mapped());
-    if (!parsed)
-        return fail(sqlstate::kInvalidParameterValue,
-                    "invalid value for setting " + std::string(name) + ": " + parsed.error());
-    into = *std::move(parsed);
-    return {};
-}
-
 /// Moves the settings that `Table` has in a parsed form to `table`.
 Done take_definition(Settings& settings, Table& table) {
-    if (settings.contains(std::string(schema::kSetting))) {
-        schema::Schema given;
-        DLOG_TRY(take_setting(settings, schema::kSetting, schema::parse_schema, given));
-        table.dropped = std::move(given.dropped);
-        table.fields.clear();
-        for (auto& [name, type, is_key, is_required, default_value, member] : given.columns) {
-            const auto [generation, is_stored] = schema::split_generation(type);
-            const std::string domain = schema::split_domain(type);
-            table.fields.push_back({name, type, is_key, is_required, default_value, member,
-                                    generation, is_stored, domain});
-        }
+    schema::Descriptor next{.schema = {table.fields, table.dropped},
+                            .constraints = table.constraints,
+                            .indexes = table.indexes};
+    for (const auto name :
+         {schema::kSetting, schema::kConstraintsSetting, schema::kIndexesSetting}) {
+        const auto given = settings.extract(std::string(name));
+        if (given.empty()) continue;
+        if (const auto parsed = schema::set_setting(next, name, given.mapped()); !parsed)
+            return fail(sqlstate::kInvalidParameterValue,
+                        "invalid value for setting " + given.key() + ": " + parsed.error());
     }
-    DLOG_TRY(take_setting(settings, schema::kConstraintsSetting, schema::parse_constraints,
-                          table.constraints));
-    return take_setting(settings, schema::kIndexesSetting, schema::parse_indexes, table.indexes);
+    table.fields = std::move(next.schema.columns);
+    table.dropped = std::move(next.schema.dropped);
+    table.constraints = std::move(next.constraints);
+    table.indexes = std::move(next.indexes);
+    return {};
 }
 
 bool has_same_key(const Table& one, const Table& other) {

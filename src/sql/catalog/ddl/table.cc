@@ -9,7 +9,6 @@
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "schema/columns.h"
-#include "schema/generated.h"
 
 namespace dlog::ddl {
 
@@ -38,11 +37,7 @@ Done add_conflict_table(Database& database, const std::string& table) {
 /// In the setting `schema`, an unclosed bracket or quote absorbs the columns after it. That would
 /// lose them, and make this user the author of the resulting default.
 Done check_defaults_survive(const Table& table) {
-    std::vector<schema::Column> columns;
-    for (const contract::Field& field : table.fields)
-        columns.push_back(
-            {field.name, schema::with_generation(field.type, {field.generation, field.is_stored}),
-             field.is_key, field.is_required, field.default_value, field.member_clause});
+    const std::vector<schema::Column>& columns = table.fields;
     const auto stored = schema::parse_columns(schema::columns_text(columns));
     constexpr auto kDefault = &schema::Column::default_value;
     // The controller rejects a setting that does not parse.
@@ -50,11 +45,6 @@ Done check_defaults_survive(const Table& table) {
     return reject("the columns of " + quoted(table.name) +
                       " cannot be stored: a type or a default has an unclosed bracket or quote",
                   "Correct it with dlog topic alter --config schema=...");
-}
-
-template <class Parsed>
-auto or_none(Parsed parsed) {
-    return std::move(parsed).value_or(typename Parsed::value_type());
 }
 
 }  // namespace
@@ -112,13 +102,12 @@ void Table::set_comment(std::string_view kind, std::string_view part, std::strin
 }
 
 Table table_of(const contract::TopicPtr& topic) {
-    // The log rejects settings that do not parse, so parse errors are not expected here.
     return {.name = topic->name,
             .topic = topic,
             .fields = topic->fields,
-            .constraints = or_none(schema::parse_constraints(topic->constraints)),
-            .indexes = or_none(schema::parse_indexes(topic->indexes)),
-            .comments = or_none(schema::parse_comments(topic->comments)),
+            .constraints = topic->constraints,
+            .indexes = topic->indexes,
+            .comments = topic->comments,
             .dropped = topic->dropped};
 }
 

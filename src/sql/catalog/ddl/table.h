@@ -1,4 +1,4 @@
-/// A table definition, as stored in the settings of its topic.
+/// A table definition, as stored in the descriptor of its topic.
 #pragma once
 
 #include <map>

@@ -48,8 +48,8 @@ TopicPtr last_dropped(const std::vector<TopicPtr>& dropped, const std::string& n
     };
     TopicPtr last;
     for (const TopicPtr& topic : dropped)
-        if (equal_ignoring_case(topic->name, name) && topic->sequence.empty() &&
-            topic->object.empty() && (!last || rank(*topic) > rank(*last)))
+        if (equal_ignoring_case(topic->name, name) && !topic->sequence && topic->object.empty() &&
+            (!last || rank(*topic) > rank(*last)))
             last = topic;
     return last;
 }
@@ -103,9 +103,8 @@ Result<RestoredNames> restore_sequences(Database& database, const Table& table,
                                         const std::set<std::string>& taken) {
     RestoredNames names;
     for (const TopicPtr& topic : dropped) {
-        if (topic->sequence.empty() || topic->defined_ns != old.defined_ns) continue;
-        const auto sequence = schema::parse_sequence(topic->sequence);
-        if (!sequence || sequence->owner_table != old.name) continue;
+        if (!topic->sequence || topic->defined_ns != old.defined_ns) continue;
+        if (topic->sequence->owner_table != old.name) continue;
         DLOG_TRY_ASSIGN(const std::string name, unused_name(database, table, topic->name, taken));
         DLOG_TRY(database.restore(topic, name));
         DLOG_TRY_ASSIGN(const Table restored, read_table(database, name));

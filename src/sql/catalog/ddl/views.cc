@@ -344,7 +344,7 @@ Done check_not_live(const contract::Topic& topic) {
 }
 
 Done check_not_external(const contract::Topic& topic, std::string_view action) {
-    if (topic.external.empty()) return {};
+    if (!topic.external) return {};
     if (is_external_location(topic))
         return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is an external location",
                     "CREATE EXTERNAL TABLE reads its files. DROP EXTERNAL LOCATION removes it.");
@@ -354,9 +354,7 @@ Done check_not_external(const contract::Topic& topic, std::string_view action) {
 }
 
 bool is_external_location(const contract::Topic& topic) {
-    if (topic.external.empty()) return false;
-    const auto definition = schema::parse_external(topic.external);
-    return definition && definition->kind == schema::External::Kind::kLocation;
+    return topic.external && topic.external->kind == schema::External::Kind::kLocation;
 }
 
 }  // namespace dlog::ddl

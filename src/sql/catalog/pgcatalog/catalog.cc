@@ -12,6 +12,7 @@
 #include "pgcatalog/facts.h"
 #include "pgcatalog/user_types.h"
 #include "schema/comments.h"
+#include "schema/descriptor_settings.h"
 #include "schema/external.h"
 #include "schema/foreign_sql.h"
 #include "schema/indexes.h"
@@ -162,7 +163,7 @@ class CatalogMaker {
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
         if (!topic.object.empty()) return true;
-        if (!topic.external.empty() && topic.fields.empty()) return true;  // a location
+        if (topic.external && topic.fields.empty()) return true;  // a location
         // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
                (name.ends_with(schema::kConflictTableEnding) &&
@@ -234,9 +235,7 @@ class CatalogMaker {
             version_ = hash_of(*text, version_);
         Object object{topic};
         object.owner = topic->owner.empty() ? kOwner : topic->owner;
-        if (const auto comments = schema::parse_comments(topic->comments);
-            comments && !comments->empty())
-            object.comment = comments->front().text;
+        if (!topic->comments.empty()) object.comment = topic->comments.front().text;
         const auto [database, schema, name] = catalog_.split(topic->name);
         const std::string_view kind = topic->object_kind();
         if (name.empty() && schema == names::kPublic) {
@@ -277,17 +276,19 @@ class CatalogMaker {
                                   .schema = schema,
                                   .topic = source.is_temporary ? "" : topic.name});
         if (!topic.owner.empty()) relation.owner = topic.owner;
-        for (const std::string* text :
-             {&topic.name, &topic.owner, &topic.view, &topic.live.query, &topic.indexes,
-              &topic.constraints, &topic.comments, &topic.sequence, &topic.external})
-            version_ = hash_of(*text, version_);
-        if (!topic.sequence.empty())
-            if (const auto sequence = schema::parse_sequence(topic.sequence)) {
-                relation.kind = Kind::kSequence;
-                relation.sequence = *sequence;
-                add_columns(relation, sequence_fields());
-                return relation;
-            }
+        for (const std::string& text :
+             {topic.name, topic.owner, topic.view, topic.live.query, indexes_text(topic.indexes),
+              constraints_text(topic.constraints), comments_text(topic.comments),
+              view_columns_text(topic.view_columns),
+              topic.sequence ? sequence_text(*topic.sequence) : "",
+              topic.external ? external_text(*topic.external) : ""})
+            version_ = hash_of(text, version_);
+        if (topic.sequence) {
+            relation.kind = Kind::kSequence;
+            relation.sequence = topic.sequence;
+            add_columns(relation, sequence_fields());
+            return relation;
+        }
         relation.row_type = owned_oid(relation, "type");
         relation.array_type = owned_oid(relation, "array");
         if (source.view_columns) {
@@ -295,9 +296,9 @@ class CatalogMaker {
             relation.rule = owned_oid(relation, "rule");
             relation.query = schema::self_contained(topic.view).value_or(source.qualified_view);
             relation.qualified_query = source.qualified_view;
-        } else if (!topic.external.empty()) {
+        } else if (topic.external) {
             relation.kind = Kind::kForeignTable;
-            const auto files = schema::parse_external(topic.external).value_or(schema::External());
+            const schema::External& files = *topic.external;
             relation.options = {"location=" + files.url, "format=" + files.format};
             for (const auto& [option, value] : files.options)
                 relation.options.push_back(option + '=' + value);
@@ -314,6 +315,14 @@ class CatalogMaker {
         } else if (topic.is_stream() && !relation.topic.empty() && !topic.is_live()) {
             relation.options = {"kind=stream"};
         }
+        // Without these, a restored table would reject the producers that its original accepts.
+        if (relation.kind == Kind::kTable && topic.declared_validation)
+            relation.options.emplace_back(*topic.declared_validation ? "schema.validation=true"
+                                                                     : "schema.validation=false");
+        if (relation.kind == Kind::kTable && topic.declared_rejection)
+            relation.options.emplace_back(*topic.declared_rejection
+                                              ? "schema.undeclared.members=reject"
+                                              : "schema.undeclared.members=keep");
         relation.query = catalog_.unbind(relation.query);
         relation.qualified_query = catalog_.unbind(relation.qualified_query, true);
         add_columns(relation, source.view_columns    ? *source.view_columns
@@ -451,8 +460,7 @@ class CatalogMaker {
     }
 
     void add_rules(Relation& table, const contract::Topic& topic) {
-        auto rules = schema::parse_constraints(topic.constraints)
-                         .value_or(std::vector<schema::Constraint>());
+        auto rules = topic.constraints;
         std::erase_if(rules, [](schema::Constraint& rule) { return !make_showable(rule); });
         for (schema::Constraint& rule : rules) rule.condition = catalog_.unbind(rule.condition);
         if (std::ranges::any_of(topic.fields, &contract::Field::is_key) && !topic.is_materialized())
@@ -469,8 +477,7 @@ class CatalogMaker {
                      rule.kind != ConstraintKind::kReferencedBy)
                 add_constraint(table, rule);
         }
-        for (const schema::Index& line :
-             schema::parse_indexes(topic.indexes).value_or(std::vector<schema::Index>()))
+        for (const schema::Index& line : topic.indexes)
             if (!with_index.contains(line.name)) add_listed_index(table, line);
     }
 
@@ -527,8 +534,7 @@ class CatalogMaker {
     }
 
     void add_comments(Relation& relation, const contract::Topic& topic) {
-        for (const schema::Comment& comment :
-             schema::parse_comments(topic.comments).value_or(std::vector<schema::Comment>())) {
+        for (const schema::Comment& comment : topic.comments) {
             if (comment.kind == "table") relation.comment = comment.text;
             if (const auto number =
                     comment.kind == "column" ? relation.column_number(comment.name) : 0)

@@ -22,19 +22,22 @@ std::vector<RelationSource> shop() {
     return {
         source({.name = "orders",
                 .fields = {{"id", "BIGINT", true}, {"user", "INTEGER"}, {"price", "DECIMAL(9,2)"}},
-                .indexes = "by_price btree (price DESC, id)\nlost btree (gone)",
-                .constraints = "to_user FOREIGN KEY (\"user\") REFERENCES users ON DELETE CASCADE;"
-                               "to_hidden FOREIGN KEY (id) REFERENCES hidden (id);"
-                               "positive CHECK (price > 0);"}),
+                .indexes =
+                    *schema::parse_indexes("by_price btree (price DESC, id)\nlost btree (gone)"),
+                .constraints = *schema::parse_constraints(
+                    "to_user FOREIGN KEY (\"user\") REFERENCES users ON DELETE CASCADE;"
+                    "to_hidden FOREIGN KEY (id) REFERENCES hidden (id);"
+                    "positive CHECK (price > 0);")}),
         source({.name = "users",
                 .fields = {{"id", "INTEGER", true, false, "nextval('users_id_seq')"},
                            {"email", "VARCHAR(80)"}},
-                .indexes = "users_email_key btree (email)",
-                .constraints =
+                .indexes = *schema::parse_indexes("users_email_key btree (email)"),
+                .constraints = *schema::parse_constraints(
                     "users_email_key UNIQUE (email);"
-                    "lower_email UNIQUE INDEX btree (lower(email) desc) WHERE (id > 5);"}),
+                    "lower_email UNIQUE INDEX btree (lower(email) desc) WHERE (id > 5);")}),
         source({.name = "users__constraints"}),
-        source({.name = "users_id_seq", .sequence = "AS integer OWNED BY users.id"}),
+        source({.name = "users_id_seq",
+                .sequence = *schema::parse_sequence("AS integer OWNED BY users.id")}),
     };
 }
 

@@ -113,9 +113,7 @@ void check_sequence_use(duckdb::ClientContext& context, const contract::Topic& t
     // A user who cannot see the sequence has no privilege on it that the default could abuse.
     if (!topic && !value_or_raise(log_of(context).may_know(sequence))) return;
     // OWNED BY is a setting of the sequence, so a user who may alter the sequence has consented.
-    if (topic && schema::parse_sequence(topic->sequence).value_or(schema::Sequence()).owner_table ==
-                     table.name)
-        return;
+    if (topic && topic->sequence.value_or(schema::Sequence()).owner_table == table.name) return;
     for (const Privilege needed : {Privilege::kRead, Privilege::kWrite})
         if (!is_granted_to_all(context, authors, needed, topic ? topic->name : sequence))
             deny_author(table.name, authors, "use the sequence " + sequence);

@@ -79,7 +79,7 @@ std::vector<std::size_t> KeyedTable::key_columns() const {
     return key;
 }
 
-duckdb::TableStorageInfo LogTable::GetStorageInfo(duckdb::ClientContext& context) {
+duckdb::TableStorageInfo LogTable::GetStorageInfo(duckdb::ClientContext& /*context*/) {
     duckdb::TableStorageInfo info;
     duckdb::IndexInfo key;
     key.is_unique = true;
@@ -89,7 +89,7 @@ duckdb::TableStorageInfo LogTable::GetStorageInfo(duckdb::ClientContext& context
         for (const std::size_t column : Cast<KeyedTable>().key_columns())
             key.column_set.insert(column);
     if (!key.column_set.empty()) info.index_info.push_back(key);
-    const Constraints constraints = constraints_of(context, *topic());
+    const Constraints constraints = constraints_of(topic());
     if (!constraints) return info;
     key.is_primary = false;
     const auto exists = [&](const std::string& column) { return ColumnExists(column); };

@@ -20,7 +20,7 @@ constexpr std::string_view kExpectHeader = "dlog-expect";
 
 /// Sequences are not transactional, and the rows of an earlier definition cannot change.
 bool is_validated(const contract::Topic& topic) {
-    return topic.sequence.empty() && !contract::is_past(topic);
+    return !topic.sequence && !contract::is_past(topic);
 }
 
 [[noreturn]] void raise_changed_row(const contract::Topic& topic) {

@@ -114,18 +114,9 @@ void RawRecordCheck::check_key(std::string_view key) const {
 
 void RawRecordCheck::check_value(std::string_view value) {
     using enum schema::ValueRules::Undeclared;
-    if (!topic_->is_keyless_table() || !topic_->allows_validation) return;
-    if (!rules_) {
-        schema::Schema declared{.columns = {}, .dropped = topic_->dropped};
-        for (const contract::Field& field : topic_->fields)
-            declared.columns.push_back(
-                {field.name,
-                 schema::with_generation(schema::with_domain(field.type, field.domain),
-                                         {field.generation, field.is_stored}),
-                 field.is_key, field.is_required, field.default_value, field.member_clause});
-        rules_.emplace(declared);
-    }
-    const bool keeps = topic_->undeclared_members == "keep" || topic_->subjects.encodes_values;
+    if (!topic_->is_keyless_table() || topic_->declared_validation == false) return;
+    if (!rules_) rules_.emplace(schema::Schema{topic_->fields, topic_->dropped});
+    const bool keeps = topic_->declared_rejection == false || topic_->subjects.encodes_values;
     if (const auto error = rules_->find_value_error(value, keeps ? kKeep : kReject))
         raise(sqlstate::kCheckViolation,
               "new row for relation \"" + topic_->name + "\" is invalid: " + *error);

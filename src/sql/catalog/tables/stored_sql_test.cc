@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE checks a stored index expression befor
     must("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
     must("INSERT INTO t VALUES (1, 1)");
     must("CREATE UNIQUE INDEX one ON t (abs(id))");
-    std::string constraints = (*log->find("t"))->constraints;
+    std::string constraints = constraints_text((*log->find("t"))->constraints);
     constraints.replace(constraints.find("abs(id)"), 7, "setval('victim', 7)");
     alter("t", {.settings = {{"constraints", constraints}}});
     CHECK(sqlstate("ALTER TABLE t ALTER COLUMN n TYPE TEXT") == "0A000");
@@ -117,7 +117,7 @@ TEST_CASE_FIXTURE(StoredSql, "ALTER TABLE checks a stored index expression befor
 
 TEST_CASE_FIXTURE(StoredSql, "an identity column cannot redirect ALTER TABLE to another sequence") {
     must("CREATE TABLE t (id INT GENERATED ALWAYS AS IDENTITY)");
-    std::string constraints = (*log->find("t"))->constraints;
+    std::string constraints = constraints_text((*log->find("t"))->constraints);
     constraints.replace(constraints.find("t_id_seq"), 8, "victim");
     alter("t", {.settings = {{"constraints", constraints}}});
     CHECK(sqlstate("ALTER TABLE t ALTER COLUMN id RESTART WITH 7") == "55000");
@@ -142,9 +142,8 @@ TEST_CASE_FIXTURE(StoredSql,
         "CREATE TABLE t (id INT PRIMARY KEY, at JSON, date DATE, CHECK (at->>'é' <> 'date' AND "
         "date > DATE '2000-01-01' AND t.date::date = ANY (ARRAY[date])))");
     must("ALTER TABLE t RENAME date TO due");
-    CHECK((*log->find("t"))
-              ->constraints.contains(
-                  "'date' AND due > DATE '2000-01-01' AND t.due::date = ANY (ARRAY[due])"));
+    CHECK(constraints_text((*log->find("t"))->constraints)
+              .contains("'date' AND due > DATE '2000-01-01' AND t.due::date = ANY (ARRAY[due])"));
 }
 
 TEST_CASE_FIXTURE(StoredSql, "a view depends only on the tables and columns that it refers to") {
@@ -248,9 +247,12 @@ TEST_CASE_FIXTURE(StoredSql, "a user without privileges on an object cannot bloc
     must("CREATE TABLE t (id INT PRIMARY KEY, n INT)");
     must("CREATE INDEX i ON t (n)");
     add_as_bob({.name = "bob_v", .view = "FROM t"});
-    add_as_bob({.name = "bob_m", .live = {.query = "FROM t", .inputs = "t", .owner = "bob"}});
-    add_as_bob({.name = "bob_i", .fields = {{"n", "INT"}}, .indexes = "i btree (n)"});
-    add_as_bob({.name = "bob_s", .sequence = "OWNED BY t.id"});
+    add_as_bob({.name = "bob_m",
+                .live = {.query = "FROM t", .inputs = schema::parse_inputs("t"), .owner = "bob"}});
+    add_as_bob({.name = "bob_i",
+                .fields = {{"n", "INT"}},
+                .indexes = *schema::parse_indexes("i btree (n)")});
+    add_as_bob({.name = "bob_s", .sequence = *schema::parse_sequence("OWNED BY t.id")});
     add_default("bob_t", "nextval('victim')");
     must("DROP INDEX i");
     must("DROP TABLE t");

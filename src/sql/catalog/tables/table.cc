@@ -106,8 +106,7 @@ std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb:
             info.constraints.push_back(duckdb::make_uniq<duckdb::NotNullConstraint>(column));
     }
 
-    const bool is_keyed =
-        columns == Columns::kDeclared && topic->is_keyed() && topic->external.empty();
+    const bool is_keyed = columns == Columns::kDeclared && topic->is_keyed() && !topic->external;
     auto table = is_keyed ? make_keyed_table(catalog, schema, info, topic, std::move(sources))
                           : std::make_unique<LogTable>(catalog, schema, info, std::move(topic),
                                                        std::move(sources));
@@ -144,7 +143,7 @@ duckdb::virtual_column_map_t LogTable::GetVirtualColumns() const {
     columns.emplace(duckdb::COLUMN_IDENTIFIER_ROW_ID,
                     duckdb::TableColumn("rowid", LogicalType::ROW_TYPE));
     columns.emplace(duckdb::COLUMN_IDENTIFIER_EMPTY, duckdb::TableColumn("", LogicalType::BOOLEAN));
-    if (!topic_->external.empty()) {
+    if (topic_->external) {
         columns.emplace(kFileColumn, duckdb::TableColumn("_file", LogicalType::VARCHAR));
         return columns;
     }

@@ -33,14 +33,11 @@ bool is_sortable(const duckdb::LogicalType& type) {
 }
 
 std::vector<schema::Index> declared_indexes(const contract::Topic& topic) {
-    return schema::parse_indexes(topic.indexes).value_or(std::vector<schema::Index>());
+    return topic.indexes;
 }
 
 std::string key_index_name(const contract::Topic& topic) {
-    return ddl::Table{.name = topic.name,
-                      .constraints = schema::parse_constraints(topic.constraints)
-                                         .value_or(std::vector<schema::Constraint>())}
-        .key_name();
+    return ddl::Table{.name = topic.name, .constraints = topic.constraints}.key_name();
 }
 
 void reject_duplicate_key(const contract::Topic& topic, const std::string& key) {

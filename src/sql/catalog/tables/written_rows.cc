@@ -24,9 +24,6 @@ using duckdb::DataChunk;
 using schema::Constraint;
 using schema::ConstraintKind;
 
-/// The cache of parsed constraints is cleared when it reaches this size.
-constexpr std::size_t kKnownMax = 256;
-
 struct Offer {
     std::vector<std::string> names;
     RowsPtr rows;
@@ -39,8 +36,6 @@ struct Writes : duckdb::ClientContextState {
     }
 
     std::mutex mutex;
-    /// Keyed by the text of the `constraints` setting.
-    std::map<std::string, Constraints> known;
     Checking checking = Checking::kNobody;
     std::deque<WrittenRows> written;
     Offer offer;
@@ -94,20 +89,9 @@ bool concerns_writes(const Constraint& constraint) {
     return has_key(constraint) || constraint.kind == ConstraintKind::kCheck || constraint.is_always;
 }
 
-Constraints constraints_of(ClientContext& context, const contract::Topic& topic) {
-    if (topic.constraints.empty()) return nullptr;
-    Writes& writes = Writes::of(context);
-    const std::lock_guard lock(writes.mutex);
-    if (const auto known = writes.known.find(topic.constraints); known != writes.known.end())
-        return known->second;
-    auto parsed = schema::parse_constraints(topic.constraints);
-    // A newer release wrote this setting. Its constraints must not be ignored.
-    if (!parsed) reject("invalid constraints setting of \"" + topic.name + "\": " + parsed.error());
-    if (writes.known.size() >= kKnownMax) writes.known.clear();
-    Constraints& made = writes.known[topic.constraints];
-    if (std::ranges::any_of(*parsed, concerns_writes))
-        made = std::make_shared<const std::vector<Constraint>>(*std::move(parsed));
-    return made;
+Constraints constraints_of(const contract::TopicPtr& topic) {
+    if (std::ranges::none_of(topic->constraints, concerns_writes)) return nullptr;
+    return {topic, &topic->constraints};
 }
 
 CheckingScope::CheckingScope(ClientContext& context, Checking checking)
@@ -125,9 +109,9 @@ Checking checking_of(ClientContext& context) {
 }
 
 bool is_referenced(ClientContext& context, const contract::Topic& topic) {
-    const Constraints all = constraints_of(context, topic);
-    return all && checking_of(context) < Checking::kClaimed &&
-           std::ranges::count(*all, ConstraintKind::kReferencedBy, &Constraint::kind) > 0;
+    return std::ranges::count(topic.constraints, ConstraintKind::kReferencedBy, &Constraint::kind) >
+               0 &&
+           checking_of(context) < Checking::kClaimed;
 }
 
 void add_written(ClientContext& context, WrittenRows rows) {
@@ -191,7 +175,7 @@ void fit_columns(ClientContext& context, const LogTable& table, DataChunk& rows,
             return has_key(constraint) && std::ranges::count(constraint.columns, field.name) > 0;
         };
         if (is_update && ddl::precision_of(field.type)) {
-            const Constraints all = constraints_of(context, *table.topic());
+            const Constraints all = constraints_of(table.topic());
             if (field.is_key || (all && std::ranges::any_of(*all, is_compared))) continue;
         }
         duckdb::Vector fitted(rows.data[i].GetType(), rows.size());

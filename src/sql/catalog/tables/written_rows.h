@@ -22,8 +22,7 @@ using Constraints = std::shared_ptr<const std::vector<schema::Constraint>>;
 /// Whether a write can violate the constraint.
 [[nodiscard]] bool concerns_writes(const schema::Constraint& constraint);
 /// Returns the topic's constraints, or null if none of them applies to writes.
-[[nodiscard]] Constraints constraints_of(duckdb::ClientContext& context,
-                                         const contract::Topic& topic);
+[[nodiscard]] Constraints constraints_of(const contract::TopicPtr& topic);
 
 /// The rows of one write action on one table. They have the table's own columns.
 struct WrittenRows {

@@ -10,7 +10,9 @@ struct Shop {
         REQUIRE(sql("CREATE TABLE sales (id BIGINT PRIMARY KEY, city VARCHAR, \"Day\" DATE, "
                     "tags VARCHAR[])") == "");
     }
-    std::string setting(const char* table = "sales") const { return (*log->find(table))->indexes; }
+    std::string setting(const char* table = "sales") const {
+        return indexes_text((*log->find(table))->indexes);
+    }
 
     const std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
     TestingSession sql{log};
@@ -104,18 +106,14 @@ TEST_CASE("the catalog lists indexes as PostgreSQL does") {
           "recent|btree|false|2 3|0 3|city\nsales_pkey|btree|true|1|0|id\n");
 }
 
-TEST_CASE("lines that name no column, or are of an unknown kind, harm nothing and are kept") {
+TEST_CASE("indexes that name no usable column harm nothing and are kept") {
     Shop shop;
     REQUIRE(shop.sql("INSERT INTO sales (id, city) VALUES (1, 'Oslo'), (2, 'Rome')") == "");
-    const std::string lines =
-        "gone btree (city, nothing)\nlists btree (tags)\nlater ivfflat (city)";
-    for (const std::string& text :
-         {std::string("no (index"), std::string("\xFF btree (city)"), lines}) {
-        shop.log->alter(*shop.log->find("sales"), {.settings = {{"indexes", text}}}).value();
-        CHECK(shop.sql("SELECT id FROM sales WHERE city = 'Rome' AND tags IS NULL") == "2\n");
-        CHECK_FALSE(shop.sql("EXPLAIN FROM sales WHERE city = 'Rome'").contains("INDEX_SCAN"));
-        CHECK(shop.sql("SELECT count(*) FROM pg_indexes WHERE indexname = 'gone'") == "0\n");
-    }
+    const std::string lines = "gone btree (city, nothing)\nlists btree (tags)";
+    shop.log->alter(*shop.log->find("sales"), {.settings = {{"indexes", lines}}}).value();
+    CHECK(shop.sql("SELECT id FROM sales WHERE city = 'Rome' AND tags IS NULL") == "2\n");
+    CHECK_FALSE(shop.sql("EXPLAIN FROM sales WHERE city = 'Rome'").contains("INDEX_SCAN"));
+    CHECK(shop.sql("SELECT count(*) FROM pg_indexes WHERE indexname = 'gone'") == "0\n");
     REQUIRE(shop.sql("CREATE INDEX i ON sales (city)") == "");
     CHECK(shop.setting() == lines + "\ni btree (city)");
     CHECK(shop.sql("DROP INDEX gone") == "");

@@ -182,7 +182,7 @@ TEST_CASE_FIXTURE(CatalogSessions, "catalog: UNDROP restores a table beside its 
 
     run_all(ann, {"DROP TABLE old", "DELETE FROM t WHERE id = 2", "UNDROP TABLE old"});
     run_all(bob, {"INSERT INTO old (t) VALUES (99)", "DELETE FROM t WHERE id = 1"});
-    CHECK_FALSE((*log->find("t"))->constraints.contains("old"));
+    CHECK_FALSE(constraints_text((*log->find("t"))->constraints).contains("old"));
 }
 
 TEST_CASE_FIXTURE(CatalogSessions, "catalog: OWNER TO changes the owner of a table's parts too") {

@@ -72,7 +72,7 @@ class RecordAppender {
     void reject_unchecked_values(duckdb::DataChunk& rows) const {
         const auto& sources = table_.sources();
         const auto value = std::ranges::find(sources, Source::kValue);
-        if (value == sources.end() || !constraints_of(context_, *table_.topic())) return;
+        if (value == sources.end() || !constraints_of(table_.topic())) return;
         duckdb::Vector& values = rows.data[static_cast<idx_t>(value - sources.begin())];
         if (!duckdb::VectorOperations::HasNotNull(values, rows.size())) return;
         raise(sqlstate::kFeatureNotSupported,

@@ -18,7 +18,7 @@ using duckdb::idx_t;
 
 RowCollector::RowCollector(duckdb::ClientContext& context, LogTable& table)
     : context_(context), table_(table) {
-    Constraints constraints = constraints_of(context, *table.topic());
+    Constraints constraints = constraints_of(table.topic());
     if (!constraints || checking_of(context) == Checking::kWaived) return;
     if (checking_of(context) == Checking::kNobody)
         reject("this statement cannot check the constraints of \"" + table.name + '"',

@@ -169,7 +169,7 @@ void add_scan_function(duckdb::DatabaseInstance& database) {
 
 duckdb::TableFunction LogTable::GetScanFunction(
     ClientContext& context, duckdb::unique_ptr<duckdb::FunctionData>& bind_data) {
-    if (!topic_->external.empty()) return bind_external_scan(context, *this, bind_data);
+    if (topic_->external) return bind_external_scan(context, *this, bind_data);
     LogTransaction::of(context, catalog).will_read(topic_);
     bind_data = duckdb::make_uniq<ScanData>(*this);
     if (const auto& at = bind_data->Cast<ScanData>().at = as_of(context))

@@ -81,7 +81,7 @@ std::optional<Constraint> find_constraint(ClientContext& context, const std::str
     const contract::TopicPtr topic = find_topic(context, table);
     contract::Log& log = *SessionState::of(context)->log;
     if (!topic && !value_or_raise(log.may_know(table))) raise(ddl::hidden_reference());
-    const Constraints all = topic ? constraints_of(context, *topic) : nullptr;
+    const Constraints all = topic ? constraints_of(topic) : nullptr;
     if (!all) return std::nullopt;
     const auto found = std::ranges::find_if(*all, [&](const Constraint& each) {
         return each.name == name && (each.is_unique || each.kind == ConstraintKind::kForeignKey);
@@ -371,7 +371,7 @@ class Checker {
                             duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, key.table));
         // The referenced table must list the foreign key too. Otherwise a user could create a table
         // with a foreign key to any table, and learn its keys from which writes by others succeed.
-        const Constraints lines = constraints_of(context_, *referenced);
+        const Constraints lines = constraints_of(referenced);
         const Constraint line{
             .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table};
         if (!lines || std::ranges::count(*lines, line) == 0)
@@ -547,7 +547,7 @@ void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
     // Most tables have no constraints, and their statements need no BEGIN and COMMIT.
     const auto has_constraints = [&] {
         const contract::TopicPtr topic = value_or_raise(session.state().log->find(target));
-        return topic && constraints_of(context, *topic);
+        return topic && constraints_of(topic);
     };
     if (session.transaction() == contract::TransactionState::kNone && !has_constraints()) {
         try {

@@ -45,7 +45,7 @@ bool has_matching_key(LogTransaction& transaction, const contract::TopicPtr& tab
     if (contract::StagedTopic::is_new(*table)) return false;
     const std::vector<contract::OffsetRange> ranges = transaction.snapshot(table);
     const auto stored = std::make_shared<contract::Topic>(*table);
-    stored->kind.clear();
+    stored->declared_kind.reset();
     for (std::size_t i = 0; i < ranges.size(); ++i) {
         const auto cursor = transaction.log().read(
             {.topic = stored, .partition = static_cast<std::int32_t>(i), .range = ranges[i]});

@@ -211,10 +211,9 @@ class OpenSequence {
                           {.sqlstate = sqlstate::kUndefinedTable,
                            .message = "relation " + ddl::quoted(name_) + " does not exist"},
                           {});
-        auto parsed = schema::parse_sequence(topic_->sequence);
-        if (topic_->sequence.empty() || !parsed)
+        if (!topic_->sequence)
             raise(sqlstate::kWrongObjectType, ddl::quoted(name_) + " is not a sequence");
-        sequence_ = *std::move(parsed);
+        sequence_ = *topic_->sequence;
     }
 
     void next(std::span<std::int64_t> numbers) {
@@ -475,7 +474,7 @@ SequenceValue sequence_value(ClientContext& context, const TopicPtr& sequence) {
         return parse_sequence_value(*own->value, *sequence);
     Reservation seen;
     seen.catch_up(*SessionState::of(context)->log, sequence);
-    return seen.value(*sequence, schema::parse_sequence(sequence->sequence).value_or(Sequence()));
+    return seen.value(*sequence, sequence->sequence.value_or(Sequence()));
 }
 
 void set_sequence_value(ClientContext& context, const TopicPtr& sequence, SequenceValue value) {

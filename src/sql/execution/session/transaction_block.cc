@@ -408,7 +408,7 @@ std::vector<contract::TopicPtr> tables_to_lock(duckdb::ClientContext& context,
         const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
         const auto& entry = duckdb::Catalog::GetEntry(context, INVALID_CATALOG, schema, lookup);
         const auto* const table = dynamic_cast<const LogTable*>(&entry);
-        if (table != nullptr && !table->topic()->external.empty())
+        if (table != nullptr && table->topic()->external)
             reject("an external table cannot be locked");
         if (table != nullptr)
             topics.push_back(table->topic());

@@ -22,7 +22,7 @@ TEST_CASE_FIXTURE(TwoSessions, "only the transaction sees its DDL before COMMIT"
         run_all(ann, {end});
     }
     CHECK(bob("SELECT * FROM u JOIN t USING (id)") == "1|a|10|11\n");
-    CHECK((*log->find("u"))->indexes == "by_s btree (s)");
+    CHECK(indexes_text((*log->find("u"))->indexes) == "by_s btree (s)");
     CHECK(state_after(bob, "SELECT * FROM l") == "42P01");
 }
 

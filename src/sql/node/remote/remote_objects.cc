@@ -154,7 +154,7 @@ contract::Result<std::shared_ptr<contract::ObjectSet>> RemoteObjects::open(
 
 contract::Result<std::shared_ptr<contract::ObjectSet>> RemoteObjects::open_table(
     const contract::Topic& table) {
-    const auto external = schema::parse_external(table.external);
+    const auto& external = table.external;
     if (!external || table.id.empty())
         return contract::fail(sqlstate::kWrongObjectType, table.name + " is not an external table");
     return open(table.id, external->url);

@@ -10,19 +10,11 @@
 
 namespace dlog::supervisor {
 
-namespace {
-
-bool is_table(const node::TopicView& view) {
-    return metadata::model_of(view.topic->configs) != "log";
-}
-
-}  // namespace
-
 contract::ColumnPolicy column_policy_of(const node::TopicView& view) {
     const std::string_view setting = trim(setting_of(view, metadata::kColumnsSetting));
     // A table's column files hold its current rows, and are replaced when the rows change.
     const bool may_have = !view.config.encrypts_values && !view.is_internal &&
-                          (is_table(view) || !view.config.cleanup_compact);
+                          (view.descriptor().is_keyed() || !view.config.cleanup_compact);
     if (!may_have || setting == "never") return contract::ColumnPolicy::kNever;
     return setting == "always" ? contract::ColumnPolicy::kAlways : contract::ColumnPolicy::kAuto;
 }
@@ -32,13 +24,13 @@ bool always_has_columns(const node::TopicView& view) {
     if (!view.tenant.empty()) return false;
     const contract::ColumnPolicy policy = column_policy_of(view);
     if (policy != contract::ColumnPolicy::kAuto) return policy == contract::ColumnPolicy::kAlways;
-    return !is_table(view) && (!trim(setting_of(view, schema::kIndexesSetting)).empty() ||
-                               !trim(setting_of(view, metadata::kClusteringSetting)).empty());
+    return !view.descriptor().is_keyed() &&
+           (!view.descriptor().indexes.empty() || !view.descriptor().clustering.empty());
 }
 
 bool is_iceberg_table(const node::TopicView& view) {
     return column_policy_of(view) == contract::ColumnPolicy::kAlways && view.tenant.empty() &&
-           setting_of(view, kViewSetting).empty();
+           view.descriptor().view.empty();
 }
 
 bool is_remote_iceberg_table(const node::TopicView& view) {

@@ -17,7 +17,7 @@ namespace {
 
 bool is_database(const node::TopicView& view) {
     return !view.is_hidden() && view.topic->name.ends_with("..") &&
-           schema::object_kind(setting_of(view, schema::kObjectSetting)) == "database";
+           schema::object_kind(view.descriptor().object) == "database";
 }
 
 contract::Result<std::string> select_known_database(const node::Core& core,

@@ -1,4 +1,4 @@
-/// Access to the topic settings that SQL reads as strings.
+/// Access to the topic settings that are not part of the descriptor.
 #pragma once
 
 #include <string_view>
@@ -6,9 +6,6 @@
 #include "node/metadata_snapshot.h"
 
 namespace dlog::supervisor {
-
-/// The setting that holds a view's SELECT.
-inline constexpr std::string_view kViewSetting = "view";
 
 /// Returns the setting's raw value, or an empty string if it is not set.
 [[nodiscard]] inline std::string_view setting_of(const node::TopicView& view,

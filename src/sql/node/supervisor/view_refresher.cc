@@ -36,8 +36,7 @@ constexpr std::string_view kWaitingNote = ";waiting=engine";
 constexpr std::string_view kErrorsField = "errors=";
 
 bool is_live(const node::TopicView* topic) {
-    return topic != nullptr && !topic->is_hidden() &&
-           !setting_of(*topic, schema::kLiveQuerySetting).empty();
+    return topic != nullptr && !topic->is_hidden() && topic->descriptor().is_live();
 }
 
 /// Returns whether the error is transient: a lost connection, conflict, failover or engine exit.
@@ -108,11 +107,19 @@ bool ViewRefresher::has_its_name(const Kept& kept) const {
     return topic != nullptr && topic->topic->name == kept.name;
 }
 
-std::string_view ViewRefresher::setting(const Kept& kept, std::string_view name) const {
+const node::TopicView* ViewRefresher::find(const Kept& kept) const {
     // A stopping node drops its metadata, and an engine's last response may arrive after that.
-    const node::TopicView* const topic =
-        core_.view == nullptr ? nullptr : core_.view->find(kept.id);
-    return topic == nullptr ? std::string_view() : setting_of(*topic, name);
+    return core_.view == nullptr ? nullptr : core_.view->find(kept.id);
+}
+
+schema::LiveQuery ViewRefresher::query_of(const Kept& kept) const {
+    const node::TopicView* const topic = find(kept);
+    return topic == nullptr ? schema::LiveQuery() : topic->descriptor().live;
+}
+
+std::string_view ViewRefresher::shown_error(const Kept& kept) const {
+    const node::TopicView* const topic = find(kept);
+    return topic == nullptr ? std::string_view() : setting_of(*topic, schema::kLiveErrorSetting);
 }
 
 void ViewRefresher::let_go(Kept& kept) {
@@ -149,8 +156,7 @@ port::Task<void> ViewRefresher::run() {
         // not notice them for a minute.
         for (const auto& [id, kept] : kept_) {
             const bool runs = kept->session != nullptr && kept->has_refreshed;
-            if (runs && !setting(*kept, schema::kLiveErrorSetting).empty())
-                core_.ports.spawn.spawn(show_error(kept, ""));
+            if (runs && !shown_error(*kept).empty()) core_.ports.spawn.spawn(show_error(kept, ""));
         }
         const bool may_move = core_.shared.cluster != nullptr && !views_.empty();
         (void)co_await changed_.wait_until(clock, may_move ? clock.now() + kLeadInterval : kNever);
@@ -217,7 +223,7 @@ port::Task<bool> ViewRefresher::show_waiting(KeptPtr kept) {
 
 port::Task<wire::Error> ViewRefresher::attempt(KeptPtr kept) {
     kept->has_refreshed = false;
-    auto owner = access::parse_caller(setting(*kept, schema::kLiveOwnerSetting));
+    auto owner = access::parse_caller(query_of(*kept).owner);
     if (!owner)
         co_return wire::Error{.sqlstate = sqlstate::kInsufficientPrivilege,
                               .message = "it has no owner"};
@@ -244,7 +250,7 @@ port::Task<wire::Error> ViewRefresher::attempt(KeptPtr kept) {
 
 /// The lines are CSV without quotes: topic, partition, offset, and a note.
 void ViewRefresher::note_progress(const KeptPtr& kept, std::string_view lines) {
-    const auto inputs = schema::parse_inputs(setting(*kept, schema::kLiveInputsSetting));
+    const auto inputs = query_of(*kept).inputs;
     std::vector<client::CommittedOffset> offsets;
     for (const std::string_view line : split_at(lines, '\n')) {
         const std::vector<std::string_view> cells = split_at(line, ',');
@@ -281,7 +287,7 @@ port::Task<void> ViewRefresher::commit_progress(KeptPtr kept) {
 }
 
 port::Task<void> ViewRefresher::show_error(KeptPtr kept, std::string reason) {
-    if (!kept->is_wanted || setting(*kept, schema::kLiveErrorSetting) == reason) co_return;
+    if (!kept->is_wanted || shown_error(*kept) == reason) co_return;
     if (reason.empty() && std::exchange(kept->is_clearing, true)) co_return;
     const port::Gate::Hold hold = work_.enter();
     std::vector<client::SettingChange> changes;
@@ -302,7 +308,7 @@ port::Task<void> ViewRefresher::show_error(KeptPtr kept, std::string reason) {
 
 void ViewRefresher::measure(node::MetricSums& sums) const {
     const auto is_broken = [this](const auto& entry) {
-        return !setting(*entry.second, schema::kLiveErrorSetting).empty();
+        return !shown_error(*entry.second).empty();
     };
     sums.gauge("dlog_live_views", "Live views that this node keeps up to date.", kept_.size());
     sums.gauge("dlog_live_views_broken", "Live views on this node that have stopped with an error.",

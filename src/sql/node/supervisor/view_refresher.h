@@ -67,7 +67,9 @@ class ViewRefresher {
     [[nodiscard]] bool leads(TopicId view) const;
     /// False once the view is renamed or dropped. Its refresh statement names it.
     [[nodiscard]] bool has_its_name(const Kept& kept) const;
-    [[nodiscard]] std::string_view setting(const Kept& kept, std::string_view name) const;
+    [[nodiscard]] const node::TopicView* find(const Kept& kept) const;
+    [[nodiscard]] schema::LiveQuery query_of(const Kept& kept) const;
+    [[nodiscard]] std::string_view shown_error(const Kept& kept) const;
     static void let_go(Kept& kept);
     [[nodiscard]] client::Cluster& cluster();
 

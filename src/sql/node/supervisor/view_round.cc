@@ -16,7 +16,6 @@
 #include "schema/live.h"
 #include "snapshots/cuts.h"
 #include "supervisor/requests/topic_identity.h"
-#include "supervisor/topic_settings.h"
 #include "supervisor/view_refresher.h"
 
 namespace dlog::supervisor {
@@ -30,8 +29,8 @@ constexpr Duration kRoundSnapshotWait = seconds(5);
 constexpr Duration kRoundCheckInterval = milliseconds(100);
 
 bool is_refreshed_here(const node::TopicView* topic) {
-    return topic != nullptr && !setting_of(*topic, schema::kLiveQuerySetting).empty() &&
-           metadata::model_of(topic->topic->configs) == "table" && !topic->config.is_copy;
+    return topic != nullptr && topic->descriptor().is_live() &&
+           topic->descriptor().model() == schema::Model::kTable && !topic->config.is_copy;
 }
 
 class ViewRound {
@@ -80,14 +79,14 @@ class ViewRound {
     /// Returns the view's input views.
     std::vector<std::string> add_member(const std::string& name) {
         const node::TopicView& topic = *core_.view->find(std::string_view(name));
-        Member& member = members_[name] = {
-            .id = topic.topic->id,
-            .name = name,
-            .owner = access::parse_caller(setting_of(topic, schema::kLiveOwnerSetting))};
-        for (auto& input : schema::parse_inputs(setting_of(topic, schema::kLiveInputsSetting)))
+        Member& member =
+            members_[name] = {.id = topic.topic->id,
+                              .name = name,
+                              .owner = access::parse_caller(topic.descriptor().live.owner)};
+        for (const schema::LiveInput& input : topic.descriptor().live.inputs)
             if (is_refreshed_here(core_.view->find(std::string_view(input.topic))) &&
                 owner_may_read(member, input.topic))
-                member.inputs.push_back(std::move(input.topic));
+                member.inputs.push_back(input.topic);
         return member.inputs;
     }
 

@@ -310,8 +310,7 @@ std::vector<Source> clustering_columns(const contract::Topic& topic) {
         if (sources.size() < kSortedMax && std::ranges::count(sources, source) == 0)
             sources.push_back(source);
     };
-    for (const std::string& item : duckdb::StringUtil::Split(topic.clustering, ',')) {
-        const std::string_view name = trim(item);
+    for (const std::string& name : topic.clustering) {
         if (const contract::Field* const field = topic.find_field(name))
             add(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
         else if (name == "_key" || name == "_timestamp")

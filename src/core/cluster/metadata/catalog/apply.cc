@@ -77,6 +77,7 @@ void State::fold(const NextVersionRecord& record) {
     archive_definition(*topic);
     ++topic->catalog.current.version;
     topic->catalog.current.time = HybridTime(record.time);
+    topic->catalog.current.descriptor = descriptor_in(record.descriptor);
 }
 
 void State::fold(const PrepareRecord& record) {

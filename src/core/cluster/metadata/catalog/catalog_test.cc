@@ -130,7 +130,12 @@ TEST_CASE("a new topic is hidden until its change commits, and every request can
     CHECK(catalog.finish(change, true).value() == outcome);
     CHECK(catalog.finish(change, false).value() == outcome);
     CHECK(catalog.entry(id).current ==
-          Definition{.version = 1, .time = outcome.time, .name = "t", .owner = "User:ann"});
+          Definition{.version = 1,
+                     .time = outcome.time,
+                     .name = "t",
+                     .owner = "User:ann",
+                     .descriptor = catalog.entry(id).current.descriptor});
+    CHECK(catalog.state.topic(id)->descriptor().has_schema());
     CHECK(catalog.named("t", outcome.time) == id);
     CHECK(catalog.named("t", outcome.time - 1).is_zero());
     CHECK(catalog.ask(Purge{{id}}).code == kCatalogConflict);
@@ -230,9 +235,9 @@ TEST_CASE("Prepare validates settings as AlterConfigs does, and records authors 
     change.settings = {{.name = "schema", .value = "a BIGINT DEFAULT 7"}};
     change.owner = "User:bob";
     const HybridTime time = catalog.commit({change});
-    CHECK(catalog.state.topic(id)->configs.at("sql.authors").contains("User:ann"));
+    CHECK(catalog.state.topic(id)->descriptor().authors.contains("User:ann"));
     CHECK(catalog.entry(id).current.owner == "User:bob");
-    CHECK(topic_at(catalog.state, id, time - 1).value()->configs.at("schema") == "a BIGINT");
+    CHECK(topic_at(catalog.state, id, time - 1).value()->spec().find("schema") == "a BIGINT");
 }
 
 TEST_CASE("start offsets never decrease, and a full disk purges the oldest records first") {
@@ -295,7 +300,7 @@ TEST_CASE("AlterConfigs of a definition raises the version, at increasing times"
     }
     CHECK(catalog.entry(id).history.size() == kHistoryVersionsMax);
     CHECK(topic_at(catalog.state, "t", created).error().oldest == created + 1);
-    CHECK(topic_at(catalog.state, "t", created + 2).value()->configs.at("schema") == "c2 BIGINT");
+    CHECK(topic_at(catalog.state, "t", created + 2).value()->spec().find("schema") == "c2 BIGINT");
     CHECK(catalog.commit({catalog.change(id)}) > catalog.entry(id).history.back().definition.time);
     for (char letter = 'a'; letter <= 'z'; ++letter) {
         catalog.kafka_alter("t", "view", std::string(30'000, letter));
@@ -491,7 +496,7 @@ void check_catalog_invariants(const State& state) {
         REQUIRE(entry.is_pending() == state.pending_changes().contains(entry.pending));
         for (const auto& [other, unused] : state.topics()) {
             if (other != name && equal_ignoring_case(other, name)) {
-                REQUIRE(!is_relation(topic->configs));
+                REQUIRE(!is_relation(topic->descriptor()));
             }
         }
         const Definition* later = &entry.current;

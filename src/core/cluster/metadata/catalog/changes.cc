@@ -106,7 +106,7 @@ std::expected<void, Rejection> check_renaming(const TopicState& topic, const Top
     if (auto check = check_name_for_new_topic(next.definition.name); !check) {
         return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
     }
-    if (auto check = check_internal_topic(next.definition.name, next.configs, broker); !check) {
+    if (auto check = check_internal_topic(next.definition.name, next.spec(), broker); !check) {
         return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
     }
     return {};
@@ -129,21 +129,18 @@ std::expected<void, Rejection> check_next_names(const State& state, const Pendin
                                   "', or names that differ only in '.' and '_'.");
             }
         }
-        const ConfigMap& present = state.topic(id)->configs;
-        if (!is_new_name && (present == next.configs || !needs_name_check(present, next.configs))) {
-            continue;
-        }
-        if (auto check = relations.check(name, next.configs); !check) {
+        const schema::Descriptor& descriptor = *next.definition.descriptor;
+        if (!is_new_name && !needs_name_check(state.topic(id)->descriptor(), descriptor)) continue;
+        if (auto check = relations.check(name, descriptor); !check) {
             return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
         }
-        relations.add(name, next.configs);
+        relations.add(name, descriptor);
     }
     return {};
 }
 
-bool is_sql_namespace(const ConfigMap& topic) {
-    const auto found = topic.find(schema::kObjectSetting);
-    return found != topic.end() && schema::is_namespace_kind(schema::object_kind(found->second));
+bool is_sql_namespace(const TopicState& topic) {
+    return schema::is_namespace_kind(schema::object_kind(topic.descriptor().object));
 }
 
 /// Whether the change gives a name in the namespace to a topic. A copy follows its source.
@@ -177,7 +174,7 @@ std::expected<void, Rejection> check_namespaces(const State& state, const Pendin
                                                 const std::set<TopicId>& leaving) {
     for (const auto& [name, space] : state.topics()) {
         const Definition& current = space->catalog.current;
-        if (current.visibility == Visibility::kNew || !is_sql_namespace(space->configs)) continue;
+        if (current.visibility == Visibility::kNew || !is_sql_namespace(*space)) continue;
         const auto replaces = [&](const PendingTopic& one) {
             const Definition& next = one.next.definition;
             return next.visibility == Visibility::kVisible && next.name == current.name;
@@ -224,8 +221,10 @@ std::expected<PendingChange, Rejection> plan_change(const State& state, const Pr
         if (!keeps_name(*topic, next.definition) || truncates(*topic, next.definition))
             DLOG_TRY(check_unprotected(*topic));
         if (!change.settings.empty()) {
-            DLOG_TRY_ASSIGN(next.configs, altered_settings(state, *topic, change.settings,
-                                                           request.author, rules));
+            DLOG_TRY_ASSIGN(TopicDraft draft,
+                            altered_spec(state, *topic, change.settings, request.author, rules));
+            next.configs = std::move(draft.configs);
+            next.definition.descriptor = schema::SharedDescriptor(std::move(draft.descriptor));
         }
         if (!keeps_name(*topic, next.definition)) {
             DLOG_TRY(check_renaming(*topic, next, broker));

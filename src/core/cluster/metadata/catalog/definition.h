@@ -1,5 +1,5 @@
 /// The data of the versioned catalog (docs/decisions/0044-versioned-catalog.md). A topic's
-/// *definition* is its name, visibility, owner, start offsets, and the settings that SQL owns.
+/// *definition* is its name, visibility, owner, start offsets and descriptor.
 #pragma once
 
 #include <cstddef>
@@ -13,6 +13,7 @@
 #include "base/ids.h"
 #include "metadata/config_definition.h"
 #include "metadata/records.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
@@ -36,7 +37,6 @@ struct NodeProcess {
     bool operator==(const NodeProcess&) const = default;
 };
 
-/// A definition, without its settings.
 struct Definition {
     /// Raised by each committed or discarded change, so versions in a history may have gaps.
     std::int64_t version = 0;
@@ -50,6 +50,7 @@ struct Definition {
     std::string owner = {};
     /// By partition: TRUNCATE has removed the records below. Partitions beyond its end have none.
     std::vector<Offset> start_offsets = {};
+    schema::SharedDescriptor descriptor = {};
 
     [[nodiscard]] Offset start_offset(std::int32_t partition) const {
         const auto index = static_cast<std::size_t>(partition);
@@ -58,11 +59,12 @@ struct Definition {
     bool operator==(const Definition&) const = default;
 };
 
-/// An earlier or a pending definition of a topic, with all of the topic's settings.
+/// An earlier or a pending definition of a topic, with the topic's settings.
 struct TopicVersion {
     Definition definition;
     ConfigMap configs;
 
+    [[nodiscard]] TopicSpec spec() const { return {configs, *definition.descriptor}; }
     bool operator==(const TopicVersion&) const = default;
 };
 

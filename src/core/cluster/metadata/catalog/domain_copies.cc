@@ -28,21 +28,18 @@ DomainCopy comparable_domain(schema::UserType domain) {
     return {domain.name, schema::object_text(domain)};
 }
 
-std::optional<DomainCopy> defined_domain(const Definition& topic, const ConfigMap& configs) {
-    const auto object = configs.find(schema::kObjectSetting);
-    if (topic.visibility != Visibility::kVisible || object == configs.end()) return std::nullopt;
-    auto type = schema::parse_user_type(topic.name, object->second);
+std::optional<DomainCopy> defined_domain(const Definition& topic) {
+    if (topic.visibility != Visibility::kVisible) return std::nullopt;
+    auto type = schema::parse_user_type(topic.name, topic.descriptor->object);
     if (!type || type->is_enum()) return std::nullopt;
     return comparable_domain(*std::move(type));
 }
 
-std::set<DomainCopy> domain_copies_in(const ConfigMap& configs) {
+std::set<DomainCopy> domain_copies_in(const Definition& topic) {
     std::set<DomainCopy> copies;
-    const auto columns = configs.find(schema::kSetting);
-    if (columns == configs.end() || !columns->second.contains(" DOMAIN (")) return copies;
-    for (schema::Column& column :
-         schema::parse_columns(columns->second).value_or(std::vector<schema::Column>()))
-        if (auto domain = schema::parse_domain(schema::split_domain(column.type)))
+    for (const schema::Column& column : topic.descriptor->schema.columns)
+        if (auto domain =
+                column.domain.empty() ? std::nullopt : schema::parse_domain(column.domain))
             copies.insert(comparable_domain(*std::move(domain)));
     return copies;
 }
@@ -52,10 +49,9 @@ bool leaves_tenant(const State& state, const Definition& topic, const DomainCopy
            state.tenants().contains(access::tenant_of(topic.name));
 }
 
-bool has_domain_copy(const State& state, const Definition& topic, const ConfigMap& configs,
-                     const DomainCopy& copy) {
+bool has_domain_copy(const State& state, const Definition& topic, const DomainCopy& copy) {
     return topic.visibility == Visibility::kVisible && !leaves_tenant(state, topic, copy) &&
-           domain_copies_in(configs).contains(copy);
+           domain_copies_in(topic).contains(copy);
 }
 
 std::expected<void, Rejection> check_no_copy_remains(const State& state,
@@ -63,12 +59,12 @@ std::expected<void, Rejection> check_no_copy_remains(const State& state,
                                                      const DomainCopy& old) {
     for (const auto& [id, other] : state.pending_changes())
         for (const PendingTopic& one : other->topics)
-            if (has_domain_copy(state, one.next.definition, one.next.configs, old))
+            if (has_domain_copy(state, one.next.definition, old))
                 return reject(kCatalogConflict,
                               "A table that uses the domain '" + old.first + "' is being changed.");
     for (const auto& [name, topic] : state.topics()) {
         if (topic->configs.contains(kMirrorSourceSetting) ||
-            !has_domain_copy(state, topic->catalog.current, topic->configs, old) ||
+            !has_domain_copy(state, topic->catalog.current, old) ||
             std::ranges::count(change.topics, topic->id, &PendingTopic::id) > 0)
             continue;
         return reject(protocol::ErrorCode::kInvalidUpdateVersion,
@@ -81,15 +77,14 @@ std::expected<void, Rejection> check_copy_is_current(const State& state,
                                                      const PendingChange& change,
                                                      const DomainCopy& copy) {
     for (const PendingTopic& one : change.topics)
-        if (defined_domain(one.next.definition, one.next.configs) == copy) return {};
+        if (defined_domain(one.next.definition) == copy) return {};
     const TopicPtr domain = state.topic(copy.first);
     if (domain != nullptr && domain->catalog.is_pending())
         return std::unexpected(pending_conflict(*domain));
-    if (domain != nullptr && defined_domain(domain->catalog.current, domain->configs) == copy)
-        return {};
+    if (domain != nullptr && defined_domain(domain->catalog.current) == copy) return {};
     // A restored table can have a definition of its own, which LIKE copies.
     for (const auto& [name, topic] : state.topics())
-        if (has_domain_copy(state, topic->catalog.current, topic->configs, copy)) return {};
+        if (has_domain_copy(state, topic->catalog.current, copy)) return {};
     return reject(protocol::ErrorCode::kInvalidUpdateVersion,
                   "the domain '" + copy.first + "' was changed or dropped concurrently");
 }
@@ -102,13 +97,14 @@ std::expected<void, Rejection> check_domain_copies(const State& state,
     for (const auto& [id, next] : change.topics) {
         const TopicPtr topic = state.topic(id);
         if (topic->configs.contains(kMirrorSourceSetting)) continue;
-        const auto old = defined_domain(topic->catalog.current, topic->configs);
-        if (old && old != defined_domain(next.definition, next.configs))
+        const auto old = defined_domain(topic->catalog.current);
+        if (old && old != defined_domain(next.definition))
             DLOG_TRY(check_no_copy_remains(state, change, *old));
         if (next.definition.visibility != Visibility::kVisible) continue;
-        std::set<DomainCopy> copies = domain_copies_in(next.configs);
+        std::set<DomainCopy> copies = domain_copies_in(next.definition);
         if (topic->catalog.current.visibility != Visibility::kNew)
-            for (const DomainCopy& kept : domain_copies_in(topic->configs)) copies.erase(kept);
+            for (const DomainCopy& kept : domain_copies_in(topic->catalog.current))
+                copies.erase(kept);
         for (const DomainCopy& copy : copies)
             if (leaves_tenant(state, next.definition, copy))
                 return reject(protocol::ErrorCode::kInvalidConfig,

@@ -4,19 +4,7 @@
 #include <memory>
 #include <optional>
 
-#include "metadata/column_settings.h"
 #include "metadata/topic_config.h"
-#include "schema/authors.h"
-#include "schema/columns.h"
-#include "schema/comments.h"
-#include "schema/constraints.h"
-#include "schema/external.h"
-#include "schema/indexes.h"
-#include "schema/kind.h"
-#include "schema/live.h"
-#include "schema/object.h"
-#include "schema/sequence.h"
-#include "serde/cdc/table_format.h"
 
 namespace dlog::metadata {
 
@@ -52,34 +40,9 @@ bool has_had_name(const CatalogEntry& entry, std::string_view name) {
                entry.history, [&](const TopicVersion& one) { return one.definition.name == name; });
 }
 
-bool is_definition_setting(std::string_view name) {
-    static constexpr std::string_view kNames[] = {schema::kSetting,
-                                                  "model",
-                                                  "view",
-                                                  cdc::kFormatSetting,
-                                                  cdc::kKeyFormatSetting,
-                                                  cdc::kTimeUnitSetting,
-                                                  cdc::kDecimalsSetting,
-                                                  schema::kConstraintsSetting,
-                                                  schema::kIndexesSetting,
-                                                  schema::kCommentsSetting,
-                                                  schema::kSequenceSetting,
-                                                  schema::kAuthorsSetting,
-                                                  schema::kExternalSetting,
-                                                  schema::kKindSetting,
-                                                  schema::kValidationSetting,
-                                                  schema::kUndeclaredMembersSetting,
-                                                  schema::kObjectSetting,
-                                                  schema::kLiveQuerySetting,
-                                                  schema::kLiveInputsSetting,
-                                                  schema::kLiveOwnerSetting,
-                                                  kClusteringSetting};
-    return std::ranges::find(kNames, name) != std::end(kNames);
-}
-
-std::int64_t history_period_ms(const ConfigMap& topic, const ConfigMap& broker) {
+std::int64_t history_period_ms(TopicSpec topic, const ConfigMap& broker) {
     const TopicConfig config = effective_topic_config(topic, broker);
-    if (topic.contains("min.compaction.lag.ms") || model_of(topic) != "log") {
+    if (topic.configs.contains("min.compaction.lag.ms") || topic.descriptor.is_keyed()) {
         return config.min_compaction_lag_ms;
     }
     return config.retention_ms < 0 ? kLogHistoryMsMax
@@ -135,7 +98,8 @@ std::int64_t stored_size(const Definition& definition, const ConfigMap& configs)
     constexpr std::int64_t kFixedBytes = 24;
     constexpr std::int64_t kSettingLengthsBytes = 4;
     std::int64_t bytes = kFixedBytes + std::ssize(definition.name) + std::ssize(definition.owner) +
-                         8 * std::ssize(definition.start_offsets);
+                         8 * std::ssize(definition.start_offsets) +
+                         std::ssize(definition.descriptor.stored());
     for (const auto& [name, value] : configs) {
         bytes += kSettingLengthsBytes + std::ssize(name) + std::ssize(value);
     }

@@ -18,13 +18,10 @@ inline constexpr std::int64_t kHistoryBytesMax = 256 << 10;
 /// True for the topic's first name, and for the name of any definition that is still kept.
 [[nodiscard]] bool has_had_name(const CatalogEntry& entry, std::string_view name);
 
-/// True for the settings that are part of a definition. Changing another raises no version.
-[[nodiscard]] bool is_definition_setting(std::string_view name);
-
 /// Returns how long a topic is kept after DROP, and a definition after it is replaced. That is
 /// min.compaction.lag.ms for a keyed table, and for a log that sets it. For other logs it is
 /// retention.ms, but at most seven days.
-[[nodiscard]] std::int64_t history_period_ms(const ConfigMap& topic, const ConfigMap& broker);
+[[nodiscard]] std::int64_t history_period_ms(TopicSpec topic, const ConfigMap& broker);
 
 /// The definition at that time is no longer kept (SQLSTATE 72000).
 struct HistoryExpired {

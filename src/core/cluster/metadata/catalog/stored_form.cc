@@ -16,6 +16,7 @@ void store_version(Stored& stored, const Definition& definition, const ConfigMap
     stored.name = definition.name;
     stored.visibility = static_cast<std::int8_t>(definition.visibility);
     stored.owner = definition.owner;
+    stored.descriptor = definition.descriptor.stored();
     for (const Offset start : definition.start_offsets) stored.start_offsets.push_back(start.value);
     for (const auto& [name, value] : configs) {
         stored.configs.push_back({.name = name, .value = value});
@@ -28,7 +29,8 @@ TopicVersion load_version(const Stored& stored) {
                                         .time = HybridTime(stored.time),
                                         .name = stored.name,
                                         .visibility = static_cast<Visibility>(stored.visibility),
-                                        .owner = stored.owner},
+                                        .owner = stored.owner,
+                                        .descriptor = descriptor_in(stored.descriptor)},
                          .configs = {}};
     for (const std::int64_t start : stored.start_offsets) {
         version.definition.start_offsets.emplace_back(start);
@@ -39,10 +41,16 @@ TopicVersion load_version(const Stored& stored) {
 
 }  // namespace
 
+schema::SharedDescriptor descriptor_in(const std::string& stored) {
+    auto descriptor = schema::SharedDescriptor::decode(stored);
+    DLOG_ASSERT(descriptor.has_value(), stored.size());
+    return *std::move(descriptor);
+}
+
 bool needs_entry_record(const CatalogEntry& entry) {
     const Definition& current = entry.current;
     return current.version > 0 || current.time > HybridTime{} || !current.owner.empty() ||
-           entry.is_hidden();
+           entry.is_hidden() || !current.descriptor.stored().empty();
 }
 
 CatalogEntryRecord entry_record(TopicId topic, const CatalogEntry& entry) {

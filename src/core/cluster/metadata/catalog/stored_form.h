@@ -6,6 +6,8 @@
 
 namespace dlog::metadata {
 
+[[nodiscard]] schema::SharedDescriptor descriptor_in(const std::string& stored);
+
 /// False for the entry that a TopicRecord alone creates.
 [[nodiscard]] bool needs_entry_record(const CatalogEntry& entry);
 

@@ -131,7 +131,7 @@ class CatalogSweep {
             } else {
                 swept_.creators.insert(creator.node);
             }
-        } else if (has_elapsed(current.time, history_period_ms(topic.configs, broker_))) {
+        } else if (has_elapsed(current.time, history_period_ms(topic.spec(), broker_))) {
             deleted_.insert(topic.id);
         } else {
             const double share =
@@ -146,7 +146,7 @@ class CatalogSweep {
         const std::vector<TopicVersion>& history = topic.catalog.history;
         constexpr std::int64_t kCenturyMs = std::int64_t{36'525} * 86'400'000;
         const std::int64_t period_ms =
-            std::max({history_period_ms(topic.configs, broker_), kHistoryPeriodMsMin,
+            std::max({history_period_ms(topic.spec(), broker_), kHistoryPeriodMsMin,
                       std::min(protected_age_ms(topic.configs), kCenturyMs)});
         for (std::size_t i = 0; i < history.size(); ++i) {
             const auto& [definition, configs] = history[i];

@@ -22,13 +22,10 @@ struct Topic {
 };
 
 bool has_user_records(const metadata::TopicState& topic) {
-    const auto has = [&](const char* name) {
-        const auto found = topic.configs.find(name);
-        return found != topic.configs.end() && !found->second.empty();
-    };
+    const schema::Descriptor& descriptor = topic.descriptor();
     return !topic.catalog.is_hidden() && !is_written_by_nodes(topic.name) &&
-           !topic.name.starts_with(kMirrorInventoryPrefix) && !has("view") && !has("sql.object") &&
-           !has("external.definition");
+           !topic.name.starts_with(kMirrorInventoryPrefix) && descriptor.view.empty() &&
+           descriptor.object.empty() && !descriptor.external;
 }
 
 std::string find_topics(const std::vector<Topic>& topics, const char* lack, auto is_compliant) {
@@ -73,7 +70,7 @@ std::string check_audit_log(const metadata::State& state, const metadata::Config
     const metadata::TopicPtr audit = state.topic(kAuditTopicName);
     if (audit == nullptr || (state.rules().size() == 0 && state.scram_users().is_empty()))
         return "the audit log is off until a user or an ACL exists";
-    const auto config = metadata::effective_topic_config(audit->configs, broker);
+    const auto config = metadata::effective_topic_config(audit->spec(), broker);
     const bool keeps_year =
         config.retention_bytes < 0 && (config.retention_ms < 0 || config.retention_ms >= kYearMs);
     if (keeps_year || config.protected_age_ms >= kYearMs) return {};
@@ -88,7 +85,7 @@ metadata::ConfigMap check_cluster(const metadata::State& state, const metadata::
     for (const auto& [name, topic] : state.topics()) {
         if (name.starts_with(prefix) && has_user_records(*topic))
             topics.push_back(
-                {topic.get(), metadata::effective_topic_config(topic->configs, broker)});
+                {topic.get(), metadata::effective_topic_config(topic->spec(), broker)});
     }
     const auto has_lock = [&](const metadata::ConfigMap& settings) {
         return metadata::is_locked_at(settings, Timestamp{now.ms + kYearMs}) &&

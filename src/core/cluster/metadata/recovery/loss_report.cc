@@ -97,7 +97,7 @@ LossReport loss_report(const State& state) {
     Partitions partitions;
     for (const auto& [id, node] : state.nodes()) nodes.insert(id);
     for (const auto& [name, topic] : state.topics()) {
-        const TopicConfig config = effective_topic_config(topic->configs, {});
+        const TopicConfig config = effective_topic_config(topic->spec(), {});
         for (const PartitionState& partition : topic->partitions) {
             consensus::Copyset replicas = partition.replicas;
             std::ranges::sort(replicas);

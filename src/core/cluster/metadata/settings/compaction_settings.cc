@@ -22,7 +22,8 @@ std::string_view setting_of(const ConfigMap& topic, std::string_view name) {
     return trim(value_or_empty(topic, name));
 }
 
-std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy& strategy) {
+std::string_view strategy_fault(TopicSpec spec, const CompactionStrategy& strategy) {
+    const auto& [topic, descriptor] = spec;
     if (setting_of(topic, kStrategyHeaderSetting).empty() == (strategy.kind == Kind::kHeader)) {
         return "compaction.strategy=header and compaction.strategy.header must be set together.";
     }
@@ -40,7 +41,7 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
         return "compaction.strategy.header cannot begin with dlog-: that prefix is reserved.";
     }
     // Ignore the broker-level default, because it can change.
-    const TopicConfig config = effective_topic_config(topic, {});
+    const TopicConfig config = effective_topic_config(spec, {});
     if (!config.cleanup_compact || config.cleanup_delete) {
         return "compaction.strategy needs cleanup.policy=compact: if retention deleted a key's "
                "winning record, readers would disagree on its value.";
@@ -53,10 +54,12 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
         return "compaction.strategy.rule can read only headers with encryption=per-key: compaction "
                "cannot read encrypted values.";
     }
-    const std::string_view model = model_of(topic);
-    if (model == "facts" || model == "graph" ||
-        !setting_of(topic, schema::kLiveQuerySetting).empty() ||
-        !setting_of(topic, schema::kSequenceSetting).empty()) {
+    // Compaction would rank the stored events, and SQL the rows and tombstones that they become.
+    if (descriptor.conversion.has_events && descriptor.has_schema())
+        return "format=debezium needs compaction.strategy=offset.";
+    if (descriptor.model() == schema::Model::kFacts ||
+        descriptor.model() == schema::Model::kGraph || descriptor.is_live() ||
+        descriptor.sequence) {
         return "compaction.strategy must be offset for RDF topics, graphs, live views and "
                "sequences.";
     }
@@ -77,10 +80,10 @@ CompactionStrategy strategy_of(const ConfigMap& topic) {
     return rules::compile_strategy(strategy).value_or(strategy);
 }
 
-std::expected<void, std::string> check_strategy(const ConfigMap& topic) {
-    const std::string_view fault = strategy_fault(topic, strategy_of(topic));
+std::expected<void, std::string> check_strategy(TopicSpec topic) {
+    const std::string_view fault = strategy_fault(topic, strategy_of(topic.configs));
     if (!fault.empty()) return std::unexpected("Configuration " + std::string(fault));
-    const auto compiled = rules::compile_strategy(uncompiled_strategy(topic));
+    const auto compiled = rules::compile_strategy(uncompiled_strategy(topic.configs));
     if (compiled) return {};
     return std::unexpected(
         "Configuration compaction.strategy.rule is invalid: " + compiled.error() + ".");

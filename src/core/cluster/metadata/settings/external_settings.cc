@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "base/lookup.h"
 #include "base/trim.h"
 #include "metadata/topic_config.h"
 #include "schema/external.h"
@@ -9,41 +10,22 @@
 
 namespace dlog::metadata {
 
-bool is_empty_external_setting(std::string_view name, std::string_view value) {
-    return (name == schema::kExternalSetting || name == schema::kObjectSetting) && value.empty();
-}
-
-std::expected<void, std::string> check_external_settings(const ConfigMap& topic) {
-    const auto text = topic.find(schema::kExternalSetting);
-    const auto object = topic.find(schema::kObjectSetting);
-    if (object != topic.end()) {
-        if (schema::object_kind(object->second).empty())
-            return std::unexpected(
-                "Invalid value for configuration sql.object: it must begin with database, schema, "
-                "enum, domain or function.");
-        if (text != topic.end() || topic.contains("schema"))
-            return std::unexpected("A topic with sql.object cannot have columns or be external.");
-    } else if (text == topic.end()) {
-        return {};
-    } else if (const auto external = schema::parse_external(text->second); !external) {
-        return std::unexpected(
-            "Invalid value for configuration external.definition: " + external.error() + ".");
-    }
-    const auto value_of = [&](std::string_view name) {
-        const auto found = topic.find(name);
-        return found == topic.end() ? std::string_view() : trim(found->second);
-    };
+std::expected<void, std::string> check_external_settings(TopicSpec topic) {
+    const schema::Descriptor& descriptor = topic.descriptor;
+    const bool is_object = !descriptor.object.empty();
+    if (!is_object && !descriptor.external) return {};
+    if (is_object && (descriptor.external || descriptor.has_schema()))
+        return std::unexpected("A topic with sql.object cannot have columns or be external.");
     std::string_view other;
     for (const char* name : {"view", "live.query", "pipeline.definition", "sequence", "indexes",
                              "constraints", "clustering.columns"}) {
-        if (!value_of(name).empty()) other = name;
+        if (topic.find(name)) other = name;
     }
-    if (value_of("columns") == "always") other = "columns=always";
-    if (model_of(topic) != "log") other = "a primary key or a model";
+    if (trim(value_or_empty(topic.configs, "columns")) == "always") other = "columns=always";
+    if (descriptor.is_keyed()) other = "a primary key or a model";
     if (other.empty()) return {};
-    return std::unexpected(
-        (object == topic.end() ? "An external table or location" : "A SQL object") +
-        (" has no records, so it cannot have " + std::string(other) + "."));
+    return std::unexpected((is_object ? "A SQL object" : "An external table or location") +
+                           (" has no records, so it cannot have " + std::string(other) + "."));
 }
 
 }  // namespace dlog::metadata

@@ -5,14 +5,11 @@
 #include <string>
 #include <string_view>
 
-#include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
-/// Tools that copy all settings send this default, which is not stored.
-[[nodiscard]] bool is_empty_external_setting(std::string_view name, std::string_view value);
-
-/// Rejects an invalid `external.definition`, and the settings that need records beside it.
-[[nodiscard]] std::expected<void, std::string> check_external_settings(const ConfigMap& topic);
+/// Rejects the settings that need records, on an external table, a location or a SQL object.
+[[nodiscard]] std::expected<void, std::string> check_external_settings(TopicSpec topic);
 
 }  // namespace dlog::metadata

@@ -10,20 +10,13 @@
 
 namespace dlog::metadata {
 
-bool is_lease_table(const ConfigMap& topic) {
-    const auto found = topic.find(schema::kLeaseTableSetting);
-    return found != topic.end() && lower_ascii(trim(found->second)) == "true";
-}
-
-std::expected<void, std::string> check_lease_table(const ConfigMap& topic,
-                                                   const TopicConfig& config) {
-    if (!is_lease_table(topic)) return {};
+std::expected<void, std::string> check_lease_table(TopicSpec topic, const TopicConfig& config) {
+    if (!topic.descriptor.holds_leases) return {};
     const auto needs = [](std::string_view what) {
         return std::unexpected("A lease table needs " + std::string(what) + '.');
     };
-    const auto columns = topic.find(schema::kSetting);
-    if (columns == topic.end() || columns->second != schema::kLeaseColumns ||
-        model_of(topic) != "table")
+    if (topic.descriptor.schema != schema::parse_schema(schema::kLeaseColumns) ||
+        topic.descriptor.model() != schema::Model::kTable)
         return needs("exactly the columns that `dlog lease create-table` gives it");
     if (!config.cleanup_compact || config.cleanup_delete) return needs("cleanup.policy=compact");
     if (config.write_caching) return needs("write.caching=false");
@@ -31,7 +24,7 @@ std::expected<void, std::string> check_lease_table(const ConfigMap& topic,
     if (config.encrypts_values) return needs("encryption=none");
     for (const char* const name : {"compaction.strategy", "constraints", "external.definition",
                                    "format", "key.format", "live.query", "rule", "sequence"}) {
-        if (topic.contains(name))
+        if (topic.find(name))
             return std::unexpected("A lease table cannot have the setting " + std::string(name) +
                                    '.');
     }

@@ -4,17 +4,15 @@
 #include <expected>
 #include <string>
 
-#include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
 struct TopicConfig;
 
-[[nodiscard]] bool is_lease_table(const ConfigMap& topic);
-
 /// Returns an error message if a lease table has a setting under which it could lose a lease, or
 /// which its leader would not apply to the rows. `config` holds the effective settings.
-[[nodiscard]] std::expected<void, std::string> check_lease_table(const ConfigMap& topic,
+[[nodiscard]] std::expected<void, std::string> check_lease_table(TopicSpec topic,
                                                                  const TopicConfig& config);
 
 }  // namespace dlog::metadata

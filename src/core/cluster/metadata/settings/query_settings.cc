@@ -32,32 +32,28 @@ bool is_stored_owner(const Author& author, std::string_view stored) {
 
 }  // namespace
 
-std::string fault_of_replaced_query(const Author& author, const ConfigMap& present,
-                                    const ConfigMap& next) {
-    const auto stays = [&](std::string_view name) {
-        return value_or_empty(present, name) == value_or_empty(next, name);
-    };
-    if (stays(schema::kLiveQuerySetting) && stays(schema::kLiveInputsSetting)) return {};
-    if (value_or_empty(present, schema::kLiveQuerySetting).empty() ||
-        value_or_empty(next, schema::kLiveQuerySetting).empty())
+std::string fault_of_replaced_query(const Author& author, const schema::LiveQuery& present,
+                                    const schema::LiveQuery& next) {
+    if (present.query == next.query && present.inputs == next.inputs) return {};
+    if (present.query.empty() || next.query.empty())
         return "Configurations live.query and live.inputs can only be set at topic creation.";
     // The query runs with the stored address and groups, which its owner may no longer have.
-    const std::string_view owner = value_or_empty(present, schema::kLiveOwnerSetting);
+    const std::string_view owner = present.owner;
     if (!author.is_super && (owner.empty() || !is_stored_owner(author, owner)))
         return "Only its owner can replace a live query, from the address and with the groups "
                "and claims that it was created with. Otherwise drop it, and create it again.";
     return {};
 }
 
-std::string fault_of_rule_columns(const ConfigMap& present, const ConfigMap& next) {
-    const std::string_view rule = value_or_empty(next, kRuleSetting);
+std::string fault_of_rule_columns(TopicSpec present, TopicSpec next) {
+    const std::string_view rule = value_or_empty(next.configs, kRuleSetting);
     // A mirror may skip the definitions in which its source had no rule.
-    if (rule.empty() || rule != value_or_empty(present, kRuleSetting) ||
-        !value_or_empty(next, kMirrorSourceSetting).empty() ||
-        value_or_empty(present, schema::kSetting) == value_or_empty(next, schema::kSetting))
+    if (rule.empty() || rule != value_or_empty(present.configs, kRuleSetting) ||
+        !mirror_source_of(next.configs).empty() ||
+        present.descriptor.schema == next.descriptor.schema)
         return {};
-    const auto name =
-        rules::find_lost_column(rule, rule_columns_of(present), rule_columns_of(next));
+    const auto name = rules::find_lost_column(rule, rule_columns_of(present.descriptor),
+                                              rule_columns_of(next.descriptor));
     if (!name) return {};
     return "The topic's rule reads the column " + *name +
            ": remove the rule with `dlog topic alter TOPIC --rule ''`, change the column, and set "

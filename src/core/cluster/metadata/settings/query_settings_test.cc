@@ -32,9 +32,9 @@ TEST_CASE("a validated table cannot have an untranslatable CHECK") {
 }
 
 TEST_CASE("only its unchanged owner or a super user replaces a live query") {
-    const ConfigMap present = {{"live.query", "SELECT 1"}, {"live.owner", "User:ann group=hr"}};
-    ConfigMap next = present;
-    next["live.query"] = "OPTIONS (on_error = 'skip') SELECT 2";
+    const schema::LiveQuery present = {.query = "SELECT 1", .owner = "User:ann group=hr"};
+    schema::LiveQuery next = present;
+    next.query = "OPTIONS (on_error = 'skip') SELECT 2";
     const auto accepts = [&](const Author& author) {
         return fault_of_replaced_query(author, present, next).empty();
     };

@@ -44,10 +44,9 @@ HashRangesPtr hash_ranges_of(const ConfigMap& topic) {
     return share_hash_ranges(layout_text_of(topic));
 }
 
-std::expected<void, std::string> check_range_partitioning(const ConfigMap& topic,
-                                                          bool is_compacted) {
-    const std::string_view layout = layout_text_of(topic);
-    if (!is_range_partitioned(topic)) {
+std::expected<void, std::string> check_range_partitioning(TopicSpec topic, bool is_compacted) {
+    const std::string_view layout = layout_text_of(topic.configs);
+    if (!is_range_partitioned(topic.configs)) {
         if (layout.empty()) return {};
         return layout_is_read_only();
     }
@@ -60,8 +59,7 @@ std::expected<void, std::string> check_range_partitioning(const ConfigMap& topic
     }
     for (const char* const name : {"external.definition", "mirror.writer", "pipeline.definition",
                                    "sequence", "sql.object", "view"}) {
-        const auto found = topic.find(name);
-        if (found == topic.end() || found->second.empty()) continue;
+        if (topic.find(name).value_or("").empty()) continue;
         return std::unexpected("A topic with partitioning=range cannot have the setting " +
                                std::string(name) + '.');
     }

@@ -13,6 +13,7 @@
 #include "base/hash_ranges.h"
 #include "metadata/controller.h"
 #include "metadata/state.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
 
@@ -22,7 +23,7 @@ namespace dlog::metadata {
 
 /// Returns an error message if partitioning=range conflicts with another setting. `is_compacted`
 /// is the effective cleanup policy.
-[[nodiscard]] std::expected<void, std::string> check_range_partitioning(const ConfigMap& topic,
+[[nodiscard]] std::expected<void, std::string> check_range_partitioning(TopicSpec topic,
                                                                         bool is_compacted);
 /// Gives a new topic its layout, if it needs one.
 [[nodiscard]] std::expected<void, std::string> begin_hash_ranges(const std::string& name,

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/trim.h"
+#include "metadata/state.h"
 #include "metadata/topic_config.h"
 
 namespace dlog::metadata {
@@ -63,8 +64,8 @@ TopicTiering tiering_of(const ConfigMap& topic, const ConfigMap& broker) {
             .copy_lag_bytes = number("remote.copy.lag.bytes")};
 }
 
-std::expected<void, std::string> check_tiering(const ConfigMap& topic, const ConfigMap& broker) {
-    const TopicTiering tiering = tiering_of(topic, broker);
+std::expected<void, std::string> check_tiering(TopicSpec topic, const ConfigMap& broker) {
+    const TopicTiering tiering = tiering_of(topic.configs, broker);
     if (!tiering.is_enabled) {
         if (tiering.source.empty()) return {};
         return std::unexpected("Configuration remote.source needs remote.storage.enable=true.");
@@ -87,10 +88,11 @@ std::expected<void, std::string> check_tiering(const ConfigMap& topic, const Con
     return {};
 }
 
-std::expected<void, std::string> change_tiering(const Author& author, const ConfigMap* present,
-                                                ConfigMap& next, const ConfigMap& broker) {
-    const TopicTiering before = present == nullptr ? TopicTiering() : tiering_of(*present, broker);
-    const TopicTiering after = tiering_of(next, broker);
+std::expected<void, std::string> change_tiering(const Author& author, const TopicState* present,
+                                                TopicDraft& next, const ConfigMap& broker) {
+    const TopicTiering before =
+        present == nullptr ? TopicTiering() : tiering_of(present->configs, broker);
+    const TopicTiering after = tiering_of(next.configs, broker);
     if (!after.is_enabled) {
         if (!before.is_enabled || after.deletes_on_disable) return {};
         return std::unexpected(
@@ -111,14 +113,14 @@ std::expected<void, std::string> change_tiering(const Author& author, const Conf
     }
     const TopicConfig config = effective_topic_config(next, broker);
     if (before.is_enabled && config.cleanup_compact &&
-        !effective_topic_config(*present, broker).cleanup_compact) {
+        !effective_topic_config(present->spec(), broker).cleanup_compact) {
         return std::unexpected(
             "A tiered topic cannot become compacted or get a PRIMARY KEY: some records may be only "
             "in the object store. Copy the records into a new topic.");
     }
     const auto policy = describe_topic_config(*find_topic_config("cleanup.policy"), next,
                                               {.own = {}, .every_node = {}, .at_start = broker});
-    next.try_emplace("cleanup.policy", policy.value);
+    next.configs.try_emplace("cleanup.policy", policy.value);
     return {};
 }
 

@@ -8,8 +8,11 @@
 
 #include "metadata/authors.h"
 #include "metadata/config_definition.h"
+#include "metadata/topic_spec.h"
 
 namespace dlog::metadata {
+
+struct TopicState;
 
 inline constexpr std::string_view kRemoteStorageSetting = "remote.storage.enable";
 /// Names the objects of another cluster that hold the topic's history.
@@ -33,14 +36,14 @@ struct TopicTiering {
 [[nodiscard]] TopicTiering tiering_of(const ConfigMap& topic, const ConfigMap& broker);
 
 /// Validates the constraints between a topic's settings.
-[[nodiscard]] std::expected<void, std::string> check_tiering(const ConfigMap& topic,
+[[nodiscard]] std::expected<void, std::string> check_tiering(TopicSpec topic,
                                                              const ConfigMap& broker);
 
 /// Validates a change of a topic's settings; `present` is null for a new topic. Gives a tiered
 /// topic its own cleanup.policy, so that a later broker default cannot compact it.
 [[nodiscard]] std::expected<void, std::string> change_tiering(const Author& author,
-                                                              const ConfigMap* present,
-                                                              ConfigMap& next,
+                                                              const TopicState* present,
+                                                              TopicDraft& next,
                                                               const ConfigMap& broker);
 
 }  // namespace dlog::metadata

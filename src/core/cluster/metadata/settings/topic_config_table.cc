@@ -425,6 +425,10 @@ constexpr TopicConfigDefinition kTopicConfigTable[] = {
                     "A SELECT statement that makes the topic a view. SQL sessions started "
                     "afterwards see its rows instead of the topic's."},
      .synonyms = {}},
+    {.definition = {"view.columns", kString, "",
+                    "The names and types of a view's columns, and a hash of the query that has "
+                    "them. Set by CREATE VIEW."},
+     .synonyms = {}},
     {.definition = {"write.caching", kBoolean, "false",
                     "false: a record is acknowledged after fsync. true: it is acknowledged once it "
                     "is in the page cache, as in Kafka; a power failure may then lose the latest "

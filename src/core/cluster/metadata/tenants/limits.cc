@@ -27,7 +27,7 @@ constexpr std::int64_t kItemOverheadBytes = 32;
 /// A condition is evaluated for each request, on an event loop.
 constexpr std::int64_t kConditionWeight = 100;
 
-/// Calls `visit(topic, name, settings)` for each topic that is not dropped. A prepared change
+/// Calls `visit(topic, definition, spec)` for each topic that is not dropped. A prepared change
 /// counts already, because finishing it must not fail.
 template <class Visit>
 void visit_counted_topics(const State& state, Visit visit) {
@@ -38,9 +38,9 @@ void visit_counted_topics(const State& state, Visit visit) {
     }
     for (const auto& [name, topic] : state.topics()) {
         if (const auto next = prepared.find(topic->id); next != prepared.end()) {
-            visit(*topic, next->second->definition.name, next->second->configs);
+            visit(*topic, next->second->definition, next->second->spec());
         } else if (topic->catalog.current.visibility != Visibility::kDropped) {
-            visit(*topic, topic->catalog.current.name, topic->configs);
+            visit(*topic, topic->catalog.current, topic->spec());
         }
     }
 }
@@ -98,12 +98,13 @@ std::expected<void, std::string> check_topic_bounds(const State& before, const S
                                                     std::string_view tenant) {
     std::expected<void, std::string> outcome;
     visit_counted_topics(
-        after, [&](const TopicState& topic, std::string_view name, const ConfigMap& settings) {
+        after, [&](const TopicState& topic, const Definition& definition, TopicSpec spec) {
+            const std::string_view name = definition.name;
             if (!outcome || tenant_of(name) != tenant) return;
             const TopicPtr old = before.topic(topic.id);
             if (old.get() == &topic) return;
-            for (const auto& setting : settings) {
-                if (old != nullptr && std::ranges::count(old->configs, setting) > 0) continue;
+            for (const auto& setting : spec.settings()) {
+                if (old != nullptr && old->spec().find(setting.first) == setting.second) continue;
                 const std::string bound =
                     find_violated_bound(after, tenant, setting.first, setting.second);
                 if (bound.empty()) continue;
@@ -162,15 +163,15 @@ std::map<std::string, TenantCounts, std::less<>> count_tenants(const State& stat
         return true;
     };
     visit_counted_topics(
-        state, [&](const TopicState& topic, std::string_view name, const ConfigMap& settings) {
+        state, [&](const TopicState& topic, const Definition& definition, TopicSpec spec) {
+            const std::string_view name = definition.name;
             if (!name.starts_with(tenant)) return;
             const std::string_view owner = tenant_of(name);
             add(owner, "topics.max", 1);
             add(owner, "partitions.max", std::ssize(topic.partitions));
-            add(owner, "metadata.bytes", charged_bytes(settings));
-            if (settings.contains(schema::kLiveQuerySetting) ||
-                settings.contains(schema::kPipelineSetting))
-                add(owner, "views.max", 1);
+            add(owner, "metadata.bytes",
+                charged_bytes(spec.configs) + std::ssize(definition.descriptor.stored()));
+            if (spec.descriptor.is_live() || spec.descriptor.pipeline) add(owner, "views.max", 1);
         });
     for (const access::Rule& rule : state.rules().matching({.tenant = std::string(tenant)})) {
         const std::string_view owner = access::tenant_of_rule(rule);

@@ -35,7 +35,7 @@ std::string unframed_error(std::string_view part, const decoding::Subject& subje
 
 bool is_validated(const node::TopicView& topic, bool is_from_sql) {
     if (!topic.is_validated || !is_from_sql) return topic.is_validated;
-    return !topic.is_table && metadata::asks_for_validation(topic.topic->configs);
+    return !topic.descriptor().is_table() && topic.descriptor().declared_validation == true;
 }
 
 bool has_rules(const node::TopicView& topic, bool is_from_sql) {
@@ -90,7 +90,7 @@ std::optional<std::string> BatchDecoder::find_error(const record::Record& stored
         return std::string(decoded.error);
     const decoding::TopicSchemasPtr& schemas = schemas_.schemas;
     // Any writer can register a subject of a table that is only validated by default.
-    if (!schemas || !metadata::asks_for_validation(topic_.topic->configs)) return std::nullopt;
+    if (!schemas || topic_.descriptor().declared_validation != true) return std::nullopt;
     if (schemas->value.exists() && !decoded.value_schema)
         return unframed_error("value", schemas->value);
     if (schemas->key.exists() && stored.key && !decoded.key_schema)

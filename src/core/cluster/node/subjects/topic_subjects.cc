@@ -40,16 +40,12 @@ LookupError in_context(LookupError error, const std::string& context) {
 }  // namespace
 
 std::string_view subject_stem(const node::TopicView& topic) {
-    const metadata::ConfigMap& settings = topic.topic->configs;
-    const auto is_set = [&](std::string_view name) {
-        const auto found = settings.find(name);
-        return found != settings.end() && !found->second.empty();
-    };
-    const auto model = metadata::model_of(settings);
-    if (topic.is_internal || topic.topic->name == kSchemasTopicName || model == "facts" ||
-        model == "graph" || is_set("view") || is_set(schema::kLiveQuerySetting) ||
-        is_set(schema::kSequenceSetting) || is_set(schema::kPipelineSetting) ||
-        is_set("external.definition") || is_set("sql.object"))
+    const schema::Descriptor& descriptor = topic.descriptor();
+    const schema::Model model = descriptor.model();
+    if (topic.is_internal || topic.topic->name == kSchemasTopicName ||
+        model == schema::Model::kFacts || model == schema::Model::kGraph ||
+        !descriptor.view.empty() || descriptor.is_live() || descriptor.sequence ||
+        descriptor.pipeline || descriptor.external || !descriptor.object.empty())
         return {};
     return topic.is_hidden() ? topic.topic->catalog.current.name : topic.topic->name;
 }

@@ -150,7 +150,7 @@ node::TopicViewPtr with_pending_rules(const node::MetadataSnapshot& view, TopicI
     const auto pending = std::ranges::find(topics, topic, &metadata::PendingTopic::id);
     DLOG_ASSERT(pending != topics.end(), present->topic->name);
     auto next = std::make_shared<node::TopicView>(*present);
-    next->set_rules(pending->next.configs);
+    next->set_rules(pending->next.spec());
     return next;
 }
 

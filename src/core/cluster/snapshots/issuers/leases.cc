@@ -123,7 +123,7 @@ port::Task<Outcome<Lease>> Leases::serve(const node::TopicView* table, LeaseRequ
         return primitives::fail(primitives::ErrorKind::kInvalid,
                                 "topic " + table->topic->name + reason);
     };
-    if (!table->holds_leases)
+    if (!table->descriptor().holds_leases)
         co_return reject(" is not a lease table; `dlog lease create-table` creates one");
     if (table->config.is_copy) co_return reject(" is a mirror; use the leases of its source");
     // A broker's default may have changed since the table was created.
@@ -176,7 +176,8 @@ port::Task<Outcome<Lease>> Leases::serve_here(TopicId table, PartitionId partiti
 
 void Leases::match_leaders(TopicId id) {
     const node::TopicView* table = core_.view->find(id);
-    if (table != nullptr && (!table->holds_leases || table->config.is_copy || table->is_hidden()))
+    if (table != nullptr &&
+        (!table->descriptor().holds_leases || table->config.is_copy || table->is_hidden()))
         table = nullptr;
     const auto epoch_here = [&](PartitionId number) -> std::optional<LeaderEpoch> {
         const auto log = table && !state_->is_stopping ? core_.shard.find(id, number) : nullptr;
@@ -223,7 +224,7 @@ void Leases::view_changed(const std::vector<coordination::DeletedTopic>& /*delet
     view->visit_changes(previous.get(),
                         [this](const node::TopicView* before, const node::TopicView* after) {
                             const node::TopicView& topic = after != nullptr ? *after : *before;
-                            if (topic.holds_leases) match_leaders(topic.topic->id);
+                            if (topic.descriptor().holds_leases) match_leaders(topic.topic->id);
                         });
 }
 

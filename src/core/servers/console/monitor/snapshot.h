@@ -16,6 +16,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "console/monitor/counters.h"
+#include "schema/descriptor.h"
 
 namespace dlog::monitor {
 
@@ -26,8 +27,9 @@ struct Topic {
     std::string name;
     TopicId id = {};
     std::size_t partition_count = 0;
-    /// The settings set on the topic itself. If null, the next three fields are unknown too.
+    /// The settings set on the topic itself. If null, the next four fields are unknown too.
     std::shared_ptr<const Settings> settings = {};
+    schema::SharedDescriptor descriptor = {};
     std::string model = {};
     bool is_verified = false;
     bool has_columns = false;

@@ -450,7 +450,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     if (!partition->leadership().accepts_appends) {
         return reject_produce(answer, ErrorCode::kNotLeaderOrFollower);
     }
-    if (part.topic->holds_leases) {
+    if (part.topic->descriptor().holds_leases) {
         return reject_produce(
             answer, ErrorCode::kPolicyViolation,
             "A lease table is read-only. Use the lease functions or `dlog lease`.");
@@ -592,8 +592,8 @@ bool meets_routing(const Request& request, const node::TopicView& topic, Produce
 
 /// A rewind skips validation. It needs alter-configs, which also allows disabling validation.
 bool is_rewind(const Request& request, const ProduceWork& work, const node::TopicView& topic) {
-    return work.transactional_id.starts_with(schema::kRewindIdPrefix) && topic.is_table &&
-           topic.config.cleanup_compact &&
+    return work.transactional_id.starts_with(schema::kRewindIdPrefix) &&
+           topic.descriptor().is_table() && topic.config.cleanup_compact &&
            may(request, access::Operation::kAlterConfigs, access::ResourceType::kTopic,
                topic.topic->name);
 }
@@ -613,8 +613,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Request& request,
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               std::string(kLiveTopicText));
     }
-    if (topic->topic->configs.contains(schema::kExternalSetting) ||
-        topic->topic->configs.contains(schema::kObjectSetting)) {
+    if (topic->descriptor().external || !topic->descriptor().object.empty()) {
         return reject_produce(answer, ErrorCode::kInvalidTopicException,
                               "The topic is external or a SQL object, and has no records.");
     }

@@ -268,7 +268,8 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
     }
     const metadata::TopicConfig& config = part.topic->config;
     // A table's format gives a better reason for a missing key.
-    const bool has_reason = part.topic->is_table && part.answer->error_code != ErrorCode::kNone;
+    const bool has_reason =
+        part.topic->descriptor().is_table() && part.answer->error_code != ErrorCode::kNone;
     // An updated row keeps its timestamp, however old.
     const bool keeps_times = part.is_prechecked() && part.topic->uses_row_ids();
     if (const RecordRules rules(config, validation.now);
@@ -355,7 +356,7 @@ BatchStage take_cached_schemas(node::Core& owner, ProducePart& part) {
     // A table that is only validated by default needs no registry until a record has a schema id.
     const node::TopicView& topic = *part.topic;
     const bool can_wait = topic.value_rules && !topic.has_rule && !topic.cdc &&
-                          !metadata::asks_for_validation(topic.topic->configs);
+                          topic.descriptor().declared_validation != true;
     if (!cached && !can_wait) return BatchStage::kFetchSchemas;
     part.schemas = {.schemas = cached.value_or(nullptr), .are_possible = !stem.empty()};
     return BatchStage::kValidate;

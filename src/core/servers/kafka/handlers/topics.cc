@@ -142,11 +142,11 @@ metadata::NewTopic new_topic(CreateTopicsRequest::CreatableTopic& asked) {
 }
 
 std::vector<CreateTopicsResponse::CreatableTopicConfigs> config_descriptions(
-    const metadata::ConfigMap& configs, const metadata::BrokerConfigs& broker) {
+    metadata::TopicSpec topic, const metadata::BrokerConfigs& broker) {
     std::vector<CreateTopicsResponse::CreatableTopicConfigs> result;
     for (const metadata::TopicConfigDefinition& entry : metadata::topic_config_table()) {
         if (entry.is_hidden) continue;
-        auto config = metadata::describe_topic_config(entry, configs, broker);
+        auto config = metadata::describe_topic_config(entry, topic, broker);
         result.push_back({.name = std::string(entry.definition.name),
                           .value = std::move(config.value),
                           .config_source = static_cast<std::int8_t>(config.source)});
@@ -174,7 +174,8 @@ CreateTopicsResponse::CreatableTopicResult creation_answer(
     }
     answer.num_partitions = outcome->partition_count;
     answer.replication_factor = outcome->replication_factor;
-    answer.configs = config_descriptions(outcome->configs, request.core->view->broker());
+    answer.configs =
+        config_descriptions({outcome->configs, *outcome->descriptor}, request.core->view->broker());
     return answer;
 }
 

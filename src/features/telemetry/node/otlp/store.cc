@@ -76,14 +76,11 @@ port::Task<client::Result<Duration>> produce(client::Cluster* cluster, const Del
 /// A user may have created or altered the table. PromQL would not see the samples that need a
 /// missing column.
 client::Result<void> check_sample_columns(const metadata::TopicState& topic) {
-    const auto setting = topic.configs.find(schema::kSetting);
-    const auto declared = schema::parse_schema(
-        setting == topic.configs.end() ? "" : std::string_view(setting->second));
     for (const std::string name : {"histogram", "delta_id", "delta"}) {
         const auto is_it = [&](const schema::Column& one) {
             return one.name == name && one.member() == name;
         };
-        if (declared && std::ranges::any_of(declared->columns, is_it)) continue;
+        if (std::ranges::any_of(topic.descriptor().schema.columns, is_it)) continue;
         return client::refused("the table lacks its original column " + name +
                                ": add it, or drop the table");
     }

@@ -33,16 +33,15 @@ std::string plain_type(std::string_view type) {
 
 /// PromQL reads a record through the topic's columns, but a packed sample directly.
 std::string column_obstacle(const node::TopicView& topic) {
-    const auto present = schema::parse_columns(own_setting(topic, schema::kSetting));
     for (const auto& [name, value] : telemetry::settings_of(telemetry::Table::kMetrics)) {
         if (name != schema::kSetting) continue;
         const std::vector<schema::Column> all = *schema::parse_columns(value);
         for (const schema::Column& wanted : all) {
             const auto is_same = [&](const schema::Column& one) {
                 return one.name == wanted.name && one.member() == wanted.name &&
-                       plain_type(one.type) == plain_type(wanted.type) && !is_generated(one);
+                       plain_type(one.type) == plain_type(wanted.type) && !one.is_generated();
             };
-            if (!present || std::ranges::none_of(*present, is_same))
+            if (std::ranges::none_of(topic.descriptor().schema.columns, is_same))
                 return "it lacks the column " + wanted.name + ' ' + wanted.type;
         }
     }
@@ -63,8 +62,7 @@ std::string setting_obstacle(const node::MetadataSnapshot& view, const node::Top
          "its message.timestamp.type is not CreateTime"},
         {metadata::tiering_of(topic.topic->configs, view.broker_effective()).is_enabled,
          "it uses tiered storage"},
-        {!own_setting(topic, "view").empty() || !own_setting(topic, "live.query").empty(),
-         "it is a view"}};
+        {!topic.descriptor().view.empty() || topic.descriptor().is_live(), "it is a view"}};
     const auto* const found = std::ranges::find_if(obstacles, [](auto one) { return one.first; });
     return found == std::end(obstacles) ? column_obstacle(topic) : std::string(found->second);
 }
@@ -122,7 +120,7 @@ std::string obstacle_of(const node::MetadataSnapshot& view, const node::TopicVie
     if (std::string obstacle = setting_obstacle(view, topic); !obstacle.empty()) return obstacle;
     for (const auto& [id, other] : view.topics()) {
         if (!other->is_hidden() && other->tenant.empty() &&
-            schema::has_input(own_setting(*other, schema::kLiveInputsSetting), topic.topic->name))
+            schema::has_input(other->descriptor().live.inputs, topic.topic->name))
             return "the live query " + other->topic->name + " reads it";
     }
     const std::string name(schema::kPackTopic);

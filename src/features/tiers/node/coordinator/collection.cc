@@ -39,9 +39,9 @@ tiers::TopicManifest describe_topic(const node::MetadataSnapshot& view,
         .partition_count = static_cast<std::int32_t>(topic.partitions.size()),
         .replication_factor = static_cast<std::int32_t>(topic.partitions.at(0).wanted().size()),
         .start_offsets = definition.start_offsets,
-        .settings = topic.configs};
+        .settings = topic.spec().settings()};
     for (const metadata::TopicConfigDefinition& setting : metadata::topic_config_table()) {
-        auto described = metadata::describe_topic_config(setting, topic.configs, view.broker());
+        auto described = metadata::describe_topic_config(setting, topic.spec(), view.broker());
         if (described.source != metadata::ConfigSource::kTopic &&
             described.source != metadata::ConfigSource::kDefault) {
             manifest.inherited.emplace(setting.definition.name, std::move(described.value));

@@ -273,7 +273,7 @@ TablePublisher::Outcome TablePublisher::follow_schema() {
     node::Core& core = context_.core;
     const std::int64_t version = core.part<subjects::TopicSubjects>().definitions_version();
     if (version == definitions_version_ && !layers_.empty()) co_return Result<void>();
-    const bool is_keyed = metadata::model_of(core.view->find(topic_)->topic->configs) != "log";
+    const bool is_keyed = core.view->find(topic_)->descriptor().is_keyed();
     Result<columnar::ExportResponse> response;
     {
         ExportTransfer transfer(context_, topic_, request_for(is_keyed ? Job::kAllRows : 0, {}),

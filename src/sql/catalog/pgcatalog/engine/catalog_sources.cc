@@ -107,8 +107,8 @@ contract::Topic topic_of(const duckdb::TableCatalogEntry& table,
     }
     for (const auto& constraint : table.GetConstraints())
         add_rule(table, *constraint, topic, rules);
-    topic.constraints = schema::constraints_text(rules);
-    topic.comments = schema::comments_text(comments);
+    topic.constraints = std::move(rules);
+    topic.comments = std::move(comments);
     return topic;
 }
 
@@ -338,7 +338,7 @@ void read_live_query(RelationSource& source) {
     definition.options.skips_errors = false;
     for (const auto& [name, value] : live::option_values(definition.options))
         source.options.push_back(name + '=' + value);
-    for (const schema::LiveInput& input : schema::parse_inputs(source.topic->live.inputs))
+    for (const schema::LiveInput& input : source.topic->live.inputs)
         source.reads.push_back(input.topic);
 }
 
@@ -381,8 +381,7 @@ void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationS
                                                           indexes[entry.name])));
     });
     for (const auto& [name, sequence] : SessionState::of(context)->temporary_sequences)
-        sources.push_back(
-            temporary_source({.name = name, .sequence = schema::sequence_text(sequence.first)}));
+        sources.push_back(temporary_source({.name = name, .sequence = sequence.first}));
 }
 
 void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {

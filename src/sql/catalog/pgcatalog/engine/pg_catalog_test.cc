@@ -13,7 +13,7 @@ std::shared_ptr<TestingLog> shop() {
     auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "users",
                     .fields = {{"id", "INTEGER", true}, {"name", "VARCHAR(20)"}, {"at", "DATE"}},
-                    .indexes = "by_name btree (name, \"at\" DESC)"});
+                    .indexes = *schema::parse_indexes("by_name btree (name, \"at\" DESC)")});
     return log;
 }
 

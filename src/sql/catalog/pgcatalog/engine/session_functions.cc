@@ -413,7 +413,7 @@ NodeRows dropped_table_rows(ClientContext& context) {
     const auto catalog = SessionCatalog::of(context);
     for (const auto& topic : value_or_raise(SessionState::of(context)->log->dropped_topics()))
         if (catalog->catalog().split(topic->name).database == catalog->catalog().database() &&
-            topic->object.empty() && topic->sequence.empty() &&
+            topic->object.empty() && !topic->sequence &&
             (topic->view.empty() || !topic->fields.empty()))
             rows.push_back({valid_text_value(topic->name), time_value(topic->defined_ns / 1000),
                             optional_text(topic->owner), valid_text_value(topic->id)});

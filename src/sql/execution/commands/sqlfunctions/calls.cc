@@ -569,7 +569,7 @@ duckdb::CatalogEntry* find_sql_function(duckdb::ClientContext& context,
         return nullptr;
     // The two topics have separate ACLs, so the author of one must not capture calls of the other.
     if (const auto deployed = value_or_raise(log_of(context).find(schema::function_topic_of(name)));
-        deployed && !deployed->pipeline.empty())
+        deployed && deployed->pipeline)
         raise(sqlstate::kAmbiguousFunction,
               name + " is the name of both an SQL function and a WebAssembly function",
               "Drop or rename one of them. Their topics are " + topic->name + " and " +

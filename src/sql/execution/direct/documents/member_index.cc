@@ -70,9 +70,7 @@ std::optional<std::string> member_index_of(const KeyedTable& table, const ddl::M
     if (!path.is_text || !table.ColumnExists(path.column) ||
         !holds_json(table.GetColumn(path.column).Type()))
         return std::nullopt;
-    const auto constraints = schema::parse_constraints(table.topic()->constraints);
-    if (!constraints) return std::nullopt;
-    for (const schema::Constraint& index : *constraints) {
+    for (const schema::Constraint& index : table.topic()->constraints) {
         const auto key = ddl::indexed_member(index);
         if (key && equal_ignoring_case(key->column, path.column) && key->keys == path.keys &&
             key->integer_bits == path.integer_bits)

@@ -305,11 +305,10 @@ std::unique_ptr<duckdb::CatalogEntry> make_user_function(duckdb::ClientContext& 
     auto defined = duckdb::make_shared_ptr<UserFunction>();
     const std::string name =
         topic->name.substr(0, topic->name.size() - schema::kFunctionEnding.size());
-    if (topic->pipeline.empty())
+    if (!topic->pipeline)
         raise(sqlstate::kWrongObjectType, name + " is not an SQL function",
               "SQL can call only a function that was deployed with --sql.");
-    const schema::Pipeline pipeline =
-        usable_or_raise(schema::parse_pipeline(topic->pipeline), name);
+    const schema::Pipeline& pipeline = *topic->pipeline;
     defined->name = name;
     defined->signature = usable_or_raise(wasm::parse_signature(pipeline.signature), name);
     defined->module = compiled_module(context, log, topic, pipeline.module, name);
@@ -350,7 +349,8 @@ duckdb::CatalogEntry* find_user_function(duckdb::ClientContext& context,
     const auto entries =
         context.registered_state->GetOrCreate<UserFunctionEntries>("dlog_user_functions");
     const std::lock_guard lock(entries->mutex);
-    auto& entry = entries->by_definition[topic->id + ' ' + topic->name + ' ' + topic->pipeline];
+    auto& entry = entries->by_definition[topic->id + ' ' + topic->name + ' ' +
+                                         (topic->pipeline ? pipeline_text(*topic->pipeline) : "")];
     if (!entry) entry = make_user_function(context, schema, log, topic);
     return entry.get();
 }

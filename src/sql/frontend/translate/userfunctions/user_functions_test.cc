@@ -60,7 +60,7 @@ struct DeployedFunctions {
         // Compiled modules are cached by topic id, for all tests.
         static int count = 0;
         topic.id = "function-" + std::to_string(++count);
-        topic.pipeline = schema::pipeline_text({.module = id, .signature = signature});
+        topic.pipeline = schema::Pipeline{.module = id, .signature = signature};
         if (const TopicPtr old = log->find(topic.name).value()) REQUIRE(log->drop(old));
         log->add_topic(topic);
         if (has_module) log->append(topic.name, 0, {{.key = id.chunk_key(0), .value = bytes}});

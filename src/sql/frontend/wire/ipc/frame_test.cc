@@ -100,8 +100,9 @@ TEST_CASE("records arrive with all that they have, and what they lack") {
 
 TEST_CASE("a definition without an author has an unknown one") {
     TopicList::TopicData message;
-    message.view = as_bytes(std::string_view("FROM t"));
-    message.schema = as_bytes(std::string_view("n INT DEFAULT 1"));
+    message.descriptor = schema::SharedDescriptor(
+                             {.schema = *schema::parse_schema("n INT DEFAULT 1"), .view = "FROM t"})
+                             .stored();
     const schema::AuthorList authors(topic_in(message)->authors);
     for (const char* const sql : {"FROM t", "1"})
         CHECK(authors.of(sql) == schema::Authors{"unknown"});

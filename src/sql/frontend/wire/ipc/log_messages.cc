@@ -3,13 +3,12 @@
 #include <algorithm>
 #include <string>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/sqlstate.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
-#include "schema/generated.h"
-#include "schema/user_types.h"
-#include "serde/cdc/table_format.h"
+#include "serde/cdc/table_descriptor.h"
 
 namespace dlog::ipc {
 
@@ -99,52 +98,26 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
     topic->id = message.id;
     topic->origin_id = message.origin_id;
     topic->cleanup_generation = message.cleanup_generation;
-    topic->model = message.model;
     topic->is_readable = message.is_readable;
     topic->history_ms = message.history_ms;
     topic->deletions_ms = message.deletions_ms;
     topic->strategy = {.kind = static_cast<CompactionStrategy::Kind>(message.strategy),
                        .source = text_in(message.strategy_source)};
     topic->secrecy = message.secrecy;
-    topic->view = text_in(message.view);
-    topic->indexes = text_in(message.indexes);
     topic->columns = static_cast<contract::ColumnPolicy>(message.columns);
-    topic->clustering = text_in(message.clustering);
-    topic->constraints = text_in(message.constraints);
-    topic->comments = text_in(message.comments);
-    topic->sequence = text_in(message.sequence);
-    topic->live = {.query = text_in(message.live_query),
-                   .inputs = text_in(message.live_inputs),
-                   .error = text_in(message.live_error),
-                   .is_own = message.is_own,
-                   .owner = text_in(message.live_owner),
-                   .is_copy = message.is_copy};
-    topic->authors = text_in(message.authors);
+    topic->live = {
+        .error = text_in(message.live_error), .is_own = message.is_own, .is_copy = message.is_copy};
     topic->tenant_prefix = message.tenant_prefix;
     topic->version = message.version;
     topic->defined_ns = message.defined_ns;
     topic->owner = message.owner;
     topic->start_offsets = message.start_offsets;
     topic->log_name = message.log_name;
-    topic->pipeline = text_in(message.pipeline);
-    topic->object = text_in(message.object);
-    topic->external = text_in(message.external);
-    topic->kind = message.kind;
-    topic->undeclared_members = message.undeclared_members;
-    topic->allows_validation = message.allows_validation;
-    if (auto parsed = schema::parse_schema(as_text(message.schema))) {
-        for (auto [name, type, is_key, is_required, default_value, member] : parsed->columns) {
-            const auto [generation, is_stored] = schema::split_generation(type);
-            const std::string domain = schema::split_domain(type);
-            topic->fields.push_back({name, type, is_key, is_required, default_value, member,
-                                     generation, is_stored, domain});
-        }
-        topic->dropped = std::move(parsed->dropped);
-        const cdc::Settings settings{message.format, as_text(message.key_format), message.time_unit,
-                                     message.decimals};
-        // The controller has validated the settings.
-        topic->cdc = cdc::TableFormat::of(settings, std::move(parsed->columns)).value_or(nullptr);
-    }
+    const auto descriptor = schema::SharedDescriptor::decode(message.descriptor);
+    DLOG_ASSERT(descriptor.has_value(), message.name);
+    contract::set_descriptor(*topic, **descriptor);
+    // The controller has validated the format.
+    topic->cdc = cdc::table_format_of(**descriptor).value_or(nullptr);
     schema::AuthorList authors(topic->authors);
     authors.complete(topic->view);
     for (const contract::Field& field : topic->fields) authors.complete(field.default_value);
@@ -154,14 +127,7 @@ contract::TopicPtr topic_in(const TopicList::TopicData& message) {
 
 std::string schema_text(const std::vector<contract::Field>& fields,
                         const contract::DroppedColumns& dropped) {
-    std::vector<schema::Column> columns;
-    for (const contract::Field& field : fields)
-        columns.push_back({field.name,
-                           schema::with_generation(schema::with_domain(field.type, field.domain),
-                                                   {field.generation, field.is_stored}),
-                           field.is_key, field.is_required, field.default_value,
-                           field.member_clause});
-    return schema::schema_text({std::move(columns), dropped});
+    return schema::schema_text({fields, dropped});
 }
 
 WriteRecords to_message(std::span<const contract::NewRecord> records) {

@@ -42,7 +42,7 @@ bool is_groupable(const CommitContext& context, const ipc::WriteRecords& message
 bool writes_sequence(const node::Core& core, const ipc::WriteRecords& message) {
     return std::ranges::any_of(message.topics, [&](const auto& written) {
         const node::TopicView* const topic = core.view->find(std::string_view(written.name));
-        return topic != nullptr && !setting_of(*topic, schema::kSequenceSetting).empty();
+        return topic != nullptr && topic->descriptor().sequence;
     });
 }
 

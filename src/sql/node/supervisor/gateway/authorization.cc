@@ -74,9 +74,8 @@ bool Authorizer::is_super(const access::Caller& caller) const {
 }
 
 std::vector<User> Authorizer::authors_of(const metadata::TopicState& topic) const {
-    schema::Authors names =
-        schema::AuthorList(value_or_empty(topic.configs, schema::kAuthorsSetting))
-            .of(value_or_empty(topic.configs, schema::kExternalSetting));
+    schema::Authors names = schema::AuthorList(topic.descriptor().authors)
+                                .of(schema::external_text(*topic.descriptor().external));
     if (names.empty()) names.emplace(schema::kUnknownAuthor);
     std::vector<User> authors;
     for (const std::string& name : names) {
@@ -96,11 +95,10 @@ const std::vector<Authorizer::Location>& Authorizer::locations() {
     seen_ = core_.view;
     locations_.clear();
     for (const auto& [name, topic] : core_.view->state().topics()) {
-        const std::string_view text = value_or_empty(topic->configs, schema::kExternalSetting);
+        const auto& external = topic->descriptor().external;
         // A hidden topic has another name too. A rename would put the location under other ACLs.
-        if (text.empty() || name != topic->catalog.first_name) continue;
-        const auto external = schema::parse_external(text);
-        if (!external || external->kind != schema::External::Kind::kLocation) continue;
+        if (!external || name != topic->catalog.first_name) continue;
+        if (external->kind != schema::External::Kind::kLocation) continue;
         if (std::ranges::all_of(authors_of(*topic),
                                 [this](const User& one) { return is_super(one.caller); })) {
             locations_.push_back({std::string(name), *schema::parse_object_url(external->url)});
@@ -174,8 +172,7 @@ contract::Result<schema::ObjectUrl> Authorizer::authorize_table(const User& user
         return denied(user.may(Operation::kDescribe, topic->name) ? "to read \"" + name + '"'
                                                                   : "to read the external table");
     }
-    const auto external =
-        schema::parse_external(value_or_empty(topic->configs, schema::kExternalSetting));
+    const auto& external = topic->descriptor().external;
     if (!external || external->kind != schema::External::Kind::kTable)
         return contract::fail(sqlstate::kWrongObjectType, name + " is not an external table");
     if (external->url != url) return std::unexpected(contract::outdated_definition(name));

@@ -21,6 +21,7 @@
 #include "port/turn.h"
 #include "sasl/mock_credentials.h"
 #include "sasl/saslprep.h"
+#include "schema/descriptor_settings.h"
 #include "schema/object.h"
 #include "schema/sequence.h"
 #include "supervisor/errors.h"
@@ -62,31 +63,23 @@ contract::Error too_many_access_changes() {
             .message = "too many role and privilege changes in one transaction"};
 }
 
-grants::Table table_with(const metadata::ConfigMap& settings, std::string_view name,
+grants::Table table_with(const schema::Descriptor& topic, std::string_view name,
                          const metadata::State& state) {
-    const auto setting = [&](std::string_view key) {
-        const auto found = settings.find(key);
-        return found == settings.end() ? std::string_view() : found->second;
-    };
-    const std::string_view options = setting(schema::kSequenceSetting);
-    grants::Table table{.is_keyed = metadata::model_of(settings) != "log",
-                        .is_sequence = !options.empty()};
-    table.object = schema::object_kind(setting(schema::kObjectSetting));
-    if (table.is_sequence)
-        table.owner = schema::parse_sequence(options).value_or(schema::Sequence()).owner_table;
+    grants::Table table{.is_keyed = topic.is_keyed(), .is_sequence = topic.sequence.has_value()};
+    table.object = schema::object_kind(topic.object);
+    if (topic.sequence) table.owner = topic.sequence->owner_table;
     if (state.tenants().contains(access::tenant_of(name)) &&
         !access::may_depend_on(name, table.owner))
         table.owner.clear();
     return table;
 }
 
-metadata::ConfigMap settings_after(const metadata::TopicChange& change,
-                                   metadata::ConfigMap settings) {
-    for (const metadata::ConfigChange& setting : change.settings) {
-        settings.erase(setting.name);
-        if (setting.value) settings.emplace(setting.name, *setting.value);
-    }
-    return settings;
+/// Skips invalid settings, which the controller rejects later.
+schema::Descriptor descriptor_after(const metadata::TopicChange& change, schema::Descriptor topic) {
+    for (const metadata::ConfigChange& setting : change.settings)
+        if (schema::is_descriptor_setting(setting.name))
+            (void)schema::set_setting(topic, setting.name, setting.value.value_or(""));
+    return topic;
 }
 
 /// An empty password stands for one that nobody knows.
@@ -168,10 +161,10 @@ grants::Tables AccessCalls::tables(bool is_only_known,
     grants::Tables tables;
     const node::MetadataSnapshot& now = *log_.core().view;
     const std::string_view tenant = log_.privileges().tenant();
-    const auto add = [&](const std::string& name, const metadata::ConfigMap& settings) {
+    const auto add = [&](const std::string& name, const schema::Descriptor& topic) {
         if (!tenant.empty() && access::tenant_of(name) != tenant) return;
         if (is_only_known && !log_.may(Operation::kDescribe, name)) return;
-        tables.emplace(name, table_with(settings, name, now.state()));
+        tables.emplace(name, table_with(topic, name, now.state()));
     };
     std::set<TopicId> changed;
     for (const metadata::TopicChange& change : changes) {
@@ -179,11 +172,10 @@ grants::Tables AccessCalls::tables(bool is_only_known,
         const metadata::TopicPtr topic = now.state().topic(change.id);
         if (topic == nullptr || change.visibility != metadata::Visibility::kVisible) continue;
         add(change.name.empty() ? topic->catalog.current.name : change.name,
-            settings_after(change, topic->configs));
+            descriptor_after(change, topic->descriptor()));
     }
     for (const auto& [id, view] : now.topics()) {
-        if (!view->is_hidden() && !changed.contains(id))
-            add(view->topic->name, view->topic->configs);
+        if (!view->is_hidden() && !changed.contains(id)) add(view->topic->name, view->descriptor());
     }
     return tables;
 }

@@ -243,17 +243,16 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
     next.name = change.new_name.value_or("");
     // It would keep running with its owner's privileges, under ACLs that its owner did not choose.
     if (!next.name.empty() && next.name != current.name && !is_uncommitted(*topic) &&
-        topic->topic->configs.contains(schema::kLiveQuerySetting)) {
+        topic->descriptor().is_live()) {
         return contract::fail(sqlstate::kFeatureNotSupported,
                               "a materialized view or continuous query cannot be renamed");
     }
-    if (!next.name.empty() && next.name != current.name &&
-        topic->topic->configs.contains(schema::kPipelineSetting)) {
+    if (!next.name.empty() && next.name != current.name && topic->descriptor().pipeline) {
         return contract::fail(sqlstate::kFeatureNotSupported,
                               "a function or trigger cannot be renamed");
     }
     if (!next.name.empty() && next.name != current.name) {
-        const auto external = schema::parse_external(setting_of(*topic, schema::kExternalSetting));
+        const auto& external = topic->descriptor().external;
         if (external && external->kind == schema::External::Kind::kLocation)
             return contract::fail(sqlstate::kFeatureNotSupported, "a location cannot be renamed");
     }

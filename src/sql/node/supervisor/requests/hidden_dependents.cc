@@ -16,14 +16,9 @@
 #include "schema/object.h"
 #include "schema/user_types.h"
 #include "statements/names/binding.h"
-#include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
 namespace {
-
-std::vector<schema::Column> declared_columns(std::string_view setting) {
-    return schema::parse_columns(setting).value_or(std::vector<schema::Column>());
-}
 
 std::optional<std::string> new_setting(const metadata::TopicChange& change, std::string_view name) {
     for (const auto& setting : change.settings)
@@ -38,9 +33,10 @@ std::vector<std::string> renamed_columns(const node::TopicView& topic,
     const auto next = new_setting(change, schema::kSetting);
     if (!next) return names;
     std::map<std::string, std::string> by_member;
-    for (const schema::Column& column : declared_columns(setting_of(topic, schema::kSetting)))
+    for (const schema::Column& column : topic.descriptor().schema.columns)
         by_member.emplace(column.member(), column.name);
-    for (const schema::Column& column : declared_columns(*next))
+    for (const schema::Column& column :
+         schema::parse_columns(*next).value_or(std::vector<schema::Column>()))
         if (const auto old = by_member.find(column.member());
             old != by_member.end() && old->second != column.name)
             names.insert(names.end(), {lower_ascii(old->second), lower_ascii(column.name)});
@@ -67,15 +63,13 @@ bool sql_refers_to(std::string_view sql, names::Kind kind, std::string_view name
 
 bool has_copy_of_type(const node::TopicView& other, const std::string& type) {
     const auto is_it = [&](const auto& found) { return found && found->name == type; };
-    const auto domain =
-        schema::parse_user_type(other.topic->name, setting_of(other, schema::kObjectSetting));
+    const auto domain = schema::parse_user_type(other.topic->name, other.descriptor().object);
     if (domain) return is_it(schema::enum_of(domain->base));
-    const std::string_view columns = setting_of(other, schema::kSetting);
-    if (!columns.contains(type)) return false;
-    return std::ranges::any_of(declared_columns(columns), [&](schema::Column column) {
-        return is_it(schema::parse_domain(schema::split_domain(column.type))) ||
-               is_it(schema::enum_of(column.type));
-    });
+    return std::ranges::any_of(
+        other.descriptor().schema.columns, [&](const schema::Column& column) {
+            return (column.domain.contains(type) && is_it(schema::parse_domain(column.domain))) ||
+                   is_it(schema::enum_of(column.type));
+        });
 }
 
 }  // namespace
@@ -84,7 +78,7 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
                                                const metadata::TopicChange& change) {
     if (topic.is_hidden()) return {};
     const std::string& name = topic.topic->name;
-    const std::string_view kind = schema::object_kind(setting_of(topic, schema::kObjectSetting));
+    const std::string_view kind = schema::object_kind(topic.descriptor().object);
     const bool is_removed = change.visibility != metadata::Visibility::kVisible;
     const bool is_renamed = !change.name.empty() && change.name != name;
     const bool is_type = kind == "enum" || kind == "domain";
@@ -109,14 +103,13 @@ contract::Result<void> check_hidden_dependents(const NodeLog& log, const node::T
         };
         return !sql.empty() && (checks_name || mentions_any(sql, columns)) &&
                sql_refers_to(sql, used_as, written) &&
-               std::ranges::all_of(
-                   schema::AuthorList(setting_of(other, schema::kAuthorsSetting)).of(sql), may_use);
+               std::ranges::all_of(schema::AuthorList(other.descriptor().authors).of(sql), may_use);
     };
     const auto depends = [&](const node::TopicView& other) {
         if (checks_members) return schema::is_namespace_member(other.topic->name, name);
         return (checks_copies && has_copy_of_type(other, name)) ||
-               has_working_reference(other, setting_of(other, kViewSetting)) ||
-               has_working_reference(other, setting_of(other, schema::kObjectSetting));
+               has_working_reference(other, other.descriptor().view) ||
+               has_working_reference(other, other.descriptor().object);
     };
     for (const auto& [id, other] : log.core().view->topics()) {
         if (id == topic.topic->id || other->is_hidden() ||

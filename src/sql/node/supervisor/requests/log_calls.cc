@@ -119,7 +119,7 @@ bool lacks_packs(const node::Core& core) {
     const auto origin = metadata::copy_origin_of(source->first_name(), source->topic->configs);
     return id != packed_id(core.view->find(schema::kPackTopic)) ||
            id != metadata::topic_id_hex(origin ? origin->topic_id : source->topic->id) ||
-           metadata::model_of(source->topic->configs) == "table";
+           source->descriptor().model() == schema::Model::kTable;
 }
 
 }  // namespace
@@ -382,9 +382,9 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
         // different rows.
         DLOG_TRY_ASSIGN(const node::TopicView* const found,
                         find_expected(core_, topic.name, topic.id, topic.version));
-        if (found->topic->configs.contains(schema::kObjectSetting))
+        if (!found->descriptor().object.empty())
             return contract::fail(sqlstate::kWrongObjectType, '"' + topic.name + "\" is no table");
-        if (found->topic->configs.contains(schema::kExternalSetting)) {
+        if (found->descriptor().external) {
             return contract::fail(sqlstate::kWrongObjectType,
                                   "cannot write to \"" + topic.name + "\": it is external",
                                   "Write objects with COPY ... TO 'URL'.");

@@ -29,7 +29,6 @@
 #include "metadata/catalog/hidden_names.h"
 #include "metadata/catalog/history.h"
 #include "metadata/client_quotas.h"
-#include "metadata/column_settings.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "node/health.h"
@@ -38,16 +37,7 @@
 #include "port/clock.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
-#include "schema/comments.h"
-#include "schema/constraints.h"
-#include "schema/external.h"
-#include "schema/indexes.h"
-#include "schema/kind.h"
 #include "schema/live.h"
-#include "schema/object.h"
-#include "schema/pipeline.h"
-#include "schema/sequence.h"
-#include "serde/cdc/topic_settings.h"
 #include "snapshots/definitions/leader_checks.h"
 #include "statements/grants/roles.h"
 #include "supervisor/column_policy.h"
@@ -120,23 +110,14 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
     return static_cast<std::int32_t>(std::clamp<std::int64_t>(number.value_or(0), 0, INT32_MAX));
 }
 
-/// Adds the settings that every engine gets unchanged.
-void describe_sql_settings(const node::TopicView& view, ipc::TopicList::TopicData& topic) {
-    topic.schema = as_bytes(setting_of(view, schema::kSetting));
-    topic.kind = trim(setting_of(view, schema::kKindSetting));
-    topic.undeclared_members = trim(setting_of(view, schema::kUndeclaredMembersSetting));
-    topic.allows_validation =
-        metadata::parse_boolean(setting_of(view, schema::kValidationSetting)).value_or(true);
-    topic.view = as_bytes(setting_of(view, kViewSetting));
-    topic.indexes = as_bytes(setting_of(view, schema::kIndexesSetting));
-    topic.clustering = as_bytes(setting_of(view, metadata::kClusteringSetting));
-    topic.constraints = as_bytes(setting_of(view, schema::kConstraintsSetting));
-    topic.comments = as_bytes(setting_of(view, schema::kCommentsSetting));
-    topic.sequence = as_bytes(setting_of(view, schema::kSequenceSetting));
-    topic.object = as_bytes(setting_of(view, schema::kObjectSetting));
-    topic.external = as_bytes(setting_of(view, schema::kExternalSetting));
-    topic.authors = as_bytes(setting_of(view, schema::kAuthorsSetting));
-    topic.live_query = as_bytes(setting_of(view, schema::kLiveQuerySetting));
+/// A pipeline may contain secrets, so an engine gets only the functions that its user can call.
+std::string descriptor_for_engine(const schema::SharedDescriptor& descriptor,
+                                  const auto& may_read) {
+    if (!descriptor->pipeline) return std::string(descriptor.stored());
+    schema::Descriptor shown = *descriptor;
+    shown.pipeline_owner.clear();
+    if (shown.pipeline->signature.empty() || !may_read()) shown.pipeline.reset();
+    return std::string(schema::SharedDescriptor(std::move(shown)).stored());
 }
 
 }  // namespace
@@ -254,13 +235,14 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         topic.origin_id = id_text(origin->topic_id);
     }
     topic.partition_count = view.partition_count();
-    describe_sql_settings(view, topic);
+    topic.descriptor = descriptor_for_engine(
+        definition.descriptor, [&] { return may(Operation::kRead, view.topic->name); });
     // A continuous query from an untrusted backup must not be able to add a WireGuard peer.
     topic.is_internal = view.is_internal ||
                         topic.name == access::in_tenant(view.tenant, kNotificationsTopicName) ||
                         topic.name == kTunnelTopicName;
     topic.is_readable = true;
-    topic.model = metadata::model_of(view.topic->configs);
+
     topic.history_ms = view.config.min_compaction_lag_ms;
     topic.deletions_ms = view.config.delete_retention_ms;
     topic.strategy = static_cast<std::int8_t>(view.config.compaction_strategy.kind);
@@ -272,26 +254,13 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     if (!view.tenant.empty() && view.tenant != privileges_.tenant())
         topic.columns = static_cast<std::int8_t>(contract::ColumnPolicy::kNever);
     topic.cleanup_generation = view.topic->cleanup_generation;
-    // A definition may contain secrets, so an engine gets only those that its user can call.
-    if (const auto text = setting_of(view, schema::kPipelineSetting); !text.empty()) {
-        const auto pipeline = schema::parse_pipeline(text);
-        if (pipeline && !pipeline->signature.empty() && may(Operation::kRead, view.topic->name))
-            topic.pipeline = as_bytes(text);
-    }
     topic.is_copy = view.config.is_copy;
     topic.tenant_prefix = access::in_tenant(view.tenant);
-    if (const auto owner = access::parse_caller(setting_of(view, schema::kLiveOwnerSetting))) {
-        topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
-        topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
+    if (const auto owner = access::parse_caller(view.descriptor().live.owner)) {
         topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
         topic.is_own = owner->principal == privileges_.caller().principal &&
                        owner->is_owner == privileges_.caller().is_owner;
     }
-    const cdc::Settings formats = cdc::format_settings_of(view.topic->configs);
-    topic.format = formats.format;
-    topic.key_format = as_bytes(formats.key_format);
-    topic.time_unit = formats.time_unit;
-    topic.decimals = formats.decimals;
     describe_subjects(core_, view.topic->id, topic);
     if (view.config.encrypts_values) {
         const auto erasures = core_.part<node::ValueKeys>().erasure_count(view.topic->id);
@@ -363,7 +332,7 @@ contract::Result<ipc::TopicList> NodeLog::find_topic_at(std::string_view name, H
         earlier = *present;
         earlier.topic = *found;
         earlier.config =
-            metadata::effective_topic_config((*found)->configs, core_.view->broker_effective());
+            metadata::effective_topic_config((*found)->spec(), core_.view->broker_effective());
         // These describe the records that the log has now.
         earlier.config.min_compaction_lag_ms = present->config.min_compaction_lag_ms;
         earlier.config.delete_retention_ms = present->config.delete_retention_ms;

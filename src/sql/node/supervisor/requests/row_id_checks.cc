@@ -3,11 +3,9 @@
 #include "access/tenant.h"
 #include "base/ascii.h"
 #include "base/sqlstate.h"
-#include "metadata/topic_config.h"
 #include "schema/columns.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
-#include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
 namespace {
@@ -30,13 +28,13 @@ bool relies_on_records(SqlReader query) {
 /// A materialized view can compute its rows again, but a continuous query cannot. A new PRIMARY KEY
 /// also writes all rows again, which gives them new timestamps.
 bool cannot_follow(const node::TopicView& view, const std::string& topic, bool adds_key) {
-    const std::string_view text = setting_of(view, schema::kLiveQuerySetting);
+    const std::string_view text = view.descriptor().live.query;
     SqlReader query(schema::split_live_query(text).query);
     const bool is_continuous = query.take({"into"});
     if (is_continuous && adds_key &&
         equal_ignoring_case(schema::take_relation(query).value_or(""), topic))
         return true;
-    if (!schema::has_input(setting_of(view, schema::kLiveInputsSetting), topic)) return false;
+    if (!schema::has_input(view.descriptor().live.inputs, topic)) return false;
     return is_continuous || relies_on_records(query) ||
            (adds_key && lower_ascii(text).contains("timestamp"));
 }
@@ -54,11 +52,9 @@ contract::Result<void> check_live_queries(const node::Core& core, const node::To
     bool adds_row_ids = false;
     for (const auto& [name, value] : changes) {
         adds_key |= name == schema::kSetting && declares_key(value.value_or(""));
-        adds_row_ids |= name == "model" && value == "table" &&
-                        metadata::model_of(topic.topic->configs) == "log";
+        adds_row_ids |= name == "model" && value == "table" && !topic.descriptor().is_keyed();
     }
-    if ((!adds_key && !adds_row_ids) || declares_key(setting_of(topic, schema::kSetting)))
-        return {};
+    if ((!adds_key && !adds_row_ids) || topic.descriptor().has_primary_key()) return {};
     const std::string& name = topic.topic->name;
     for (const auto& [id, view] : core.view->topics()) {
         // Outside the existing tenants, a query with such a name may really read the topic.

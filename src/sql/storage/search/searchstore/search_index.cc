@@ -61,7 +61,7 @@ bool has_segment_files(const contract::Topic& topic) {
 
 std::vector<SearchIndex> search_indexes(const contract::TopicPtr& topic) {
     std::vector<SearchIndex> indexes;
-    if (topic->indexes.empty() || !topic->view.empty() || !topic->external.empty()) return indexes;
+    if (topic->indexes.empty() || !topic->view.empty() || topic->external) return indexes;
     for (const schema::Index& index : declared_indexes(*topic)) {
         if (!index.is_search() || index.columns.empty()) continue;
         const contract::Field* const field = topic->find_field(index.columns.front().name);

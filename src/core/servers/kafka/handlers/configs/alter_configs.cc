@@ -7,7 +7,6 @@
 #include <variant>
 #include <vector>
 
-#include "base/lookup.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -17,7 +16,6 @@
 #include "kafka/handlers/respond.h"
 #include "kafka/key_formats.h"
 #include "metadata/catalog/changes.h"
-#include "metadata/catalog/history.h"
 #include "metadata/copy_origin.h"
 #include "metadata/mirror_source.h"
 #include "node/broker_config.h"
@@ -25,11 +23,7 @@
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "schema/authors.h"
-#include "schema/columns.h"
-#include "schema/constraints.h"
-#include "schema/external.h"
-#include "schema/indexes.h"
-#include "schema/kind.h"
+#include "schema/descriptor_settings.h"
 #include "schema/live.h"
 #include "snapshots/definitions/redefinition.h"
 #include "snapshots/definitions/sql_alterations.h"
@@ -57,6 +51,7 @@ struct Redefinition {
     metadata::TopicChange change;
     /// The settings that get another value, which is empty if they are removed.
     metadata::ConfigMap changed = {};
+    schema::Descriptor next = {};
     /// The controller might accept the change a moment later, without the checks of SQL.
     metadata::Rejection rejection = {};
 
@@ -65,20 +60,11 @@ struct Redefinition {
     [[nodiscard]] bool needs_sql(const metadata::Author& author) const {
         if (author.is_operator() && topic->configs.contains(metadata::kMirrorWriterSetting))
             return false;
-        constexpr std::string_view kNames[] = {schema::kSetting, schema::kConstraintsSetting,
-                                               schema::kIndexesSetting, schema::kKindSetting,
-                                               "model"};
-        // Tools write back the values that were described to them, also the implied ones.
-        const auto differs = [&](std::string_view name) {
-            const auto next = changed.find(name);
-            return next != changed.end() &&
-                   next->second != metadata::describe_topic_config(
-                                       *metadata::find_topic_config(name), topic->configs, {})
-                                       .value;
-        };
-        return metadata::mirror_source_of(topic->configs).empty() &&
-               !topic->configs.contains(schema::kExternalSetting) &&
-               std::ranges::any_of(kNames, differs);
+        const schema::Descriptor& was = topic->descriptor();
+        if (!metadata::mirror_source_of(topic->configs).empty() || was.external) return false;
+        return was.schema != next.schema || was.constraints != next.constraints ||
+               was.indexes != next.indexes || was.model() != next.model() ||
+               was.is_table() != next.is_table();
     }
 };
 
@@ -93,7 +79,7 @@ std::optional<Redefinition> find_redefinition(const node::Core& core,
     metadata::TopicChange change{.id = topic->id,
                                  .expected_version = topic->catalog.current.version};
     change.settings = resource.changes;
-    for (const auto& [name, value] : topic->configs) {
+    for (const auto& [name, value] : topic->spec().settings()) {
         // The controller keeps these two unless the request names them.
         const bool is_kept = !request.replaces_all || name == schema::kAuthorsSetting ||
                              name == metadata::kMirrorOriginSetting;
@@ -101,10 +87,12 @@ std::optional<Redefinition> find_redefinition(const node::Core& core,
             continue;
         change.settings.push_back({name, metadata::ConfigOperation::kDelete, std::nullopt});
     }
-    if (std::ranges::none_of(change.settings, metadata::is_definition_setting,
-                             &metadata::ConfigChange::name)) {
-        return {};
-    }
+    const auto may_redefine = [](const metadata::ConfigChange& one) {
+        // Resuming a pipeline records its owner again.
+        return schema::is_descriptor_setting(one.name) ||
+               one.name == schema::kPipelineEnabledSetting;
+    };
+    if (std::ranges::none_of(change.settings, may_redefine)) return {};
     const metadata::BrokerRules rules{.node = core.config.node_id,
                                       .at_start = core.config.settings,
                                       .settings = node::broker_settings(),
@@ -117,12 +105,20 @@ std::optional<Redefinition> find_redefinition(const node::Core& core,
         return Redefinition{.topic = topic, .change = {}, .rejection = reply[0]};
     if (records.empty() || !std::holds_alternative<metadata::NextVersionRecord>(records.front()))
         return {};
-    Redefinition found{topic, std::move(change)};
-    for (const metadata::Record& record : records) {
-        const auto* const setting = std::get_if<metadata::TopicConfigRecord>(&record);
-        // The controller derives the authors from the other settings.
-        if (setting != nullptr && setting->name != schema::kAuthorsSetting)
+    const auto& version = std::get<metadata::NextVersionRecord>(records.front());
+    Redefinition found{.topic = topic,
+                       .change = std::move(change),
+                       .next = **schema::SharedDescriptor::decode(version.descriptor)};
+    for (const metadata::Record& record : records)
+        if (const auto* const setting = std::get_if<metadata::TopicConfigRecord>(&record))
             found.changed[setting->name] = setting->value.value_or("");
+    for (const metadata::ConfigChange& setting : found.change.settings) {
+        // The controller derives the authors from the rest.
+        if (!schema::is_descriptor_setting(setting.name) || setting.name == schema::kAuthorsSetting)
+            continue;
+        std::string text = schema::setting_text(found.next, setting.name);
+        if (text != schema::setting_text(topic->descriptor(), setting.name))
+            found.changed[setting.name] = std::move(text);
     }
     return found;
 }
@@ -135,7 +131,7 @@ port::Task<metadata::Rejection> redefine(const Request* request, Redefinition wa
     if (needs_sql && alter) {
         const auto sets_authors = [&](const metadata::ConfigChange& change) {
             return change.name == schema::kAuthorsSetting &&
-                   change.value.value_or("") != value_or_empty(wanted.topic->configs, change.name);
+                   change.value.value_or("") != wanted.topic->descriptor().authors;
         };
         if (std::ranges::any_of(wanted.change.settings, sets_authors))
             co_return metadata::Rejection{protocol::ErrorCode::kInvalidConfig,
@@ -143,7 +139,7 @@ port::Task<metadata::Rejection> redefine(const Request* request, Redefinition wa
         co_return co_await alter(*request->caller, wanted.topic->name, std::move(wanted.changed));
     }
     // The first columns of a topic take nothing away from SQL.
-    if (needs_sql && wanted.topic->configs.contains(schema::kSetting)) {
+    if (needs_sql && wanted.topic->descriptor().has_schema()) {
         co_return metadata::Rejection{
             protocol::ErrorCode::kInvalidConfig,
             "The definition cannot be changed: the controller's node has no SQL engine to check it "
@@ -161,14 +157,13 @@ bool replaces_live_query(const node::Core& core, const metadata::AlterConfigs& r
     if (request.validate_only) return false;
     if (request.author.is_super || resource.type != metadata::ConfigResource::kTopic) return false;
     const metadata::TopicPtr topic = core.view->state().topic(resource.name);
-    if (topic == nullptr || !topic->configs.contains(schema::kLiveQuerySetting)) return false;
+    if (topic == nullptr || !topic->descriptor().is_live()) return false;
     return std::ranges::any_of(resource.changes, [&](const metadata::ConfigChange& change) {
         if (change.name != schema::kLiveQuerySetting && change.name != schema::kLiveInputsSetting)
             return false;
-        const auto present = topic->configs.find(change.name);
+
         return change.operation != metadata::ConfigOperation::kSet ||
-               change.value.value_or("") !=
-                   (present == topic->configs.end() ? "" : present->second);
+               change.value.value_or("") != schema::setting_text(topic->descriptor(), change.name);
     });
 }
 

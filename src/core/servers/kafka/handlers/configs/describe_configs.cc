@@ -112,7 +112,7 @@ void describe_topic(const node::Core& core, const DescribeConfigsRequest& body,
     for (const metadata::TopicConfigDefinition& entry : metadata::topic_config_table()) {
         if (entry.is_hidden || !is_asked(asked, entry.definition.name)) continue;
         auto config =
-            metadata::describe_topic_config(entry, topic->topic->configs, core.view->broker());
+            metadata::describe_topic_config(entry, topic->topic->spec(), core.view->broker());
         Line& line = answer.configs.emplace_back();
         line.name = entry.definition.name;
         line.value = std::move(config.value);

@@ -24,6 +24,7 @@
 #include "node/topic_access.h"
 #include "node/topic_authors.h"
 #include "schema/authors.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::kafka {
 
@@ -82,7 +83,7 @@ port::Task<Rejection> create_hidden_copies(const Request* request, const AlterCo
 
 /// Returns the changes that set `settings`, and delete the other settings of the definition.
 std::vector<metadata::ConfigChange> definition_changes(
-    const node::MetadataSnapshot& view, const metadata::ConfigMap& present,
+    const node::MetadataSnapshot& view, metadata::TopicSpec present,
     const std::vector<AlterCopiesRequest::CopySetting>& settings,
     const std::vector<std::string>& kept) {
     metadata::ConfigMap wanted;
@@ -93,7 +94,7 @@ std::vector<metadata::ConfigChange> definition_changes(
         if (std::ranges::count(kept, name) > 0) continue;
         const auto value = wanted.find(name);
         if (value == wanted.end()) {
-            if (present.contains(name) && metadata::is_definition_setting(name)) {
+            if (schema::is_descriptor_setting(name) && present.find(name)) {
                 changes.push_back({name, metadata::ConfigOperation::kDelete, std::nullopt});
             }
         } else if (value->second !=
@@ -176,7 +177,7 @@ Rejection add_copy_change(const Request& request, const AlterCopiesRequest& body
         }
         if (wanted.settings) {
             change.settings =
-                definition_changes(view, state.configs, *wanted.settings, body.kept_settings);
+                definition_changes(view, state.spec(), *wanted.settings, body.kept_settings);
         }
         if (wanted.name == state.name && !change.owner && change.settings.empty()) return {};
     }

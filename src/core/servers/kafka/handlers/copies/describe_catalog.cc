@@ -15,6 +15,7 @@
 #include "metadata/catalog/history.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
+#include "schema/descriptor_settings.h"
 
 namespace dlog::kafka {
 
@@ -54,7 +55,8 @@ std::int64_t add_catalog_version(CatalogTopic& topic, const metadata::Definition
     version.owner = definition.owner;
     for (const Offset start : definition.start_offsets)
         version.start_offsets.push_back(start.value);
-    for (const auto& [name, value] : configs) {
+    for (const auto& [name, value] :
+         metadata::TopicSpec{configs, *definition.descriptor}.settings()) {
         const metadata::TopicConfigDefinition* const entry = metadata::find_topic_config(name);
         if (entry != nullptr && !entry->is_hidden) version.settings.push_back({name, value});
     }
@@ -101,11 +103,13 @@ void describe_catalog_topic(CatalogTopic& topic, const metadata::TopicState& sta
     topic.replication_factor = static_cast<std::int16_t>(factor);
     metadata::ConfigMap configs;
     for (const auto& one : topic.versions.back().settings) configs.emplace(one.name, one.value);
+    const schema::Descriptor descriptor = schema::descriptor_of(configs);
     for (const std::string& name : body.default_names) {
         const metadata::TopicConfigDefinition* const entry = metadata::find_topic_config(name);
         if (entry == nullptr || entry->is_hidden || configs.contains(name)) continue;
         topic.defaults.push_back(
-            {name, metadata::describe_topic_config(*entry, configs, view.broker()).value});
+            {name,
+             metadata::describe_topic_config(*entry, {configs, descriptor}, view.broker()).value});
     }
 }
 
