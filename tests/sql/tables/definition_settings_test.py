@@ -126,6 +126,26 @@ def test_a_setting_checks_the_rows_of_another_generation_expression(sql, alter):
     assert alter("made", {"schema": columns.format("id * 2")}) == ""
 
 
+def test_a_setting_neither_hides_rows_nor_shows_dropped_values(sql, alter):
+    sql.execute("CREATE STREAM unkeyed (n INT); INSERT INTO unkeyed VALUES (1)")
+    keyed = {"schema": "n INT PRIMARY KEY", "kind": "table", "cleanup.policy": "compact"}
+    assert "records without a key" in alter("unkeyed", keyed)
+    table = create(sql, ROWS["clean"], "")
+    assert alter(table, schema(n=None)) == ""
+    sql.execute(f"ALTER TABLE {table} ADD n INT")
+    assert sql.execute(f"SELECT word, n FROM {table} ORDER BY id").fetchall() == [("1", None), ("22", None)]
+
+
+def test_a_setting_keeps_the_other_rules_of_ddl(sql, alter):
+    table = create(sql, ROWS["clean"], "CREATE VIEW v{0} AS FROM {0}; CREATE VIEW over_v AS FROM v{0}")
+    assert "reads it" in alter(f"v{table}", {"view": ""})
+    assert "ADD COLUMN" in alter(table, schema(more="INT DEFAULT 5"))
+    assert "at most 1600" in alter(table, schema(**{f"c{number}": "INT" for number in range(1600)}))
+    assert "already exists" in alter(table, {"indexes": "over_v btree (n)"})
+    sql.execute("CREATE DOMAIN positive AS INT CHECK (VALUE > 0); CREATE TABLE typed (n positive)")
+    assert "ALTER DOMAIN" in alter("typed", {"schema": "n INTEGER"})
+
+
 def test_the_keys_of_a_former_stream_never_replace_rows(node, sql, alter):
     dlog(node, "topic", "create", "former", "-c", "schema=n INT", "--partitions", "1")
     producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap, "transactional.id": "former"})

@@ -100,7 +100,7 @@ Task<Result<transfer::TopicDefinition>> read_source(client::Cluster* cluster, co
     DLOG_CO_TRY_ASSIGN(auto found, co_await transfer::read_definitions(
                                        *cluster, std::vector(1, plan->from), deadline));
     if (found.empty()) co_return refused(plan->from + " has been deleted");
-    if (found.front().settings.contains(schema::kPackSourceSetting))
+    if (!transfer::setting_of(found.front(), schema::kPackSourceSetting).empty())
         co_return refused(plan->from + " cannot be repartitioned: it has packed samples");
     if (const std::string fault = source_problem(found.front()); !fault.empty()) {
         co_return refused(plan->from + " cannot be repartitioned: " + fault);

@@ -30,9 +30,6 @@ using schema::Constraint;
 
 namespace {
 
-/// PostgreSQL's limit, which also counts dropped columns.
-constexpr std::size_t kColumnsMax = 1600;
-
 bool ends_type(const SqlReader& reader) {
     const SqlToken& token = reader.peek();
     return token.is("default") || token.is("using") || token.is("as") || ends_default(reader);
@@ -85,14 +82,6 @@ Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
     }
     reader = ahead;
     return {};
-}
-
-/// The dropped columns keep their ids, and the others have the remaining ones in order.
-std::int32_t id_at(const Table& table, std::size_t index) {
-    auto id = static_cast<std::int32_t>(index + 1);
-    for (const auto& [dropped_id, member] : table.dropped)
-        if (dropped_id <= id) ++id;
-    return id;
 }
 
 const contract::Field* field_in_member(const Table& table, std::string_view member) {
@@ -180,6 +169,20 @@ Settings renamed_settings(const contract::Topic& topic, const std::string& from,
 
 }  // namespace
 
+std::int32_t id_at(const Table& table, std::size_t index) {
+    auto id = static_cast<std::int32_t>(index + 1);
+    for (const auto& [dropped_id, member] : table.dropped)
+        if (dropped_id <= id) ++id;
+    return id;
+}
+
+Done check_column_count(std::size_t count) {
+    constexpr std::size_t kColumnsMax = 1600;
+    if (count <= kColumnsMax) return {};
+    return fail(sqlstate::kTooManyColumns,
+                "tables can have at most " + std::to_string(kColumnsMax) + " columns");
+}
+
 bool ends_default(const SqlReader& reader) {
     constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
                                    "constraint", "generated", "collate"};
@@ -242,9 +245,7 @@ Done add_column(Database& database, Table& table, const ColumnDefinition& column
         return fail(sqlstate::kDuplicateColumn, "column " + quoted(column.field.name) +
                                                     " of relation " + quoted(table.name) +
                                                     " already exists");
-    if (table.fields.size() + table.dropped.size() >= kColumnsMax)
-        return fail(sqlstate::kTooManyColumns,
-                    "tables can have at most " + std::to_string(kColumnsMax) + " columns");
+    DLOG_TRY(check_column_count(table.fields.size() + table.dropped.size() + 1));
     DLOG_TRY_ASSIGN(const std::string member, choose_member(database, table, column));
     contract::Field& field = table.fields.emplace_back(column.field);
     field.set_member(member);

@@ -29,6 +29,10 @@ struct ColumnDefinition {
 /// Reads a type and its COLLATE, and returns it as `declared_type` does.
 [[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader,
                                             std::string* domain = nullptr);
+/// The dropped columns keep their ids, and the others have the remaining ones in order.
+[[nodiscard]] std::int32_t id_at(const Table& table, std::size_t index);
+/// Fails with 54011 above PostgreSQL's limit, which also counts dropped columns.
+[[nodiscard]] Done check_column_count(std::size_t count);
 /// Whether the next token follows the expression of a DEFAULT.
 [[nodiscard]] bool ends_default(const SqlReader& reader);
 /// Parses the clause after GENERATED.

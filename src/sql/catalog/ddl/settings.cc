@@ -1,15 +1,18 @@
 #include "ddl/settings.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
+#include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/generated.h"
 #include "ddl/recorded_columns.h"
+#include "ddl/schemas.h"
 #include "ddl/syntax.h"
 #include "ddl/user_types.h"
 #include "ddl/views.h"
@@ -44,6 +47,22 @@ Done take_definition(Settings& settings, Table& table) {
     return {};
 }
 
+/// Marks the members that `table` no longer declares as dropped, so that a later column of the same
+/// name does not show their values.
+void keep_dropped(const Table& before, Table& table) {
+    contract::DroppedColumns members = before.dropped;
+    for (std::size_t i = 0; i < before.fields.size(); ++i)
+        members.emplace(id_at(before, i), before.fields[i].member());
+    for (const auto& [old_id, member] : members) {
+        if (std::ranges::count(table.fields, member, &Field::member) > 0 ||
+            std::ranges::count(table.dropped | std::views::values, member) > 0)
+            continue;
+        const auto end = static_cast<std::int32_t>(table.fields.size() + table.dropped.size() + 1);
+        std::int32_t id = std::min(old_id, end);
+        while (!table.dropped.emplace(id, member).second) ++id;
+    }
+}
+
 bool has_same_key(const Table& one, const Table& other) {
     const auto key_of = [](std::vector<Field> fields) {
         std::erase_if(fields, [](const Field& field) { return !field.is_key; });
@@ -64,12 +83,21 @@ class SettingsChange {
 
     Done run(Settings settings) {
         DLOG_TRY(take_definition(settings, table_));
+        if (!before_.topic->is_stream() && !table_.fields.empty()) keep_dropped(before_, table_);
+        if (table_.fields.size() > before_.fields.size())
+            DLOG_TRY(check_column_count(table_.fields.size() + table_.dropped.size()));
+        if (const auto view = settings.find("view");
+            view != settings.end() && view->second.empty() && table_.fields.empty())
+            DLOG_TRY(check_no_view(database_, table_.name));
+        for (const std::string& name : table_.index_names())
+            if (name != table_.key_name() && std::ranges::count(before_.index_names(), name) == 0)
+                DLOG_TRY(check_free_index(database_, before_, name));
         // A topic can be created with an unknown type, which this statement may be correcting.
         was_readable_ = std::ranges::all_of(before_.fields, [&](const Field& field) {
             return database_.type_name(engine_type(field.type)).has_value();
         });
         DLOG_TRY(check_other_relations());
-        DLOG_TRY(check_key());
+        DLOG_TRY(check_key(settings.contains("cleanup.policy")));
         DLOG_TRY_ASSIGN(const auto counts, count_retyped_values());
         DLOG_TRY(save_table(database_, table_, std::move(settings)));
         table_ = table_of(table_.topic);
@@ -122,10 +150,18 @@ class SettingsChange {
         return {};
     }
 
-    /// A stream may get a key, which its records' keys then hold. A table's rows would change.
-    Done check_key() {
-        if (before_.topic->is_stream() || !was_readable_ || has_same_key(before_, table_))
-            return {};
+    /// A stream may get a key, which its records' keys then hold. A table's rows would change. In a
+    /// stream that is already compacted, a record without a key is obsolete anyway.
+    Done check_key(bool sets_policy) {
+        if (!was_readable_ || has_same_key(before_, table_)) return {};
+        if (before_.topic->is_stream()) {
+            if (!sets_policy) return {};
+            DLOG_TRY_ASSIGN(const bool lacks_keys, has_rows(database_, before_, "_key IS NULL"));
+            if (!lacks_keys) return {};
+            return reject("a setting cannot give " + quoted(table_.name) +
+                              " a PRIMARY KEY, because it has records without a key",
+                          "Use ALTER TABLE ... ADD PRIMARY KEY.");
+        }
         DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database_, before_));
         if (!is_filled) return {};
         return reject("a setting cannot change the PRIMARY KEY of " + quoted(table_.name) +
@@ -192,11 +228,17 @@ class SettingsChange {
         DLOG_TRY(check_generation(database_, table_, now));
         if (was == nullptr || was->default_value != now.default_value)
             DLOG_TRY(database_.check_default(std::make_shared<contract::Topic>(), now));
-        if (now.is_stored && (was == nullptr || !was->is_stored || is_changed(*was))) {
+        if (now.domain != (was == nullptr ? "" : was->domain))
+            return reject("a setting cannot change the domain of column " + quoted(now.name),
+                          "Use ALTER TABLE or ALTER DOMAIN.");
+        const bool needs_values = was == nullptr
+                                      ? now.is_stored || !now.default_value.empty()
+                                      : now.is_stored && (!was->is_stored || is_changed(*was));
+        if (needs_values && !before_.topic->is_stream()) {
             DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database_, table_));
-            if (is_filled && table_.topic->is_keyed())
+            if (is_filled)
                 return reject(
-                    "a setting cannot store the values of column " + quoted(now.name),
+                    "a setting cannot fill column " + quoted(now.name),
                     "Use ALTER TABLE ... ADD COLUMN, or ALTER COLUMN ... SET EXPRESSION.");
         }
         const bool is_same = was != nullptr && !is_changed(*was);

@@ -62,7 +62,8 @@ struct Redefinition {
             return false;
         const schema::Descriptor& was = topic->descriptor();
         if (!metadata::mirror_source_of(topic->configs).empty() || was.external) return false;
-        return was.schema != next.schema || was.constraints != next.constraints ||
+        const bool drops_view = !was.view.empty() && next.view.empty() && !next.has_schema();
+        return drops_view || was.schema != next.schema || was.constraints != next.constraints ||
                was.indexes != next.indexes || was.model() != next.model() ||
                was.is_table() != next.is_table();
     }
