@@ -38,7 +38,8 @@ so_far() { # OUTPUT SECONDS: ninja's progress according to its last output, or e
     local made=0 all=0 minutes
     # The steps that ninja announces with 0 are CMake's, before it has counted its own.
     read -r made all < <(grep -oE '^\[[1-9][0-9]*/[0-9]+\]' "$1" | tail -n 1 | tr -c '0-9\n' ' ') || true
-    if ((!made)); then
+    # The first of those looks up the commit, even if there is nothing to do.
+    if ((made < 2)); then
         (($2 == 0)) || printf ', %d s' "$2"
         return
     fi

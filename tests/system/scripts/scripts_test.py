@@ -29,7 +29,7 @@ def test_a_second_start_neither_sets_up_nor_builds():
 
 def test_a_start_with_nothing_to_do_says_nothing_of_it():
     call("run", "--version")
-    # On a busy machine a step shows its name and its time. One that has work to do also counts it: "compiling 1 of 2".
+    # On a busy machine a step shows its name and its time. One that has work to do also counts it: "compiling 2 of 3".
     assert re.fullmatch(r"((compiling|waiting for another build)(, \d+ s)?\n)*", call("run", "--version").stderr)
 
 
