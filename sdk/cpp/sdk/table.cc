@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "client/compaction_strategy.h"
+#include "client/key_encoder.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
 #include "record/expectation.h"
@@ -91,24 +92,47 @@ struct TableCore {
         return {};
     }
 
-    Result<std::int64_t> write(std::string_view key, Bytes value,
+    Result<std::shared_ptr<const client::KeyEncoder>> key_encoder() {
+        const std::lock_guard lock(asking);
+        if (encoder != nullptr) return encoder;
+        auto found =
+            core->call<client::KeyEncoder>([&](client::Cluster& cluster, Instant deadline) {
+                return client::describe_keys(cluster, topic, deadline);
+            });
+        // The call itself will fail too, with a better message.
+        if (!found && found.error().kind == ErrorKind::kBroker)
+            return std::make_shared<client::KeyEncoder>();
+        if (!found) return std::unexpected(std::move(found).error());
+        return encoder = std::make_shared<client::KeyEncoder>(*std::move(found));
+    }
+
+    Result<std::int64_t> write(std::string_view given_key, Bytes value,
                                std::optional<std::int64_t> version) {
         if (core->is_own_thread()) {
             return std::unexpected(
                 error_of(ErrorKind::kWouldBlock, "cannot block on the client's own thread"));
         }
+        DLOG_TRY_ASSIGN(const auto keys, key_encoder());
+        const auto key = keys->stored(given_key, !value.is_null());
+        if (!key) return std::unexpected(public_error(key.error()));
         const std::string expected = std::to_string(version.value_or(0));
         const Header header{.key = record::kExpectHeader, .value = expected};
         Outcome outcome;
         DLOG_TRY(producer.send({.topic = topic,
-                                .key = key,
+                                .key = *key,
                                 .value = value,
                                 .headers = HeaderList(&header, version ? 1 : 0)},
                                outcome));
         auto written = outcome.wait();
         if (written) return written->offset;
         Error error = std::move(written).error();
-        if (record::find_conflict(error.text)) error.kind = ErrorKind::kConflict;
+        if (record::find_conflict(error.text)) {
+            error.kind = ErrorKind::kConflict;
+        } else {
+            // The table may have got a key.format meanwhile.
+            const std::lock_guard lock(asking);
+            encoder.reset();
+        }
         return std::unexpected(std::move(error));
     }
 
@@ -118,6 +142,7 @@ struct TableCore {
     std::mutex asking;
     /// How the topic stores values, once that is known.
     std::optional<client::KeyedValues> stored;
+    std::shared_ptr<const client::KeyEncoder> encoder;
     std::mutex reading;
     /// Used only on the client thread.
     std::unique_ptr<client::KeyReader> reader;
@@ -176,12 +201,13 @@ Result<std::vector<Entry>> Table::get_many(std::span<const std::string_view> key
                                            TimePoint as_of) {
     std::vector<Entry> entries;
     if (keys.empty()) return entries;
-    DLOG_TRY_ASSIGN(const auto found,
-                    core_->read(std::vector<std::string>(keys.begin(), keys.end()), as_of));
-    for (const std::string_view key : keys) {
+    DLOG_TRY_ASSIGN(const auto encoder, core_->key_encoder());
+    std::vector<std::string> canonical;
+    for (const std::string_view key : keys) canonical.push_back(encoder->canonical(key));
+    DLOG_TRY_ASSIGN(const auto found, core_->read(canonical, as_of));
+    for (const std::string& key : canonical) {
         const auto at = std::ranges::find(found, key, &client::KeyEntry::key);
-        entries.push_back(at == found.end() ? Entry{.key = std::string(key)}
-                                            : sdk::public_entry(*at));
+        entries.push_back(at == found.end() ? Entry{.key = key} : sdk::public_entry(*at));
     }
     return entries;
 }
@@ -199,7 +225,8 @@ Result<TableWatch> Table::watch(std::string_view key) {
     DLOG_TRY(core_->core->call<void>([this](client::Cluster& cluster, Instant deadline) {
         return client::check_watch(cluster, core_->topic, deadline);
     }));
-    DLOG_TRY_ASSIGN(const auto only, core_->partition_of(key));
+    DLOG_TRY_ASSIGN(const auto encoder, core_->key_encoder());
+    DLOG_TRY_ASSIGN(const auto only, core_->partition_of(encoder->canonical(key)));
     // Fix the start offset before reading the current value, so that no change is missed.
     DLOG_TRY(only ? consumer.assign({core_->topic, *only}, From::end())
                   : consumer.assign_topic(core_->topic, From::end()));

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/json.h"
-#include "base/lookup.h"
 #include "base/result.h"
 #include "base/sorted.h"
 #include "base/text.h"
@@ -18,6 +17,7 @@
 #include "client/admin/admin.h"
 #include "client/compaction_strategy.h"
 #include "client/consumer/fetcher.h"
+#include "client/key_encoder.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
 #include "client/producer/single_record.h"
@@ -27,8 +27,6 @@
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "record/reader.h"
-#include "schema/key_text.h"
-#include "serde/cdc/table_format.h"
 
 namespace dlog::cli {
 
@@ -57,51 +55,21 @@ std::expected<void, std::string> read_time(const Session& session, const Invocat
     return {};
 }
 
-/// Returns the settings that determine a table's keys. After a broker error there are none: the
-/// command then fails with the same error and a better message.
-port::Task<client::Result<client::SettingValues>> describe_keys(Session* session,
-                                                                std::string topic) {
-    std::vector<std::string> names;
-    for (const std::string_view name :
-         {schema::kSetting, cdc::kKeyFormatSetting, cdc::kTimeUnitSetting, cdc::kDecimalsSetting})
-        names.emplace_back(name);
-    auto settings = co_await client::describe_table_settings(session->cluster, topic,
-                                                             std::move(names), session->deadline());
-    if (!settings && settings.error().kind == client::ErrorKind::kBroker)
-        co_return client::SettingValues();
-    co_return settings;
+/// After a broker error, the encoder changes no key: the command then fails with the same error and
+/// a better message.
+port::Task<client::Result<client::KeyEncoder>> describe_keys(Session* session, std::string topic) {
+    auto encoder =
+        co_await client::describe_keys(session->cluster, std::move(topic), session->deadline());
+    if (!encoder && encoder.error().kind == client::ErrorKind::kBroker)
+        co_return client::KeyEncoder();
+    co_return encoder;
 }
 
-std::vector<schema::Column> columns_in(const client::SettingValues& settings) {
-    return schema::parse_columns(value_or_empty(settings, schema::kSetting))
-        .value_or(std::vector<schema::Column>());
-}
-
-/// Gives each key of a table its canonical spelling. An invalid key stays as it is.
+/// Gives each key of a table its canonical spelling.
 port::Task<client::Result<void>> encode_keys(Session* session, KeyPlan* plan) {
-    DLOG_CO_TRY_ASSIGN(const auto settings, co_await describe_keys(session, plan->topic));
-    const std::vector<schema::Column> columns = columns_in(settings);
-    for (std::string& key : plan->keys) key = schema::encode_key(key, columns).value_or(key);
+    DLOG_CO_TRY_ASSIGN(const auto encoder, co_await describe_keys(session, plan->topic));
+    for (std::string& key : plan->keys) key = encoder.canonical(key);
     co_return {};
-}
-
-/// Returns the bytes under which a table stores the key, which may be those bytes already.
-std::expected<std::string, std::string> key_to_write(const client::SettingValues& settings,
-                                                     const std::string& key) {
-    const std::vector<schema::Column> columns = columns_in(settings);
-    const auto format =
-        cdc::TableFormat::of({.key_format = value_or_empty(settings, cdc::kKeyFormatSetting),
-                              .time_unit = value_or_empty(settings, cdc::kTimeUnitSetting),
-                              .decimals = value_or_empty(settings, cdc::kDecimalsSetting)},
-                             columns);
-    // The node validates the keys that are left as they are.
-    if (!format) return key;
-    const auto canonical = schema::encode_key(key, columns);
-    if (*format == nullptr)
-        return !canonical && cdc::KeyFormat::is_structured(key, columns) ? key : canonical;
-    const cdc::KeyFormat& keys = *(*format)->keys;
-    if (keys.schema_id() || !canonical || keys.read(key)) return key;
-    return keys.json_of(*canonical).value_or(key);
 }
 
 /// Formats an entry. `has_key` adds the key to text output, for results with multiple keys.
@@ -191,12 +159,11 @@ port::Task<client::Result<void>> check_value(Session* session, const KeyWrite* c
 port::Task<int> write_key(Session& session, KeyWrite change) {
     const auto checked = co_await check_value(&session, &change);
     if (!checked) co_return tell(checked.error());
-    const auto settings = co_await describe_keys(&session, change.topic);
-    if (!settings) co_return tell(settings.error());
-    const auto key = key_to_write(*settings, change.key);
-    // A table without validation accepts a tombstone with an invalid key.
-    if (!key && change.value) co_return tell(kFailed, key.error());
-    change.key = key.value_or(change.key);
+    const auto encoder = co_await describe_keys(&session, change.topic);
+    if (!encoder) co_return tell(encoder.error());
+    const auto key = encoder->stored(change.key, change.value.has_value());
+    if (!key) co_return tell(kFailed, key.error().detail);
+    change.key = *key;
     client::ProducerConfig config{.delivery_timeout = session.timeout};
     config.may_create_topics = false;
     std::vector<record::RecordHeader> headers;

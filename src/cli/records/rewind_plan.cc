@@ -57,7 +57,8 @@ Fingerprint fingerprint_of(const record::Record& record) {
 
 void RewindPlan::add_later(const record::Record& record) {
     if (!record.key) return;  // The record predates the topic's compact cleanup policy.
-    Key& key = keys_[std::string(as_text(*record.key))];
+    std::string scratch;
+    Key& key = keys_[std::string(prefixes_.unify(as_text(*record.key), scratch))];
     DLOG_ASSERT(key.earlier == kNoOffset, key.earlier);
     if (key.latest == kNoOffset) memory_bytes_ += kBytesPerKey + record.key->size();
     key.latest = record.offset;
@@ -67,7 +68,8 @@ void RewindPlan::add_later(const record::Record& record) {
 void RewindPlan::add_earlier(const record::Record& record) {
     DLOG_ASSERT(record.offset < cut_, record.offset, cut_);
     if (!record.key) return;
-    const auto found = keys_.find(as_text(*record.key));
+    std::string scratch;
+    const auto found = keys_.find(prefixes_.unify(as_text(*record.key), scratch));
     if (found == keys_.end()) return;
     found->second.earlier = record.offset;
     found->second.earlier_print = fingerprint_of(record);

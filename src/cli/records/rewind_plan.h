@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/key_prefixes.h"
 #include "record/reader.h"
 
 namespace dlog::cli {
@@ -42,7 +43,9 @@ enum class HistoryLoss : std::uint8_t { kNone, kCompaction, kRetention };
 /// first one that it lacks onward, then its own, each in offset order.
 class RewindPlan {
   public:
-    RewindPlan(Offset log_start, Offset cut) : log_start_(log_start), cut_(cut) {}
+    /// The changes have the first of `prefixes`.
+    RewindPlan(Offset log_start, Offset cut, KeyPrefixes prefixes = {})
+        : log_start_(log_start), cut_(cut), prefixes_(std::move(prefixes)) {}
 
     void add_later(const record::Record& record);
     void add_earlier(const record::Record& record);
@@ -74,6 +77,7 @@ class RewindPlan {
 
     const Offset log_start_;
     const Offset cut_;
+    const KeyPrefixes prefixes_;
     std::unordered_map<std::string, Key, Hash, std::equal_to<>> keys_;
     std::size_t memory_bytes_ = 0;
     bool has_earlier_gap_ = false;

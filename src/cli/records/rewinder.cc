@@ -21,6 +21,7 @@
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "schema/kind.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::cli {
 
@@ -235,7 +236,10 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     }
     cut = std::max(cut, start);
     if (cut > start) topic->had_records = true;
-    RewindPlan plan(start, cut);
+    KeyPrefixes prefixes =
+        cdc::KeyFormat::prefixes_of(value_or_empty(topic->settings, cdc::kKeyFormatSetting));
+    std::ranges::reverse(prefixes.all);  // Only the newest schema can express every key.
+    RewindPlan plan(start, cut, std::move(prefixes));
     const auto add_later = [&](const record::Record& one) -> Result<void> {
         plan.add_later(one);
         if (plan.memory_bytes() <= rewind->memory_bytes_left) return {};

@@ -5,6 +5,8 @@
 #include <memory>
 #include <string>
 
+#include "base/key_prefixes.h"
+
 namespace dlog {
 
 class RankRule;
@@ -28,6 +30,7 @@ struct CompactionStrategy {
     /// The topic is a table without a PRIMARY KEY, so its records replace each other by row id
     /// (`row_id.h`) instead of by key. Only with kOffset.
     bool uses_row_ids = false;
+    KeyPrefixes key_prefixes = {};
 
     /// True if the strategy picks each key's record by rank (see `rank.h`), so that compaction can
     /// retain an earlier record instead of a later one.
@@ -36,7 +39,8 @@ struct CompactionStrategy {
         return kind == Kind::kHeader || kind == Kind::kRule;
     }
     bool operator==(const CompactionStrategy& other) const {
-        return kind == other.kind && source == other.source && uses_row_ids == other.uses_row_ids;
+        return kind == other.kind && source == other.source && uses_row_ids == other.uses_row_ids &&
+               key_prefixes == other.key_prefixes;
     }
 };
 

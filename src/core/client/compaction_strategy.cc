@@ -7,6 +7,7 @@
 #include "cel/rules/rank_rule.h"
 #include "client/outcome.h"
 #include "protocol/messages/describe_configs.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::client {
 
@@ -39,12 +40,14 @@ port::Task<Result<SettingValues>> describe_table_settings(Cluster& cluster, std:
 
 port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster, std::string topic,
                                                          Instant deadline) {
-    DLOG_CO_TRY_ASSIGN(SettingValues values,
-                       co_await describe_table_settings(cluster, topic, {}, deadline));
+    const std::string format(cdc::kKeyFormatSetting);
+    DLOG_CO_TRY_ASSIGN(SettingValues values, co_await describe_table_settings(
+                                                 cluster, topic, std::vector(1, format), deadline));
     auto strategy = parse_strategy(
         values[std::string(kStrategySetting)], values[std::string(kStrategyHeaderSetting)],
         values[std::string(kStrategyFieldSetting)], values[std::string(kStrategyRuleSetting)]);
     if (strategy) {
+        strategy->key_prefixes = cdc::KeyFormat::prefixes_of(values[format]);
         auto compiled = rules::compile_strategy(*std::move(strategy));
         if (compiled) co_return *std::move(compiled);
     }

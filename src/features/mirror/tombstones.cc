@@ -89,7 +89,8 @@ class Unmatched {
             if (strategy_.uses_row_ids && !is_row_id(key)) {
                 take_key(row_id(partition_, record.offset.value), true, record, log);
             } else if (record.key) {
-                take_key(key, record.value.has_value(), record, log);
+                take_key(strategy_.key_prefixes.unify(key, key_), record.value.has_value(), record,
+                         log);
             }
         }
     }
@@ -118,6 +119,7 @@ class Unmatched {
     /// For each open transaction, the offset of its last batch in the mirror.
     std::map<ProducerId, Offset> transactions_;
     record::ReaderScratch scratch_;
+    std::string key_;  ///< scratch
 };
 
 using Finding = TombstoneCheck::Finding;

@@ -16,6 +16,7 @@
 #include "ddl/views.h"
 #include "duck/errors.h"
 #include "duck/types/json_fields.h"
+#include "serde/cdc/table_format.h"
 #include "session/group_by.h"
 #include "session/statement.h"
 #include "statements/live/progress.h"
@@ -492,6 +493,8 @@ class LivePlanner {
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
             described += topic->subjects.digest + (topic->has_row_ids() ? "\trow ids" : "");
+            if (topic->cdc)
+                described += topic->cdc->key_format + (topic->cdc->has_events ? "\tevents" : "");
             // For a windowed view, changes to unused columns must not trigger a rebuild, which
             // would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)

@@ -5,6 +5,7 @@ import random
 
 import psycopg
 import pytest
+from dlog_command import plant
 from sql_privileges_test import Guarded
 from waiting import eventually
 
@@ -200,6 +201,5 @@ def test_the_reader_and_the_author_of_a_view_need_the_privilege_to_read_the_grap
     guarded.dlog("acl", "add", "--allow", "bob", "--operation", "describe", "--topic", "private")
     for statement in [select, f"EXPLAIN {select}"]:
         assert "42501" in guarded.ask("bob", statement)
-    text = select.replace("'", "''")
-    assert guarded.ask("bob", f"CREATE TABLE \"ORDnext\" (i BIGINT) WITH (view = '{text}')") == ""
+    plant(guarded.dlog, "ORDnext", f"view={select}", author="bob")
     assert 'the author of "ORDnext" may not read private' in guarded.ask("root", 'SELECT * FROM "ORDnext"')

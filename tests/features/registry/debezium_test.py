@@ -180,6 +180,21 @@ def test_the_table_equals_postgresql_after_kills_of_each_part(site):
     eventually(lambda: site.target("SELECT * FROM town_sales ORDER BY town"), "the view", equals=totals)
 
 
+def test_the_connector_goes_on_when_the_source_widens_its_keys(site):
+    columns = "id {}, price numeric({},2), code varchar({}), n int, PRIMARY KEY (id, price, code)"
+    site.source(f"CREATE TABLE grown ({columns.format('int', 5, 2)})")
+    site.source("INSERT INTO grown SELECT i, i, 'a', 0 FROM generate_series(1, 9) i")
+    site.target(f"""CREATE TABLE "shop.public.grown" ({columns.format("int", 5, 2)}) WITH (format = 'debezium')""")
+    site.follow_guide("")
+    site.expect_equal("grown")
+    for change in "id TYPE bigint", "price TYPE numeric(12,2)", "code TYPE text":
+        site.target(f'ALTER TABLE "shop.public.grown" ALTER {change}')
+        site.source(f"UPDATE grown SET n = n + 1; ALTER TABLE grown ALTER {change}; UPDATE grown SET n = n * 2")
+        site.source("DELETE FROM grown WHERE id = (SELECT min(id) FROM grown)")
+    site.source("INSERT INTO grown VALUES (1::bigint << 40, 1234567.5, 'long', 0)")
+    site.expect_equal("grown")
+
+
 def test_events_without_schemas_need_only_the_documented_settings(site):
     converters = "".join(
         f"{part}.converter=org.apache.kafka.connect.json.JsonConverter\n{part}.converter.schemas.enable=false\n"

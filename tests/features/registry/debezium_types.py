@@ -39,8 +39,8 @@ def instants(clocks: tuple) -> tuple:
     return (*(day.format(clock) for day in DAYS for clock in clocks), *INFINITIES)
 
 
-def array(source: str, *values: str, target: str = "") -> Type:
-    return Type(source + "[]", (*values, "{}", "{NULL}"), target, is_key=False)
+def array(source: str, *values: str, target: str = "", is_key: bool = True) -> Type:
+    return Type(source + "[]", (*values, "{}", "{NULL}"), target, is_key=is_key)
 
 
 TIMES = [

@@ -135,7 +135,8 @@ def test_records_in_the_wrong_partition_are_skipped_once_the_topic_has_a_primary
     with Follower(node, "placed", file) as follower:
         follower.says("following")
         assert values(file, "a") == {"a": '{"n":2}'}
-        dlog("topic", "alter", "placed", "-c", "schema=id TEXT PRIMARY KEY, n INT", at=node)
+        dlog("topic", "alter", "placed", "-c", "schema=id TEXT PRIMARY KEY, n INT", "-c", "schema.validation=false",
+             at=node)
         follower.says("in the wrong partition")
         wait_until_current(file)
         assert values(file, "a") == {"a": '{"n":1}'}

@@ -106,7 +106,7 @@ def test_result_columns_have_the_names_and_types_that_clients_expect(node):
         assert (labels.name, labels.type_code) == ("array_agg", psycopg.postgres.types["name"].array_oid)
 
 
-def test_the_catalog_lists_the_columns_of_any_view_until_its_setting_is_edited(node):
+def test_the_catalog_lists_the_columns_of_any_view_also_after_its_setting_is_edited(node):
     listed = "SELECT attname FROM pg_attribute WHERE attrelid = 'deep'::regclass"
     with connect(node) as sql:
         sql.execute("CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE b (LIKE a INCLUDING ALL)")
@@ -124,5 +124,5 @@ def test_the_catalog_lists_the_columns_of_any_view_until_its_setting_is_edited(n
         assert sql.execute(key).description[0].type_code == 22
         assert sql.execute(key, binary=True).fetchone() == (struct.pack(">6ih", 1, 0, 21, 1, 0, 2, 1),)
         dlog(node, "topic", "alter", "deep", "--config", "view=WITH w AS (SELECT 1 AS other) FROM w")
-        assert outcome(sql, listed) == []
+        assert outcome(sql, listed) == [("other",)]
         assert outcome(sql, "SET default_with_oids = true") == "55P02"

@@ -5,6 +5,7 @@ import subprocess
 
 import psycopg
 import pytest
+from dlog_command import plant
 from following import described, dlog, error_of, records
 from node import BINARY, Node, answers, free_port
 from sql_clients import connect
@@ -187,10 +188,7 @@ def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals
 
 def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
     for name, setting in [("eve_peek", "view=FROM salaries"), ("eve_ids", "schema=n INT DEFAULT nextval('ids')")]:
-        with users.connect("eve") as eve:
-            key, value = setting.split("=")
-            eve.execute(f"CREATE TABLE {name} (n INT)")
-            eve.execute(f'ALTER TABLE {name} SET ("{key}" = $${value}$$)')
+        plant(lambda *words: dlog(users.node, *words, check=True).stdout, name, setting, author="eve")
     with users.connect("root") as root:
         root.execute("CREATE SEQUENCE ids; ALTER TABLE eve_ids ADD COLUMN note TEXT")
         insert = "INSERT INTO eve_ids (note) VALUES ('a')"

@@ -5,10 +5,11 @@ A transcript has one statement on each line, and behind it PostgreSQL's answer o
 
 import concurrent.futures
 import pathlib
+from functools import partial
 
 import psycopg
 import pytest
-from dlog_command import dlog
+from dlog_command import dlog, plant
 from node import Node
 from postgresql import PostgreSql
 from sql_clients import connect
@@ -159,19 +160,19 @@ def test_expressions_that_were_set_by_hand_are_judged_too(node):
     with connect(node) as connection:
         connection.execute("CREATE TABLE secrets AS SELECT 'hidden' AS word")
         schema = "schema=a INT, b TEXT DEFAULT (SELECT max(word) FROM secrets)"
-        dlog(node, "topic", "create", "bait", "--config", schema)
+        plant(partial(dlog, node), "bait", schema)
         assert answer(connection, "INSERT INTO bait (a) VALUES (1)") == ["ERROR 0A000"]
         connection.execute("ALTER TABLE bait ALTER b DROP DEFAULT")
         connection.execute("INSERT INTO bait (a) VALUES (1)")
         check = "constraints=c CHECK ((SELECT max(word) FROM secrets) > 'h');"
-        dlog(node, "topic", "create", "lure", "--config", "schema=a INT", "--config", check)
+        plant(partial(dlog, node), "lure", "schema=a INT", check)
         assert answer(connection, "INSERT INTO lure (a) VALUES (2)") == ["ERROR 0A000"]
 
 
 @pytest.mark.parametrize("call", ["setval('loot', 7)", "set_config('a.b', 'c', false)", "pg_notify('a', 'b')",
                                   "pg_advisory_lock(1)", "pg_terminate_backend(1)", "(FROM query('SELECT 1'))"])
 def test_a_view_cannot_act_with_the_rights_of_its_reader(node, topic, call):
-    dlog(node, "topic", "create", topic, "--config", f"view=SELECT {call} AS a")
+    plant(partial(dlog, node), topic, f"view=SELECT {call} AS a")
     with connect(node) as connection:
         assert answer(connection, f'SELECT * FROM "{topic}"') == ["ERROR 42501"]
 
@@ -185,7 +186,7 @@ def test_no_setting_stalls_the_catalog_or_escapes_from_a_dump(node):
         "evil": "schema=id INT DEFAULT 1 /*(*/ )); CREATE ROLE evil SUPERUSER; SELECT ((1 /*)*/",
     }
     for name, setting in settings.items():
-        dlog(node, "topic", "create", name, "--config", setting)
+        plant(partial(dlog, node), name, setting)
     with connect(node) as connection:
         listed = "SELECT table_name, column_default FROM information_schema.columns WHERE table_name IN"
         assert answer(connection, f"{listed} {tuple(settings)} ORDER BY 1") == ["evil|None", "plain|None"]

@@ -33,9 +33,9 @@ class Guarded:
         self.dlog("acl", "add", "--allow", "bob", "--operation", "all", "--topic", "ORD*")
         eventually(lambda: answers(self.port), "the PostgreSQL port is open")
 
-    def dlog(self, *words: str) -> None:
+    def dlog(self, *words: str) -> str:
         command = [BINARY, *words, "--bootstrap", self.node.bootstrap]
-        subprocess.run(command, check=True, capture_output=True, timeout=PATIENCE_S)
+        return subprocess.run(command, check=True, capture_output=True, text=True, timeout=PATIENCE_S).stdout
 
     def connect(self, user: str) -> psycopg.Connection:
         return psycopg.connect(f"postgresql://{user}:{PASSWORD}@127.0.0.1:{self.port}/dlog", autocommit=True)
@@ -97,7 +97,7 @@ def test_an_index_needs_the_right_to_alter_the_topic(guarded):
 
 def test_a_view_of_another_user_hides_no_table(guarded):
     guarded.ask("root", "CREATE TABLE orders (what VARCHAR)", "INSERT INTO orders VALUES ('real')")
-    view = "CREATE TABLE \"ORDERS\" (i INT) WITH (view = 'SELECT ''forged'' AS what')"
+    view = "CREATE VIEW \"ORDERS\" AS SELECT 'forged' AS what"
     assert "differs only in case" in guarded.ask("bob", view)
     assert guarded.ask("root", 'SELECT what FROM "orders"', "SELECT what FROM Orders") == "real\nreal\n"
     assert "permission denied for table orders" in guarded.ask("bob", "SELECT what FROM orders")

@@ -98,6 +98,57 @@ def test_settings_give_the_result_of_the_same_ddl(sql, alter, action):
         assert found == wanted, (rows, dependent)
 
 
+# The rest of a CREATE statement after the relation's name, and the settings that make the same definition.
+DEFINITIONS = {
+    "(n INT DEFAULT 5)": {"schema": "n INT DEFAULT 5"},
+    "(n SMALLINT DEFAULT 99999)": {"schema": "n SMALLINT DEFAULT 99999"},
+    "(n INT DEFAULT nextval('absent'))": {"schema": "n INT DEFAULT nextval('absent')"},
+    "(n NOSUCH)": {"schema": "n NOSUCH"},
+    "(n NOSUCH[])": {"schema": "n NOSUCH[]"},
+    "(n INT DEFAULT (SELECT 1))": {"schema": "n INT DEFAULT (SELECT 1)"},
+    "(n INT, g INT GENERATED ALWAYS AS (m) VIRTUAL)": {"schema": "n INT, g INT GENERATED ALWAYS AS (m) VIRTUAL"},
+    "(n INT, g INT GENERATED ALWAYS AS (n) VIRTUAL)": {"schema": "n INT, g INT GENERATED ALWAYS AS (n) VIRTUAL"},
+    "(n INT, CHECK (n > 0))": {"schema": "n INT", "constraints": "c CHECK (n > 0)"},
+    "(n INT, CHECK (m > 0))": {"schema": "n INT", "constraints": "c CHECK (m > 0)"},
+    "(n INT); CREATE INDEX ON {0} (n)": {"schema": "n INT", "indexes": "i{0} btree (n)"},
+    "(n INT); CREATE INDEX ON {0} (m)": {"schema": "n INT", "indexes": "i{0} btree (m)"},
+    "(n TEXT); CREATE INDEX ON {0} USING bm25 (n)": {"schema": "n TEXT", "indexes": "i{0} bm25 (n)"},
+    "AS SELECT 1 AS n": {"view": "SELECT 1 AS n"},
+    "AS SELEC 1": {"view": "SELEC 1"},
+    "AS SELECT m": {"view": "SELECT m"},
+    "AS FROM absent": {"view": "FROM absent"},
+}
+
+
+@pytest.mark.parametrize("definition", DEFINITIONS)
+def test_a_new_topic_passes_the_checks_of_the_same_ddl(node, sql, alter, definition):
+    by_ddl, by_creation, by_change = (next(NAMES) for _ in range(3))
+    settings = DEFINITIONS[definition]
+    kind = "VIEW" if "view" in settings else "STREAM"
+    is_rejected = bool(error_of(sql, f"CREATE {kind} {by_ddl} {definition.format(by_ddl)}"))
+    options = [f"--config={name}={value.format(by_creation)}" for name, value in settings.items()]
+    dlog(node, "topic", "create", by_creation, *options, code=int(is_rejected))
+    assert (by_creation in dlog(node, "topic", "list").split()) != is_rejected
+    dlog(node, "topic", "create", by_change)
+    assert bool(alter(by_change, settings)) == is_rejected
+
+
+def test_a_definition_that_involves_other_topics_needs_sql(node, sql, alter):
+    sql.execute("CREATE TABLE referenced (id INT PRIMARY KEY); CREATE SEQUENCE counter; CREATE TYPE hue AS ENUM ('a')")
+    for constraint in "c UNIQUE (n)", "c FOREIGN KEY (n) REFERENCES referenced (id)":
+        options = ("-c", "schema=n INT", "-c", f"constraints={constraint}")
+        assert "Use CREATE TABLE" in dlog(node, "topic", "create", next(NAMES), *options, code=1)
+        for rest in "(n INT) WITH (constraints = '{}')", "WITH (constraints = '{}') AS SELECT 1 AS n":
+            assert "in the statement" in error_of(sql, f"CREATE TABLE {next(NAMES)} {rest.format(constraint)}")
+    assert "ALTER SEQUENCE" in alter("counter", {"sequence": ""})
+    assert "ALTER TYPE" in alter("hue", {"sql.object": "enum 'b'"})
+
+
+def test_a_definition_that_is_too_long_for_a_setting_names_the_limit(sql):
+    columns = ", ".join(f"{'c' * 50}{number} INT" for number in range(1000))
+    assert "at most 32767" in error_of(sql, f"CREATE TABLE {next(NAMES)} ({columns})")
+
+
 def test_a_unique_key_from_a_setting_is_enforced(sql, alter):
     table = create(sql, ROWS["clean"], "")
     assert alter(table, {"constraints": "c{0} UNIQUE (n)"}) == ""
@@ -164,6 +215,7 @@ def test_the_keys_of_a_former_stream_never_replace_rows(node, sql, alter):
 
 @pytest.mark.parametrize(("kind", "fitting", "misfit"), [
     ("DOUBLE PRECISION", "1e+308", "1e999"), ("DOUBLE PRECISION", "-Infinity", "1e-999"), ("REAL", " 1e38", "1e39"),
+    ("NUMERIC(5,2)", "1.2300", "1.234"),
     ("TIMESTAMP(1)", "2020-01-01 00:00:00.500", "2020-01-01 00:00:00.55"), ("TIME(0)", "10:00:00.0", "10:00:00.5"),
     ("TIMESTAMPTZ(3)", "2020-01-01T00:00:00.123Z", "2020-01-01T00:00:00.1234+01"),
 ])  # fmt: skip
@@ -172,3 +224,85 @@ def test_a_string_must_be_within_the_range_and_precision_of_its_type(node, sql, 
     sql.execute(f"CREATE TABLE {table} (v {kind})")
     dlog(node, "produce", table, text=f'{{"v":"{fitting}"}}\n')
     assert "is not a valid" in dlog(node, "produce", table, text=f'{{"v":"{misfit}"}}\n', code=1)
+
+
+def test_a_table_rejects_bytes_that_look_hexadecimal(node, sql):
+    sql.execute("CREATE TABLE blobs (k BYTEA PRIMARY KEY, v BYTEA)")
+    produce = ("produce", "blobs", "--key-separator", "|")
+    assert "escape each one" in dlog(node, *produce, text=r'a|{"v":"\\x00ff"}' + "\n", code=1)
+    dlog(node, *produce, text=r'\x00ff|{"k":"\\x00ff","v":"\\x00\\xFF"}' + "\n")
+    assert sql.execute("FROM blobs").fetchall() == [(b"\0ff", b"\0\xff")]
+    sql.execute("UPDATE blobs SET v = k")
+    dlog(node, *produce, text=dlog(node, "consume", "blobs", "--format", "%k|%v\n"))
+    assert sql.execute("FROM blobs").fetchall() == [(b"\0ff", b"\0ff")]
+
+
+@pytest.mark.parametrize(("columns", "value"), [
+    ("v FLOAT8[]", '["1e999"]'), ("v REAL[]", "[1e39]"), ("v STRUCT(f REAL)", '{"f":"1e-60"}'),
+    ("n INT, v INT GENERATED ALWAYS AS (1 / n) VIRTUAL", 'null,"n":0'),
+])  # fmt: skip
+def test_the_reader_of_a_stream_is_told_of_each_lost_value(node, sql, columns, value):
+    stream = next(NAMES)
+    sql.execute(f"CREATE STREAM {stream} ({columns})")
+    dlog(node, "produce", stream, text=f'{{"v":{value}}}\n')
+    with connect(node) as reader:
+        warnings = []
+        reader.add_notice_handler(lambda notice: warnings.append(notice.message_primary))
+        assert reader.execute(f"SELECT v FROM {stream}").fetchall() == [(None,)]
+    assert [warning[:8] for warning in warnings] == ["1 record"]
+
+
+def test_a_format_cannot_make_rows_unreadable(sql, alter):
+    table = create(sql, ROWS["clean"], "")
+    formats = [{"format": "debezium"}, {"key.format": '{{"id":0}}'}]
+    assert all("TRUNCATE" in alter(table, settings) for settings in formats)
+    sql.execute(f"TRUNCATE {table}")
+    assert not any(alter(table, settings) for settings in formats)
+
+
+def test_a_key_is_declared_only_over_records_that_are_valid_rows(node, sql, alter):
+    dlog(node, "topic", "create", "mixed", "--partitions", "3", "-c", "cleanup.policy=compact")
+    producer = confluent_kafka.Producer({"bootstrap.servers": node.bootstrap})
+    for number in range(20):
+        producer.produce("mixed", key=str(number), value='{"n":0.5}')
+    assert producer.flush(PATIENCE_S) == 0
+    keyed = {"schema": "id INT PRIMARY KEY, n REAL"}
+    assert "dlog topic repartition" in alter("mixed", keyed)
+    dlog(node, "topic", "repartition", "mixed", "sorted", "--partitions", "3")
+    assert "schema.validation=false" in alter("sorted", {"schema": "id INT PRIMARY KEY, n INT"})
+    assert alter("sorted", keyed) == ""
+    assert sql.execute("SELECT count(id), sum(n) FROM sorted").fetchall() == [(20, 10)]
+
+
+@pytest.mark.filterwarnings("ignore:alter_configs has been deprecated")
+def test_a_request_that_replaces_all_settings_does_not_drop_a_definition_by_omission(node, sql):
+    sql.execute("CREATE TABLE omitted (n INT CHECK (n > 0))")
+    client = admin.AdminClient({"bootstrap.servers": node.bootstrap})
+    (done,) = client.alter_configs([admin.ConfigResource("topic", "omitted", {"max.message.bytes": "9999"})]).values()
+    assert "IncrementalAlterConfigs" in str(done.exception(PATIENCE_S))
+
+
+@pytest.mark.parametrize(("value", "remedy"), [
+    ('{"schema":{"type":"struct"},"payload":{"n":1}}', "schemas.enable=false"),
+    ('{"before":null,"after":{"n":1},"op":"c"}', "format=debezium"),
+])  # fmt: skip
+def test_an_envelope_is_not_taken_for_an_empty_row(node, sql, value, remedy):
+    table, stream = next(NAMES), next(NAMES)
+    sql.execute(f"CREATE TABLE {table} (n INT) WITH (schema.undeclared.members = 'keep')")
+    assert remedy in dlog(node, "produce", table, text=value + "\n", code=1)
+    sql.execute(f"CREATE STREAM {stream} (n INT)")
+    dlog(node, "produce", stream, text=value + "\n")
+    assert remedy in sql.execute(f"SELECT _error FROM {stream}").fetchone()[0]
+
+
+@pytest.mark.parametrize(("ddl", "after"), [
+    ("RENAME v TO old; ALTER TABLE {} ADD v TEXT", '{"old":null,"v":"new"}'),
+    ("RENAME v TO old; ALTER TABLE {} ADD v TEXT", '{"old":"a","v":"new"}'),
+    ("DROP v; ALTER TABLE {} ADD v TEXT", '{"v":"new"}'), ("DROP v; ALTER TABLE {} RENAME w TO v", '{"v":"new"}'),
+])  # fmt: skip
+def test_an_event_with_a_reused_column_name_is_rejected(node, sql, ddl, after):
+    table = next(NAMES)
+    sql.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, v TEXT, w TEXT) WITH (format = 'debezium')")
+    sql.execute(f"ALTER TABLE {table} {ddl.format(table)}")
+    line = f'1|{{"op":"c","after":{after}}}\n'
+    assert "create the table again" in dlog(node, "produce", table, "--key-separator", "|", text=line, code=1)

@@ -1,5 +1,7 @@
 """schema.validation=true: a producer is refused just what SQL would show a reason for in `_error`."""
 
+import contextlib
+import decimal
 import json
 import random
 import re
@@ -83,6 +85,16 @@ def make(node, topic: str, **config: str) -> None:
     admin.create_topics([confluent_kafka.admin.NewTopic(topic, 1, 1, config=config)])[topic].result(PATIENCE_S)
 
 
+def is_changed(value: bytes) -> bool:
+    """SQL can read these values, but it rounds such a decimal, and libpq ends such a text early."""
+    if value == rb'{"name":"\u0000"}':
+        return True
+    price = re.fullmatch(rb'{"price":"?([-+.eE\d ]+)"?}', value)
+    with contextlib.suppress(decimal.InvalidOperation):
+        return bool(price) and decimal.Decimal(price[1].decode()) * 100 % 1 != 0
+    return False
+
+
 def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
     make(node, "loose")
     make(node, "strict", schema_validation="true")
@@ -108,7 +120,8 @@ def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
         rows = connection.execute("SELECT _offset, _error FROM loose ORDER BY _offset").fetchall()
     assert len(rows) == len(written)
     in_sql = {value: error for value, (_, error) in zip(written, rows)}
-    wrong = {value: error for value, error in in_sql.items() if (error is not None) != (value in refused)}
+    wrong = {value: error for value, error in in_sql.items()
+             if (error is not None or is_changed(value)) != (value in refused)}
     assert not wrong
     assert 100 < len(refused) < len(set(written)) - 100
 
@@ -124,6 +137,22 @@ WRITTEN = [
 def is_alias(table: str, key: str) -> bool:
     """SQL can read these floats, but they equal 0.0 and nan."""
     return table.startswith("share") and key in ("-0.0", "-nan", "[-0.0,1]", '["-nan",1]')
+
+
+ARRAYS = {"names": "VARCHAR[]", "wholes": "BIGINT[]", "blobs": "BYTEA[]", "instants": "TIMESTAMPTZ[]"}
+
+
+def arrays(count: int) -> set[str]:
+    """Texts that are nearly those of arrays."""
+    chance = random.Random(3)
+    parts = [*"a1 ,'\\\"[]{(:=\t", "NULL", "null", "-7", "\\x00", "\\x5C", "2024-01-05 10:11:12+00", "infinity"]
+
+    def element() -> str:
+        text = "".join(chance.choices(parts, k=chance.choice([0, 1, 1, 1, 2, 3])))
+        return chance.choice([text, "'" + re.sub(r"['\\]", r"\\\g<0>", text) + "'"])
+
+    return {"[" + chance.choice([", ", ", ", ","]).join(element() for _ in range(chance.randrange(3))) + "]"
+            for _ in range(count)}  # fmt: skip
 
 
 def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
@@ -146,8 +175,11 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
     with psycopg.connect(
         host="127.0.0.1", port=node.postgres_port, user="ann", dbname="dlog", autocommit=True
     ) as connection:
-        for column, kind in COLUMNS.items():
-            for form, keys in {"one": plain, "two": listed}.items():
+        for column, kind in (COLUMNS | ARRAYS).items():
+            forms = {"one": plain, "two": listed}
+            if column in ARRAYS:
+                forms = {"one": arrays(900), "two": {f"[{json.dumps(text)},1]" for text in arrays(100)}}
+            for form, keys in forms.items():
                 columns = f"k {kind}, i INTEGER, PRIMARY KEY (k{', i' if form == 'two' else ''})"
                 tables[f"{column}_{form}"] = keys
                 connection.execute(f"CREATE TABLE {column}_{form} ({columns}) WITH (schema.validation = false)")
@@ -164,7 +196,7 @@ def test_a_key_is_the_text_that_sql_writes_and_no_other(node):
             assert errors.keys() == keys
             wrong |= {(table, key): error for key, error in errors.items()
                       if (error is not None or is_alias(table, key)) != ((f"{table}_strict", key) in refused)}
-            assert table.startswith(("name", "more")) or 1 <= list(errors.values()).count(None) < len(keys) / 2
+            assert table.startswith(("name", "more", "blobs")) or 1 <= list(errors.values()).count(None) < len(keys) / 2
         assert not wrong, "\n".join(map(str, wrong.items()))
 
 

@@ -5,6 +5,7 @@ import urllib.request
 
 import drivers
 import pytest
+from dlog_command import plant
 from node import BINARY, Node
 from proofs_test import run
 from waiting import PATIENCE_S
@@ -109,7 +110,8 @@ def test_a_table_whose_rows_were_not_moved_stays(node, tmp_path):
 
 def test_a_view_is_one_select_and_a_broken_one_hinders_nobody(node):
     for name, query in {"broken": "SELECT FROM", "several": "SELECT 1; DROP TABLE people"}.items():
-        assert dlog(node, "topic", "create", name, "--config", f"view={query}").returncode == 0
+        assert dlog(node, "topic", "create", name, "--config", f"view={query}").returncode == 1
+        plant(lambda *words: dlog(node, *words).check_returncode(), name, f"view={query}")
     assert sql(node, "SELECT count(*) AS n FROM people") == "n\n2\n"
     assert sql(node, "BEGIN", "SELECT count(*) AS n FROM people, (SELECT 1 AS broken)", "COMMIT") == "n\n2\n"
 

@@ -8,7 +8,7 @@ import psycopg
 import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AclBindingFilter, AdminClient
-from dlog_command import dlog, dlog_at
+from dlog_command import dlog, dlog_at, plant
 from node import Node
 from protected_nodes import MARKER, PASSWORD, AuthenticatingNode, as_owner, files_with_marker
 from psycopg import errors
@@ -72,8 +72,12 @@ def test_a_tenant_sees_no_foreign_name_whatever_the_acls_allow(node, acme, rival
 
 
 def forge(user: User, topic: str, settings: dict[str, str]) -> None:
-    """Unlike SQL, CreateTopics does not add the tenant's prefix to the names in a definition."""
-    user.run("topic", "create", topic, *(f"--config={name}={text}" for name, text in settings.items()))
+    """Gives the user a definition that has bypassed the checks of DDL, and has no tenant's prefix in its names."""
+    options = [f"{name}={text}" for name, text in settings.items()]
+    if "live.query" in settings:
+        user.run("topic", "create", topic, *(f"--config={option}" for option in options))
+    else:
+        plant(User(user.node, "root").run, topic, *options, author=user.name)
 
 
 def test_an_operators_ddl_does_not_run_a_tenants_view_with_its_own_privileges(node, acme, rival):

@@ -86,6 +86,9 @@ class TableWatch {
 /// Key-value access to a compacted topic. Thread-safe. Calls block until the broker responds. A
 /// read sees every write that was acknowledged before it began. With `as_of`, it sees the table at
 /// that time, as far back as the topic retains history. The client must outlive the table.
+///
+/// With a PRIMARY KEY, "07" names the same BIGINT key as "7", and entries have the latter spelling.
+/// The key's type is looked up at the first call, and after a failed write.
 class Table {
   public:
     Table(Table&& other) noexcept;

@@ -2,11 +2,16 @@
 
 #include "metadata/mirror_source.h"
 #include "metadata/topic_config.h"
+#include "serde/cdc/key_format.h"
 
 namespace dlog::metadata {
 
 std::string fault_of_keyed_partitions(const schema::Descriptor& topic,
                                       std::size_t partition_count) {
+    if (partition_count > 1 &&
+        !cdc::KeyFormat::prefixes_of(topic.conversion.key_format).all.empty())
+        return "A table whose key.format has several schemas must have one partition, because "
+               "producers hash a key's schema too.";
     if (partition_count <= kKeyedPartitionsMax || !topic.is_keyed()) return {};
     return "A table with a PRIMARY KEY or with changed rows can have at most " +
            std::to_string(kKeyedPartitionsMax) + " partitions, not " +

@@ -532,6 +532,8 @@ TopicConfig effective_topic_config(TopicSpec topic, const ConfigMap& broker) {
     }
     config.compaction_strategy = strategy_of(topic.configs);
     config.compaction_strategy.uses_row_ids = topic.descriptor.is_keyless_table();
+    config.compaction_strategy.key_prefixes =
+        cdc::KeyFormat::prefixes_of(topic.descriptor.conversion.key_format);
     return config;
 }
 

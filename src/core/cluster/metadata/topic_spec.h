@@ -33,9 +33,8 @@ struct TopicDraft {
                                                        std::string_view value);
     void erase(std::string_view name);
 
-    operator TopicSpec() const {
-        return {configs, descriptor};
-    }  // NOLINT: as string to string_view
+    // NOLINTNEXTLINE(google-explicit-constructor): as a string converts to a string_view
+    operator TopicSpec() const { return {configs, descriptor}; }
 };
 
 }  // namespace dlog::metadata

@@ -196,6 +196,12 @@ std::string member_clause_text(std::string_view member) {
 
 }  // namespace
 
+std::vector<Column> key_columns_of(std::span<const Column> columns) {
+    std::vector<Column> key;
+    std::ranges::copy_if(columns, std::back_inserter(key), &Column::is_key);
+    return key;
+}
+
 bool has_key(const std::vector<Column>& columns) {
     return std::ranges::any_of(columns, &Column::is_key);
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <expected>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -60,5 +61,6 @@ struct Schema {
 [[nodiscard]] std::string columns_text(const std::vector<Column>& columns);
 /// Returns true if there is a PRIMARY KEY, in which case each key's latest record is a row.
 [[nodiscard]] bool has_key(const std::vector<Column>& columns);
+[[nodiscard]] std::vector<Column> key_columns_of(std::span<const Column> columns);
 
 }  // namespace dlog::schema

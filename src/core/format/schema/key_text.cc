@@ -223,6 +223,36 @@ KeyText jsonb_key(std::string_view text) {
     return json && append_jsonb_key(key, *json) ? KeyText(std::move(key)) : std::nullopt;
 }
 
+/// The characters that DuckDB quotes in an element.
+constexpr std::string_view kArraySigns = "\"'(),:=[]{}";
+constexpr std::string_view kArraySpaces = " \t\n\v\f\r";
+
+/// Removes a quoted element from the start of the text.
+KeyText take_quoted_element(std::string_view& text) {
+    std::string element;
+    for (std::size_t at = 1; at < text.size(); ++at) {
+        if (text[at] == text[0]) {
+            text.remove_prefix(at + 1);
+            return element;
+        }
+        if (text[at] == '\\' && at + 1 < text.size()) ++at;
+        element += text[at];
+    }
+    return std::nullopt;
+}
+
+KeyText array_key(std::string_view text, const KeyType& type) {
+    auto elements = split_array(text);
+    if (!elements) return std::nullopt;
+    for (KeyText& element : *elements) {
+        if (!element) continue;
+        element = type.kind == KeyKind::kBytes ? blob_text(bytes_of_blob(*element))
+                                               : key_text(*element, type.element());
+        if (!element) return std::nullopt;
+    }
+    return join_array(*elements);
+}
+
 std::expected<std::string, std::string> encode_columns(std::string_view key,
                                                        std::span<const Column> columns,
                                                        KeyText (*encode)(std::string_view,
@@ -248,8 +278,8 @@ std::expected<std::string, std::string> encode_columns(std::string_view key,
 
 KeyType key_type_of(std::string_view sql_type) {
     std::string_view element = trim(sql_type);
-    const bool is_array = element.ends_with(']');
-    while (element.ends_with(']') && element.contains('['))
+    int dimensions = 0;
+    for (; element.ends_with(']') && element.contains('['); ++dimensions)
         element = trim(element.substr(0, element.rfind('[')));
     const std::string declared = lower_ascii(element);
     std::string name = declared;
@@ -263,7 +293,8 @@ KeyType key_type_of(std::string_view sql_type) {
     KeyType type = named == std::end(kKeyKinds)
                        ? numeric_key_type(declared)
                        : KeyType{.kind = named->kind, .modifier = modifier, .scale = named->scale};
-    type.is_array = is_array;
+    type.is_array = dimensions > 0;
+    type.is_nested = dimensions > 1 || (type.is_array && type.kind == KeyKind::kStruct);
     return type;
 }
 
@@ -284,7 +315,8 @@ std::optional<std::string> key_text(std::string_view text, const KeyType& type) 
     };
     if (type.kind == KeyKind::kBytes && !type.is_array) return bytes_key(text);
     if (!is_utf8(text)) return std::nullopt;
-    if (type.is_array) return unchanged_if(text.starts_with('['));
+    if (type.is_nested) return unchanged_if(text.starts_with('['));
+    if (type.is_array) return array_key(text, type);
     switch (type.kind) {
         case KeyKind::kChar:
             return KeyText(text.substr(0, text.find_last_not_of(' ') + 1));
@@ -341,6 +373,45 @@ std::optional<std::vector<std::string>> split_key(std::string_view key, std::siz
                                                      : std::string(part->value));
     }
     return texts.size() == column_count ? std::optional(std::move(texts)) : std::nullopt;
+}
+
+std::string join_array(std::span<const std::optional<std::string>> elements) {
+    std::string text = "[";
+    for (const KeyText& element : elements) {
+        if (&element != elements.data()) text += ", ";
+        if (!element || (!element->empty() && trim(*element, kArraySpaces) == *element &&
+                         element->find_first_of(kArraySigns) == text.npos &&
+                         !equal_ignoring_case(*element, "null"))) {
+            text += element.value_or("NULL");
+            continue;
+        }
+        text += '\'';
+        for (const char c : *element) text.append(c == '\'' || c == '\\' ? "\\" : "").push_back(c);
+        text += '\'';
+    }
+    return text + ']';
+}
+
+std::optional<ArrayElements> split_array(std::string_view text) {
+    text = trim(text, kArraySpaces);
+    if (!text.starts_with('[') || !text.ends_with(']')) return std::nullopt;
+    text = trim(text.substr(1, text.size() - 2), kArraySpaces);
+    ArrayElements elements;
+    for (bool has_more = !text.empty(); has_more;) {
+        if (text.starts_with('\'') || text.starts_with('"')) {
+            if (!elements.emplace_back(take_quoted_element(text))) return std::nullopt;
+        } else {
+            const std::string_view word =
+                trim(text.substr(0, text.find_first_of(",\"'[]{}")), kArraySpaces);
+            if (word.empty()) return std::nullopt;
+            elements.push_back(equal_ignoring_case(word, "null") ? KeyText() : KeyText(word));
+            text.remove_prefix(word.size());
+        }
+        text = trim(text, kArraySpaces);
+        has_more = text.starts_with(',');
+        if (has_more) text = trim(text.substr(1), kArraySpaces);
+    }
+    return text.empty() ? std::optional(std::move(elements)) : std::nullopt;
 }
 
 std::expected<std::string, std::string> encode_key(std::string_view key,

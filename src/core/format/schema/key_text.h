@@ -42,12 +42,18 @@ enum class KeyKind : std::uint8_t {
 struct KeyType {
     KeyKind kind = KeyKind::kText;
     bool is_array = false;
+    bool is_nested = false;  ///< The elements are arrays or structs.
     /// The first type modifier, such as the length of a CHAR or the precision of a decimal.
     std::optional<int> modifier = {};
     int scale = 0;  ///< the most fractional digits of a decimal or of seconds
     std::int64_t least = 0;
     std::uint64_t greatest = 0;  ///< With `least`, the range of an integer.
 
+    [[nodiscard]] KeyType element() const {
+        KeyType type = *this;
+        type.is_array = false;
+        return type;
+    }
     [[nodiscard]] bool is_number() const {
         return !is_array && kind >= KeyKind::kBoolean && kind <= KeyKind::kDouble;
     }
@@ -60,7 +66,7 @@ struct KeyType {
 [[nodiscard]] bool have_same_keys(std::string_view first_type, std::string_view second_type);
 
 /// Returns the canonical text of one value, or nothing if the type cannot hold it without rounding.
-/// A timestamp without an offset is in UTC. Arrays and structs must be canonical already. As in a
+/// A timestamp without an offset is in UTC. Nested values must be canonical already. As in a
 /// SQL literal, `\x0061` is two bytes, although three other bytes have this canonical text.
 [[nodiscard]] std::optional<std::string> key_text(std::string_view text, const KeyType& type);
 
@@ -69,6 +75,12 @@ struct KeyType {
                                    std::span<const KeyType> types);
 [[nodiscard]] std::optional<std::vector<std::string>> split_key(std::string_view key,
                                                                 std::size_t column_count);
+
+/// These two convert between the text of an array, such as `[a, 'b,c', NULL]`, and its elements.
+/// `split_array` also accepts double quotes, but no nested value.
+using ArrayElements = std::vector<std::optional<std::string>>;
+[[nodiscard]] std::string join_array(std::span<const std::optional<std::string>> elements);
+[[nodiscard]] std::optional<ArrayElements> split_array(std::string_view text);
 
 /// Applies `key_text` to each column of the PRIMARY KEY. Without one, any key is canonical.
 [[nodiscard]] std::expected<std::string, std::string> encode_key(std::string_view key,

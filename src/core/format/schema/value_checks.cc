@@ -58,9 +58,16 @@ bool fits_precision(std::string_view time, const ValueType& type) {
     return std::cmp_less_equal(fraction.find_last_not_of('0') + 1, *type.key_type.modifier);
 }
 
+/// Whether SQL need not round the text, which is a valid decimal.
+bool fits_scale(std::string_view text, const ColumnType& type) {
+    const std::string plain = plain_number(trim(text), 0).value_or("");
+    return !plain.contains('.') || plain.size() - plain.find('.') <= type.scale + 1U;
+}
+
 bool fits_scalar(std::string_view text, const ValueType& type) {
     if (!fits_text(text, type.scalar)) return false;
     if (type.scalar.kind == TypeKind::kFloat) return is_in_float_range(text, type.scalar);
+    if (type.scalar.kind == TypeKind::kDecimal) return fits_scale(text, type.scalar);
     return type.scalar.kind != TypeKind::kTimestamp || fits_precision(text, type);
 }
 
@@ -86,7 +93,8 @@ bool fits_number(std::string_view number, const ColumnType& type, bool is_nested
             return type.name == "FLOAT" ? is_finite_as<float>(number)
                                         : is_finite_as<double>(number);
         case TypeKind::kDecimal:
-            return is_short_decimal(number, type) || fits_text(number, type);
+            return is_short_decimal(number, type) ||
+                   (fits_text(number, type) && fits_scale(number, type));
         case TypeKind::kBoolean:
             return !is_nested && (number == "0" || number == "-0" || number == "1");
         default:
@@ -101,10 +109,6 @@ bool is_huge_integer(std::string_view text) {
 }
 
 bool is_blob(std::string_view text) {
-    // PostgreSQL's \x6869 would read as one escape and two characters.
-    if (text.size() > 4 && text.starts_with("\\x") &&
-        std::ranges::all_of(text.substr(2), is_hex_digit))
-        return blob_text(bytes_of_blob(text)) == text;
     for (std::size_t at = 0; at < text.size(); ++at) {
         if (static_cast<unsigned char>(text[at]) >= 0x80) return false;
         if (text[at] != '\\') continue;
@@ -204,6 +208,18 @@ Fit fit_of_vector(std::string_view json, const ValueType& type) {
     return fit_if(count <= kVectorDimensionsMax && fit_of_length(count, type) == Fit::kFits);
 }
 
+/// For the text of an array in a key. A JSON document has too many spellings.
+Fit fit_of_array_text(std::string_view text, const ValueType& type) {
+    const ValueType& part = type.parts[0];
+    if (part.kind >= kVector || part.kind == kJson) return Fit::kOpaque;
+    const auto elements = split_array(text);
+    if (!elements || fit_of_length(elements->size(), type) != Fit::kFits) return Fit::kMisfit;
+    Fit fit = Fit::kFits;
+    for (const auto& element : *elements)
+        if (element) fit = std::max(fit, fit_of_text(*element, part));
+    return fit;
+}
+
 Fit fit_of_value(std::string_view json, const ValueType& type, bool is_nested);
 
 Fit fit_of_container(std::string_view json, const ValueType& type) {
@@ -243,6 +259,9 @@ Fit fit_of_value(std::string_view json, const ValueType& type, bool is_nested) {
     if (type.kind >= kList) return fit_of_container(json, type);
     if (json[0] == '"') {
         const bool is_text = type.kind == kScalar && type.scalar.kind == TypeKind::kText;
+        // PostgreSQL's text has no NUL, at which its clients would stop reading.
+        if (is_text && json.contains("\\u0000") && string_in(json).contains('\0'))
+            return Fit::kMisfit;
         if (is_text && json.size() - 2 <= type.length_max.value_or(SIZE_MAX)) return Fit::kFits;
         // Within a list or struct, DuckDB reads only an integer's own spelling.
         if (is_nested && type.kind == kScalar && type.scalar.kind == TypeKind::kInteger) {
@@ -261,6 +280,22 @@ Fit fit_of_value(std::string_view json, const ValueType& type, bool is_nested) {
 }
 
 }  // namespace
+
+std::string_view envelope_fault(const std::function<bool(std::string_view)>& has) {
+    if (has("schema") && has("payload"))
+        return "the row is wrapped in a schema, which only a table with Kafka Connect's keys "
+               "reads: "
+               "set value.converter.schemas.enable=false in the connector";
+    if (has("op") && has("before") && has("after"))
+        return "the value is a change event: it needs a table with a PRIMARY KEY and "
+               "format=debezium";
+    return {};
+}
+
+bool looks_hexadecimal(std::string_view text) {
+    return text.size() > 4 && text.size() % 2 == 0 && text.starts_with("\\x") &&
+           std::ranges::all_of(text.substr(2), is_hex_digit);
+}
 
 Fit fit_of_json(std::string_view json, const ValueType& type) {
     return fit_of_value(json, type, false);
@@ -284,7 +319,7 @@ Fit fit_of_text(std::string_view text, const ValueType& type) {
         case kInterval:
             return fit_if(is_interval(text) && fits_precision(text, type));
         case kBlob:
-            return fit_if(is_blob(text));
+            return looks_hexadecimal(text) ? Fit::kAmbiguous : fit_if(is_blob(text));
         case kBits:
             if (text.empty() || text.find_first_not_of("01") != text.npos) return Fit::kMisfit;
             return fit_of_length(text.size(), type);
@@ -295,6 +330,8 @@ Fit fit_of_text(std::string_view text, const ValueType& type) {
             const std::string_view json = cursor.take_value(1);
             return cursor.is_at_end() ? fit_of_vector(json, type) : Fit::kMisfit;
         }
+        case kList:
+            return fit_of_array_text(text, type);
         default:
             return Fit::kOpaque;
     }

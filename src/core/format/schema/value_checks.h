@@ -1,7 +1,8 @@
-/// Predicts whether SQL can read one JSON value as a type. Internal to this module.
+/// Predicts whether SQL can read one JSON value as a type.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "schema/value_type.h"
@@ -15,10 +16,19 @@ inline constexpr int kValueDepthMax = 2048;
 enum class Fit : std::uint8_t {
     kFits,
     kHasUndeclared,  ///< It fits, but has a member that its struct lacks.
+    /// Bytes such as `\x00ff`, which are one escape and two letters, but look like hexadecimal.
+    kAmbiguous,
     kTooLong,
     kOpaque,  ///< Only the SQL engine can tell.
     kMisfit,
 };
+
+/// Whether this text of a BLOB is `Fit::kAmbiguous`.
+[[nodiscard]] bool looks_hexadecimal(std::string_view text);
+
+/// For a record in which no column has a value: returns the remedy if it is a row in one of Kafka
+/// Connect's envelopes, and else an empty view. `has` says whether it has an undeclared member.
+[[nodiscard]] std::string_view envelope_fault(const std::function<bool(std::string_view)>& has);
 
 /// `json` must be valid, and have no surrounding whitespace. A value that fits is always readable.
 /// Some rare spellings of the less common types are readable, but do not fit.

@@ -47,6 +47,8 @@ std::string misfit_text(Fit fit, const ValueType& column, const std::string& sho
         case Fit::kHasUndeclared:
             return start + "the value has a member that its STRUCT lacks: remove it, or set " +
                    "schema.undeclared.members=keep";
+        case Fit::kAmbiguous:
+            return start + "bytes are not hexadecimal here: escape each one, as in \\x00\\xFF";
         case Fit::kTooLong:
             return start + "the value is too long for " + shown_text(column.declared);
         case Fit::kOpaque:
@@ -65,8 +67,28 @@ bool holds_documents(const ValueType& type) {
 std::optional<bool> is_canonical_key(std::string_view text, const ValueType& type) {
     using enum ValueType::Kind;
     if (type.kind == kEnum) return true;
-    if (type.kind == kOpaque || type.kind >= kVector) return std::nullopt;
+    if (type.kind == kOpaque || (type.kind >= kVector && type.kind != kList)) return std::nullopt;
+    if (type.kind == kBlob) return blob_text(bytes_of_blob(text)) == text;
     return key_text(text, type.key_type) == text;
+}
+
+/// A key has only one valid spelling, so it is not ambiguous.
+Fit fit_of_key(std::string_view text, const ValueType& type) {
+    const Fit fit = fit_of_text(text, type);
+    return fit == Fit::kAmbiguous ? Fit::kFits : fit;
+}
+
+/// Returns the text of a JSON array as a key has it, in some spelling.
+std::string text_of_array(std::string_view json) {
+    ArrayElements elements;
+    for (JsonChildren all(json); const auto element = all.next();) {
+        const std::string_view value = element->value;
+        if (value.starts_with('"'))
+            elements.emplace_back(string_in(value));
+        else
+            elements.push_back(value == "null" ? std::nullopt : std::optional(std::string(value)));
+    }
+    return join_array(elements);
 }
 
 std::string text_of_scalar(std::string_view json) {
@@ -90,6 +112,7 @@ class ValueRules::Row {
         : rules_(rules),
           columns_(rules.columns_),
           is_strict_(undeclared == Undeclared::kReject),
+          is_converted_(undeclared == Undeclared::kConverted),
           key_(key),
           is_present_(columns_.size(), false) {}
 
@@ -142,7 +165,8 @@ class ValueRules::Row {
             return;
         }
         const Fit fit = fit_of_json(json, column);
-        if (fit > (is_strict_ ? Fit::kFits : Fit::kHasUndeclared)) {
+        const bool is_certain = fit == Fit::kAmbiguous && (is_converted_ || column.key_index);
+        if (!is_certain && fit > (is_strict_ ? Fit::kFits : Fit::kHasUndeclared)) {
             misfit_at_ = place;
             misfit_ = misfit_text(fit, column,
                                   json[0] == '['   ? "a list"
@@ -164,7 +188,7 @@ class ValueRules::Row {
         if (holds_documents(column) || (!is_quoted && part == json) ||
             (is_quoted && !part.contains('\\') && part == json.substr(1, json.size() - 2)))
             return true;
-        const std::string text = text_of_scalar(json);
+        const std::string text = json[0] == '[' ? text_of_array(json) : text_of_scalar(json);
         const std::string wanted =
             rules_.key_.size() > 1 ? text_of_scalar(part) : std::string(part);
         return text == wanted || key_text(text, column.key_type) == wanted;
@@ -176,17 +200,31 @@ class ValueRules::Row {
     }
 
     std::optional<std::string> find_undeclared(std::string_view object) const {
+        if (!is_present_.contains(char{true})) {
+            const std::string_view fault = envelope_fault([&](std::string_view name) {
+                JsonChildren members(object);
+                auto each = members.next();
+                while (each && each->key.substr(1, each->key.size() - 2) != name)
+                    each = members.next();
+                return each.has_value();
+            });
+            if (!fault.empty()) return std::string(fault);
+        }
         for (JsonChildren members(object); const auto each = members.next();) {
             const std::string member = string_in(each->key);
             if (rules_.find_member(member) < columns_.size() ||
                 std::ranges::binary_search(rules_.generated_, member))
                 continue;
             const bool is_dropped = std::ranges::binary_search(rules_.dropped_, member);
-            if (is_dropped && !is_strict_) continue;
             const auto [first, last] = rules_.by_lowercase_.equal_range(lower_ascii(member));
             for (const auto& [name, i] : std::ranges::subrange(first, last)) {
-                if (!is_present_[i])
-                    return misspelled_member_text(columns_[i].name, columns_[i].member, member);
+                // A source that has renamed the column may use its old member for another one.
+                const bool is_renamed = !is_dropped && columns_[i].name == member;
+                if (is_renamed || !is_present_[i])
+                    return misspelled_member_text(columns_[i].name, columns_[i].member, member) +
+                           (columns_[i].name == member
+                                ? ": write that member, or create the table again"
+                                : "");
             }
             // Producers may still write a dropped column, whose values stay in `_rest`.
             if (is_strict_ && !is_dropped)
@@ -199,6 +237,7 @@ class ValueRules::Row {
     const ValueRules& rules_;
     const std::vector<ValueType>& columns_;
     const bool is_strict_;
+    const bool is_converted_;
     const std::optional<std::string_view> key_;
     std::vector<std::string_view> key_parts_;
     /// By column. A string needs no allocation for a narrow table.
@@ -267,7 +306,7 @@ std::optional<std::string> ValueRules::find_key_error(std::string_view key) cons
     if (!is_utf8(key)) return "the key is not valid UTF-8";
     if (key_.size() == 1) {
         const ValueType& column = columns_[key_.front()];
-        const Fit fit = fit_of_text(key, column);
+        const Fit fit = fit_of_key(key, column);
         const auto is_canonical = fit == Fit::kFits ? is_canonical_key(key, column) : false;
         if (is_canonical.value_or(false)) return std::nullopt;
         return misfit_text(!is_canonical ? Fit::kOpaque : fit, column,
@@ -286,7 +325,7 @@ std::optional<std::string> ValueRules::find_key_error(std::string_view key) cons
     for (std::size_t i = 0; i < key_.size(); ++i) {
         const ValueType& column = columns_[key_[i]];
         const std::string text = text_of_scalar(parts[i]);
-        const Fit fit = fit_of_text(text, column);
+        const Fit fit = fit_of_key(text, column);
         if (fit != Fit::kFits) return misfit_text(fit, column, shown_text(parts[i]));
         const auto is_canonical = is_canonical_key(text, column);
         if (!is_canonical) return misfit_text(Fit::kOpaque, column, {});

@@ -18,8 +18,10 @@ namespace dlog::schema {
 class ValueRules {
   public:
     /// The treatment of JSON members that no column or struct field reads. One that only differs in
-    /// spelling from an absent column is always rejected.
-    enum class Undeclared : std::uint8_t { kKeep, kReject };
+    /// spelling from an absent column is always rejected. `kConverted` keeps them, and is for a
+    /// value that DLog has converted from a schema or an event, so that its spelling is beyond
+    /// doubt.
+    enum class Undeclared : std::uint8_t { kKeep, kReject, kConverted };
 
     /// If `is_document`, the one column besides the key holds the whole value.
     explicit ValueRules(const Schema& schema, bool is_document = false);

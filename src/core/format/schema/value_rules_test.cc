@@ -22,7 +22,7 @@ std::string misfit(std::string_view value) {
 TEST_CASE("a value fits if each column is absent, null or of its type") {
     for (const char* const value :
          {"{}", R"({"id":7,"price":12.5,"sold":true,"name":"x","day":"2024-01-05"})",
-          R"({"id":null,"other":["id"],"name":{"id":"x"}})", R"({"id":"7","price":"12.345"})",
+          R"({"id":null,"other":["id"],"name":{"id":"x"}})", R"({"id":"7","price":"12.340"})",
           R"({"id":7.0,"sold":1,"name":[1]})", R"({"id":7,"id":"x"})", R"({"other":{"id":"x"}})",
           R"({"ID":"x","id":1})", " {} "}) {
         CAPTURE(value);

@@ -103,6 +103,7 @@ ValueType type_named(std::string_view declared, int depth) {
         type.length_min = type.length_max.value_or(0);
         type.parts = {type_named(declared.substr(0, open), depth + 1)};
         type.declared = type.parts[0].declared + std::string(declared.substr(open));
+        type.key_type = key_type_of(declared);
     } else if (auto labeled = enum_of(declared)) {
         type.kind = ValueKind::kEnum;
         type.declared = std::move(labeled->name);

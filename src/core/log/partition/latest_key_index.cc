@@ -66,7 +66,8 @@ LogKeys::~LogKeys() = default;
 LogKeys::History LogKeys::history() const {
     return {.epoch = state_.leadership.is_here ? state_.leadership.epoch : kNoEpoch,
             .generation = log_.generation(),
-            .uses_row_ids = log_.config().strategy.uses_row_ids};
+            .uses_row_ids = log_.config().strategy.uses_row_ids,
+            .key_prefix_count = log_.config().strategy.key_prefixes.all.size()};
 }
 
 bool LogKeys::is_ready() const {
@@ -110,8 +111,8 @@ std::vector<storage::Unmet> LogKeys::judge(const storage::BatchKeys& keys) const
 
 storage::KeyStatus LogKeys::status_of(ByteView key) {
     DLOG_ASSERT(is_ready());
-    const auto hash = history_.uses_row_ids ? storage::hash_row_id : storage::hash_key;
-    return records_->status_of(hash(key, secret()), log_.log_start_offset());
+    return records_->status_of(storage::hash_identity(key, secret(), log_.config().strategy),
+                               log_.log_start_offset());
 }
 
 Task<Result<void>> LogKeys::learn(Instant deadline) {

@@ -54,7 +54,8 @@ class LogKeys {
     struct History {
         LeaderEpoch epoch;
         std::uint64_t generation = 0;
-        bool uses_row_ids = false;  ///< ADD PRIMARY KEY changes it.
+        bool uses_row_ids = false;         ///< ADD PRIMARY KEY changes it.
+        std::size_t key_prefix_count = 0;  ///< It grows when a connector widens the key.
         bool operator==(const History&) const = default;
     };
     struct Walk;

@@ -10,13 +10,13 @@
 namespace dlog::storage {
 
 void BatchKeys::add(std::int32_t index, const record::Record& record, HashKey secret,
-                    bool uses_row_ids) {
-    if (uses_row_ids && !has_row_id(record.key)) {
+                    const CompactionStrategy& strategy) {
+    if (strategy.uses_row_ids && !has_row_id(record.key)) {
         written.push_back({.key = {}, .index = index, .is_new_row = true});
         return;
     }
     if (!record.key) return;
-    written.push_back({.key = (uses_row_ids ? hash_row_id : hash_key)(*record.key, secret),
+    written.push_back({.key = hash_identity(*record.key, secret, strategy),
                        .index = index,
                        .is_deletion = !record.value.has_value()});
 }
@@ -44,7 +44,7 @@ Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratc
         if (!*has_record) return keys;
         // Compaction leaves gaps, so derive the index from the offset.
         keys.add(static_cast<std::int32_t>(record.offset.since(header->base_offset)), record,
-                 secret, strategy.uses_row_ids);
+                 secret, strategy);
         if (strategy.is_ranked() && record.key)
             keys.ranks.push_back(record::rank_of(strategy, record));
     }

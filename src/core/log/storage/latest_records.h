@@ -47,7 +47,7 @@ struct BatchKeys {
 
     /// Adds the record at `index` of the batch, unless it has no key and the topic no row ids.
     void add(std::int32_t index, const record::Record& record, HashKey secret,
-             bool uses_row_ids = false);
+             const CompactionStrategy& strategy = {});
 };
 
 /// Extracts the keys of a batch that is in the log or about to be appended. Omits its conditions,

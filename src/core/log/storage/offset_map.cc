@@ -33,9 +33,13 @@ KeyHash hash_new_row(Offset origin) {
     return hash_key(as_bytes(std::to_string(origin.value)), {});
 }
 
-KeyHash hash_row_id(ByteView key, HashKey secret) {
-    const auto origin = offset_in_row_id(as_text(key));
-    return origin ? hash_new_row(Offset(*origin)) : hash_key(key, secret);
+KeyHash hash_identity(ByteView key, HashKey secret, const CompactionStrategy& strategy) {
+    if (strategy.uses_row_ids) {
+        if (const auto origin = offset_in_row_id(as_text(key)))
+            return hash_new_row(Offset(*origin));
+    }
+    std::string scratch;
+    return hash_key(as_bytes(strategy.key_prefixes.unify(as_text(key), scratch)), secret);
 }
 
 bool has_row_id(const std::optional<ByteView>& key) {
@@ -124,7 +128,7 @@ std::size_t OffsetMap::slot_of(const KeyHash& hash) const {
 }
 
 KeyHash OffsetMap::hash(ByteView key) const {
-    const KeyHash hash = hash_key(key, secret_);
+    const KeyHash hash = hash_identity(key, secret_, strategy_);
     const Slot& home = slots_[home_of(hash)];
     __builtin_prefetch(&home);
     __builtin_prefetch(&home.offset_plus_one);  // often in the next cache line
@@ -132,7 +136,7 @@ KeyHash OffsetMap::hash(ByteView key) const {
 }
 
 KeyHash OffsetMap::hash_row(const std::optional<ByteView>& key, Offset offset) const {
-    return has_row_id(key) ? hash_row_id(*key, secret_) : hash_new_row(offset);
+    return has_row_id(key) ? hash(*key) : hash_new_row(offset);
 }
 
 inline OffsetMap::Slot* OffsetMap::claim(const KeyHash& key) {

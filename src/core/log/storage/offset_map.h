@@ -26,10 +26,12 @@ struct KeyHash {
 
 /// SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012).
 [[nodiscard]] KeyHash hash_key(ByteView key, HashKey secret);
-/// For `CompactionStrategy::uses_row_ids`: the hash of the row that the record at `origin` adds,
-/// and that of a row id. They are equal for the same row.
+/// Like `hash_key`, but equal for all keys that replace each other under the strategy.
+[[nodiscard]] KeyHash hash_identity(ByteView key, HashKey secret,
+                                    const CompactionStrategy& strategy);
+/// For `CompactionStrategy::uses_row_ids`: the hash of the row that the record at `origin` adds. It
+/// equals the `hash_identity` of the row's id.
 [[nodiscard]] KeyHash hash_new_row(Offset origin);
-[[nodiscard]] KeyHash hash_row_id(ByteView key, HashKey secret);
 /// Whether a record with this key replaces a row of such a table.
 [[nodiscard]] bool has_row_id(const std::optional<ByteView>& key);
 

@@ -150,23 +150,51 @@ port::Task<Rejection> require_no_records(node::Core* core, metadata::TopicPtr to
             format};
 }
 
+/// Returns the table's `key.format` with the schema of the key added, or an empty string unless the
+/// rows would keep their keys.
+port::Task<Decided<std::string>> widened_format(node::Core* core, metadata::TopicPtr topic,
+                                                std::string key) {
+    schema::Descriptor descriptor = topic->descriptor();
+    std::string& format = descriptor.conversion.key_format;
+    format = cdc::KeyFormat::with_schema_of(format, key);
+    if (format.empty() || format.size() > kAdoptedFormatBytesMax || !is_utf8(format)) co_return "";
+    const auto table = cdc::table_format_of(descriptor);
+    if (!table) co_return "";
+    const cdc::KeyFormat& keys = *(*table)->keys;
+    decoding::TopicSchemasPtr schemas;
+    if (keys.schema_id()) {
+        const auto found = co_await core->part<subjects::TopicSubjects>().find(
+            topic->name, subjects::Freshness::kCurrent);
+        if (!found) co_return std::unexpected(adoption_delay(found.error().message));
+        schemas = *found;
+    }
+    const bool fits =
+        decoding::have_same_payloads(keys, schemas.get()) &&
+        !decoding::canonical_key(keys, schemas.get(), key).starts_with(decoding::kMisfitKeyMark);
+    co_return fits ? format : "";
+}
+
 /// Makes one attempt at `adopt_key_format`.
 port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, std::string key,
                                    const access::Caller* producer) {
     const metadata::TopicPtr topic = view->topic;
     if (topic->catalog.is_pending()) co_return adoption_delay("its definition is being changed");
-    const auto format = co_await format_of_key(core, topic->name, topic->descriptor(), key);
+    const bool is_widening = view->undecided_key.empty();
+    const auto format =
+        co_await (is_widening ? widened_format(core, topic, key)
+                              : format_of_key(core, topic->name, topic->descriptor(), key));
     if (!format || format->empty()) co_return format ? Rejection{} : format.error();
     const std::int64_t version = topic->catalog.current.version;
-    Rejection rejection = co_await require_no_records(core, topic, version, *format);
+    Rejection rejection;
+    if (!is_widening) rejection = co_await require_no_records(core, topic, version, *format);
     if (rejection.code != ErrorCode::kNone) co_return rejection;
     // With format=debezium, the table's owner has already left it to a connector.
-    if (view->cdc == nullptr &&
+    if (!topic->descriptor().conversion.has_events &&
         (producer == nullptr ||
          !node::may_use_topic(core->view->state(), core->config.access, *producer,
                               access::Operation::kAlterConfigs, topic->name))) {
         co_return Rejection{ErrorCode::kInvalidRecord,
-                            "The table would reject all plain keys after this one, so the producer "
+                            "This key would change which keys the table accepts, so the producer "
                             "needs the privilege alter-configs. Or have the table's owner set "
                             "key.format=" +
                                 *format};
@@ -174,8 +202,11 @@ port::Task<Rejection> try_adoption(node::Core* core, node::TopicViewPtr view, st
     metadata::TopicChange change{.id = topic->id, .expected_version = version};
     change.settings.push_back({.name = std::string(cdc::kKeyFormatSetting), .value = *format});
     const auto is_empty = [&] { return require_no_records(core, topic, -1, *format); };
-    rejection = co_await definitions::commit_redefinition(core, std::move(change), {}, is_empty);
+    rejection = co_await (
+        is_widening ? definitions::commit_redefinition(core, std::move(change), {})
+                    : definitions::commit_redefinition(core, std::move(change), {}, is_empty));
     if (rejection.code == ErrorCode::kInvalidConfig ||
+        rejection.code == ErrorCode::kPolicyViolation ||
         rejection.code == ErrorCode::kInvalidRequest || rejection.code == ErrorCode::kInvalidRecord)
         co_return Rejection{ErrorCode::kInvalidRecord, rejection.message};
     if (rejection.code != ErrorCode::kNone) co_return adoption_delay(rejection.message);
@@ -201,9 +232,11 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
         return "a change event without a key, such as that of a TRUNCATE, cannot be applied: "
                "TRUNCATE this table too, and have the connector take a new snapshot";
     }
+    // The batch will be checked again.
+    if (!foreign_key_.empty()) return std::nullopt;
     const std::string_view key = as_text(*stored.key);
     if (table == nullptr || !table->keys) {
-        if (may_adopt_ && foreign_key_.empty() && !topic_.undecided_key.empty() &&
+        if (may_adopt_ && !topic_.undecided_key.empty() &&
             may_be_foreign(key, topic_.undecided_key, table != nullptr))
             foreign_key_ = key;
         return std::nullopt;
@@ -211,15 +244,29 @@ std::optional<std::string> KeyChecks::check(const record::Record& stored,
     if (table->keys->schema_id() ? !as_text(*decoded.key).starts_with(decoding::kMisfitKeyMark)
                                  : table->keys->canonical_of(key).has_value())
         return std::nullopt;
-    std::string reason = "write keys as the table's first producer did, or use SQL";
-    if (const auto frame = serde::read_frame(key);
-        frame && frame->schema_id != table->keys->schema_id()) {
-        reason = "it has another schema";
-    } else if (const auto read = table->keys->read(key); !frame && !read && is_utf8(read.error())) {
+    // This parses the setting, and one misfit is enough to reject the batch.
+    const bool has_new_schema = !std::exchange(has_misfit_, true) &&
+                                !cdc::KeyFormat::with_schema_of(table->key_format, key).empty();
+    if (has_new_schema && may_adopt_ && topic_.partition_count() == 1) {
+        foreign_key_ = key;
+        return std::nullopt;
+    }
+    std::string reason =
+        table->has_events
+            ? "if the source's key has changed, create the table again, and take a new snapshot"
+            : "write keys as the table's first producer did, or use SQL";
+    if (has_new_schema) {
+        reason = topic_.partition_count() == 1
+                     ? "it has another schema. The table follows only a wider key whose members "
+                       "and values keep their bytes, once its own column is as wide. Otherwise "
+                       "create it again, and take a new snapshot"
+                     : "it has another schema, which changes its partition. If the source has "
+                       "widened the key, replace the table by a copy from dlog topic repartition "
+                       "--partitions 1";
+    } else if (const auto read = table->keys->read(key);
+               !serde::read_frame(key) && !read && is_utf8(read.error())) {
         reason = read.error();
     }
-    if (reason.starts_with("it has another schema"))
-        reason += ". If the source's key has changed, recreate the table, and take a new snapshot";
     return "the key " + shown_key(key) + " is not spelled as the table's key.format, " +
            shown_key(table->key_format) + ", so it would not replace its row: " + reason;
 }
@@ -229,8 +276,7 @@ port::Task<Rejection> adopt_key_format(node::Core* core, TopicId topic, std::str
     const Instant deadline = core->ports.clock.now() + kAdoptionTimeout;
     for (port::Retry retry = core->retry(kQuickRetryPause);;) {
         const auto found = core->view->topics().find(topic);
-        if (found == core->view->topics().end() || found->second->undecided_key.empty())
-            co_return Rejection{};
+        if (found == core->view->topics().end()) co_return Rejection{};
         const Rejection rejection =
             co_await try_adoption(core, found->second, foreign_key, producer);
         // The batches of other partitions compete for the same change.
@@ -246,9 +292,15 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
     const metadata::TopicPtr topic =
         resource->type == metadata::ConfigResource::kTopic ? state.topic(resource->name) : nullptr;
     const std::string setting(cdc::kKeyFormatSetting);
-    if (topic == nullptr ||
-        std::ranges::count(resource->changes, setting, &metadata::ConfigChange::name) > 0)
+    if (topic == nullptr) co_return {};
+    const std::string& present = topic->descriptor().conversion.key_format;
+    if (const auto given =
+            std::ranges::find(resource->changes, setting, &metadata::ConfigChange::name);
+        given != resource->changes.end()) {
+        // A tool that applies the declared settings again does not know the later schemas.
+        if (given->value && present.starts_with(*given->value + " or ")) given->value = present;
         co_return {};
+    }
     metadata::TopicDraft next;
     if (!replaces_all) next = {topic->configs, topic->descriptor()};
     for (const metadata::ConfigChange& change : resource->changes) {
@@ -261,7 +313,7 @@ port::Task<Rejection> add_key_format(node::Core* core, metadata::AlteredResource
     if (!metadata::mirror_source_of(next.configs).empty() ||
         cdc::undecided_key_of(next.descriptor).empty())
         co_return {};
-    std::string format = topic->descriptor().conversion.key_format;
+    std::string format = present;
     // The rows of an unchanged PRIMARY KEY must keep their keys, as at the end of a restore.
     if (key_members_of(next.descriptor) != key_members_of(topic->descriptor())) {
         const auto batch = co_await find_any_batch(core, topic, -1);

@@ -9,6 +9,10 @@
 ///    batch that was built or checked without it.
 /// 4. If the table still has no records, the node commits, and the batch is checked again.
 ///
+/// A key is foreign too if it differs from the table's format only in its schema, because the
+/// source has widened it. The same steps add that schema to the format, although the table has
+/// records.
+///
 /// A request that gives a topic another PRIMARY KEY takes the setting from a stored key.
 #pragma once
 
@@ -30,7 +34,7 @@ namespace dlog::kafka {
 /// Checks the keys of one batch that SQL has not written. Any thread may use it.
 class KeyChecks {
   public:
-    /// `topic` must outlive this object. `may_adopt` is false after step 4.
+    /// `topic` must outlive this object. `may_adopt` is false after a futile attempt.
     KeyChecks(const node::TopicView& topic, bool may_adopt)
         : topic_(topic), may_adopt_(may_adopt) {}
     [[nodiscard]] static bool are_needed(const node::TopicView& topic);
@@ -44,11 +48,12 @@ class KeyChecks {
   private:
     const node::TopicView& topic_;
     bool may_adopt_;
+    bool has_misfit_ = false;
     std::string foreign_key_;
 };
 
-/// Runs steps 2 to 4. Also succeeds if the key only looks like a frame, or if the table has got a
-/// format meanwhile. The rejection is that of the batch. `producer` is null if it has no
+/// Runs steps 2 to 4. Also succeeds, without a change, if the key only looks foreign or the format
+/// has changed meanwhile. The rejection is that of the batch. `producer` is null if it has no
 /// privilege to change the table.
 [[nodiscard]] port::Task<metadata::Rejection> adopt_key_format(node::Core* core, TopicId topic,
                                                                std::string foreign_key,

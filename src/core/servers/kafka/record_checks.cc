@@ -130,7 +130,7 @@ void RecordChecks::seen(std::int32_t index, const record::Record& record) {
         if (!rank) errors_.add(index, "compaction.strategy.rule gives no rank: " + rank.error());
     }
     if (!secret_) return;
-    keys_->add(index, record, *secret_, topic_.uses_row_ids());
+    keys_->add(index, record, *secret_, topic_.config.compaction_strategy);
     if (record.headers.count() > 0) check_expectation(index, record);
 }
 
@@ -159,7 +159,7 @@ std::optional<std::string> RecordChecks::find_misfit(
     if (!checked.decoded.value) return std::nullopt;
     return value_rules_->find_value_error(
         as_text(*checked.decoded.value),
-        checked.has_schema ? schema::ValueRules::Undeclared::kKeep : topic_.undeclared, key);
+        checked.has_schema ? schema::ValueRules::Undeclared::kConverted : topic_.undeclared, key);
 }
 
 std::optional<std::string> RecordChecks::find_misplaced(ByteView key) const {

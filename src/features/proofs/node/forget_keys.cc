@@ -91,12 +91,14 @@ void add_hidden_topics(const Request& request, const node::MetadataSnapshot& vie
     }
 }
 
-/// Whether a row of the table can be stored under exactly these bytes.
+/// Whether SQL would delete a row of the table with exactly this key.
 bool is_row_key(const node::TopicView& topic, const decoding::TopicSchemasPtr& schemas,
                 std::span<const schema::Column> columns, const std::string& key) {
-    if (topic.cdc && topic.cdc->keys)
-        return !decoding::canonical_key(*topic.cdc->keys, schemas.get(), key)
-                    .starts_with(decoding::kMisfitKeyMark);
+    if (topic.cdc && topic.cdc->keys) {
+        const std::string canonical = decoding::canonical_key(*topic.cdc->keys, schemas.get(), key);
+        return !canonical.starts_with(decoding::kMisfitKeyMark) &&
+               decoding::stored_key(*topic.cdc->keys, schemas.get(), canonical) == key;
+    }
     return serde::read_frame(key) || schema::is_encoded_key(key, columns);
 }
 
@@ -142,6 +144,15 @@ bool add_stored_keys(const node::TopicView& topic, const decoding::TopicSchemasP
                 if (stored) keys.push_back(*std::move(stored));
             }
         }
+    }
+    // Each schema that the key has had gives it other bytes.
+    const KeyPrefixes& prefixes = topic.config.compaction_strategy.key_prefixes;
+    for (const std::string& key : std::vector(keys)) {
+        const auto own = std::ranges::find_if(
+            prefixes.all, [&](const std::string& prefix) { return key.starts_with(prefix); });
+        if (own == prefixes.all.end()) continue;
+        for (const std::string& prefix : prefixes.all)
+            keys.push_back(prefix + key.substr(own->size()));
     }
     return is_complete;
 }

@@ -20,6 +20,7 @@
 #include "record/error.h"
 #include "record/rank.h"
 #include "schema/columns.h"
+#include "serde/cdc/key_format.h"
 #include "tablefiles/tablefile/atomic_words.h"
 
 namespace dlog::mapped {
@@ -108,7 +109,7 @@ Task<Result<void>> TopicReader::load_strategy() {
 Task<Result<void>> TopicReader::check_settings() {
     recheck_at_ = cluster_.ports().clock.now() + kRecheckInterval;
     std::vector<std::string> names{"cleanup.policy", "delete.retention.ms", "encryption",
-                                   std::string(schema::kSetting)};
+                                   "key.format", std::string(schema::kSetting)};
     DLOG_CO_TRY_ASSIGN(const client::SettingValues settings,
                        named(co_await client::describe_table_settings(
                            cluster_, address_, std::move(names), cluster_.default_deadline())));
@@ -130,6 +131,11 @@ Task<Result<void>> TopicReader::check_settings() {
             co_return unfit("topic " + topic_ +
                             " has encryption=per-key: a table file would keep "
                             "the values that `dlog forget` has to erase");
+        }
+        if (name == "key.format" && !cdc::KeyFormat::prefixes_of(value).all.empty()) {
+            co_return unfit("topic " + topic_ +
+                            " has a key.format with several schemas, so a table file would have a "
+                            "row under each: build it from a materialized view of the table");
         }
         if (name == "delete.retention.ms") {
             std::from_chars(value.data(), value.data() + value.size(), delete_retention_ms_);

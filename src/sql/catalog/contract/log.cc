@@ -57,6 +57,32 @@ void set_descriptor(Topic& topic, schema::Descriptor descriptor) {
     swap_definitions(topic, descriptor);
 }
 
+Result<void> check_setting_sizes(const TopicChange& change) {
+    const auto check = [](const std::string& name, std::size_t size_bytes) -> Result<void> {
+        if (size_bytes <= INT16_MAX) return {};
+        return fail(sqlstate::kProgramLimitExceeded,
+                    "the text of the table's " + name + " has " + std::to_string(size_bytes) +
+                        " bytes, but at most 32767 are allowed",
+                    "Use fewer or shorter ones.");
+    };
+    if (change.fields)
+        DLOG_TRY(check("columns", schema::schema_text({*change.fields, change.dropped}).size()));
+    for (const auto& [name, value] : change.settings) DLOG_TRY(check(name, value.size()));
+    return {};
+}
+
+Result<void> check_no_definition(const std::map<std::string, std::string>& settings) {
+    for (const char* const name :
+         {"schema", "constraints", "indexes", "view", "sequence", "sql.object"}) {
+        if (!settings.contains(name)) continue;
+        return fail(
+            sqlstate::kInvalidParameterValue,
+            std::string("a new table cannot have the setting ") + name,
+            "Declare columns and constraints in the statement, and other objects with their own.");
+    }
+    return {};
+}
+
 Topic changed_topic(Topic topic, const TopicChange& change) {
     schema::Descriptor descriptor;
     swap_definitions(topic, descriptor);

@@ -215,6 +215,8 @@ Result<void> StagedLog::check_new(const StagedTopic& topic) {
 }
 
 Result<void> StagedLog::check_create(const NewTopic& topic) {
+    DLOG_TRY(check_setting_sizes(
+        {.fields = topic.fields, .settings = topic.settings, .dropped = topic.dropped}));
     const std::lock_guard lock(mutex_);
     if (const TopicPtr own = staged_.find_name(topic.name, nullptr); own && own->name == topic.name)
         return fail(sqlstate::kDuplicateTable, "relation \"" + topic.name + "\" already exists");
@@ -302,6 +304,7 @@ bool StagedLog::note_locked(const Topic& topic) {
 }
 
 Result<void> StagedLog::check_alter(const TopicPtr& topic, TopicChange change) {
+    DLOG_TRY(check_setting_sizes(change));
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     staged.alter(change);

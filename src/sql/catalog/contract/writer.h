@@ -73,6 +73,11 @@ struct TopicChange {
 };
 /// Returns the topic as it is after the change.
 [[nodiscard]] Topic changed_topic(Topic topic, const TopicChange& change);
+/// Fails with 54000 if the text of the columns, or another setting, is too long for Kafka's API.
+[[nodiscard]] Result<void> check_setting_sizes(const TopicChange& change);
+/// Fails with 22023 if the WITH clause of a new table has a part of its definition, which would
+/// bypass the checks of DDL.
+[[nodiscard]] Result<void> check_no_definition(const std::map<std::string, std::string>& settings);
 
 /// Everything that one transaction changes in the definition of one topic.
 struct CatalogChange {

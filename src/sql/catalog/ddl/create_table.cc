@@ -10,6 +10,7 @@
 #include "ddl/indexes.h"
 #include "ddl/like_clause.h"
 #include "ddl/sequences.h"
+#include "ddl/settings.h"
 #include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "schema/authors.h"
@@ -137,7 +138,14 @@ Done create_relation(Database& database, SqlReader& reader, bool is_stream) {
     const bool is_optional = reader.take({"if", "not", "exists"});
     Table table;
     DLOG_TRY_ASSIGN(table.name, read_relation(reader));
+    if (SqlReader ahead = reader;
+        ahead.take_sign('(') && ahead.take_sign(')') && ahead.take({"with"})) {
+        DLOG_TRY_ASSIGN(Settings settings, read_settings(database, ahead));
+        if (settings.erase("validate_only") > 0 && ahead.is_at_end())
+            return check_new_definition(database, table.name, std::move(settings));
+    }
     DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
+    DLOG_TRY(contract::check_no_definition(definition.settings));
     if (definition.drops_at_commit)
         return fail(sqlstate::kInvalidTableDefinition,
                     "ON COMMIT can only be used on temporary tables");

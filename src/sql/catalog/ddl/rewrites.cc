@@ -17,6 +17,7 @@
 #include "schema/key_text.h"
 #include "schema/kind.h"
 #include "schema/user_types.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::ddl {
 
@@ -260,7 +261,9 @@ Done change_type(Database& database, Table& table, const std::string& column,
         DLOG_TRY(make_mutable(database, table, "a column's type can only be widened"));
     if (is_rewritten && field.is_key)
         return reject("the values of column " + name + " cannot change: it is part of the key",
-                      "Create a new table, and fill it with INSERT INTO ... SELECT.");
+                      table.topic->cdc && table.topic->cdc->has_events
+                          ? "Create the table again, and have the connector take a new snapshot."
+                          : "Create a new table, and fill it with INSERT INTO ... SELECT.");
     if (is_rewritten) DLOG_TRY(check_members_declared(database, table, field));
     if (is_rewritten && value != name) DLOG_TRY(check_all_readable(database, table, field));
     std::vector<contract::Field> fields = table.fields;

@@ -5,12 +5,15 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/key_partition.h"
+#include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/generated.h"
+#include "ddl/indexes.h"
 #include "ddl/recorded_columns.h"
 #include "ddl/schemas.h"
 #include "ddl/syntax.h"
@@ -18,6 +21,7 @@
 #include "ddl/views.h"
 #include "schema/descriptor_settings.h"
 #include "schema/key_text.h"
+#include "serde/cdc/table_format.h"
 
 namespace dlog::ddl {
 
@@ -64,15 +68,17 @@ void keep_dropped(const Table& before, Table& table) {
 }
 
 bool has_same_key(const Table& one, const Table& other) {
-    const auto key_of = [](std::vector<Field> fields) {
-        std::erase_if(fields, [](const Field& field) { return !field.is_key; });
-        return fields;
-    };
     return std::ranges::equal(
-        key_of(one.fields), key_of(other.fields), [](const Field& was, const Field& now) {
+        schema::key_columns_of(one.fields), schema::key_columns_of(other.fields),
+        [](const Field& was, const Field& now) {
             return was.member() == now.member() &&
                    (was.type == now.type || schema::have_same_keys(was.type, now.type));
         });
+}
+
+Done check_expression_of(Database& database, const Table& table, Field field) {
+    if (field.is_generated()) return check_generation(database, table, field);
+    return set_default(database, field, std::string(field.default_value));
 }
 
 /// The checks of one change. `before_` and `table_` are the old and the new definition.
@@ -89,6 +95,8 @@ class SettingsChange {
         if (const auto view = settings.find("view");
             view != settings.end() && view->second.empty() && table_.fields.empty())
             DLOG_TRY(check_no_view(database_, table_.name));
+        if (settings.contains(std::string(schema::kSequenceSetting)))
+            return reject("a setting cannot change a sequence", "Use CREATE or ALTER SEQUENCE.");
         for (const std::string& name : table_.index_names())
             if (name != table_.key_name() && std::ranges::count(before_.index_names(), name) == 0)
                 DLOG_TRY(check_free_index(database_, before_, name));
@@ -98,10 +106,14 @@ class SettingsChange {
         });
         DLOG_TRY(check_other_relations());
         DLOG_TRY(check_key(settings.contains("cleanup.policy")));
+        DLOG_TRY(check_formats(settings));
+        const bool converts = settings.contains("format") || settings.contains("key.format");
         DLOG_TRY_ASSIGN(const auto counts, count_retyped_values());
         DLOG_TRY(save_table(database_, table_, std::move(settings)));
         table_ = table_of(table_.topic);
         DLOG_TRY(check_kind());
+        DLOG_TRY(check_view());
+        DLOG_TRY(check_former_stream(converts));
         for (const Field& field : table_.fields) DLOG_TRY(check_column(field));
         for (const auto& [column, count] : counts) DLOG_TRY(check_values_fit(column, count));
         DLOG_TRY(check_constraints());
@@ -171,6 +183,58 @@ class SettingsChange {
                           : "Use ALTER TABLE ... ADD PRIMARY KEY.");
     }
 
+    /// The transaction keeps reading with the old formats, so this finds the rows that cannot have
+    /// the new ones. A row with an `_error` has nothing to lose.
+    Done check_formats(const Settings& settings) {
+        const contract::Topic& topic = *before_.topic;
+        const bool has_events = topic.cdc && topic.cdc->has_events;
+        const std::string keys = topic.cdc ? topic.cdc->key_format : "";
+        // A tombstone with one schema would no longer delete the record with another.
+        if (const auto next = settings.find("key.format");
+            next != settings.end() && !next->second.starts_with(keys) &&
+            !cdc::KeyFormat::prefixes_of(keys).all.empty())
+            return reject("the key.format of " + quoted(table_.name) + " cannot lose a schema",
+                          "Keep its present value, or create the table again.");
+        if (!was_readable_ || !topic.has_primary_key() || topic.declared_validation == false)
+            return {};
+        for (const auto& [name, value] : settings) {
+            std::string is_lost;
+            if (name == "format" && (value == "debezium") != has_events)
+                is_lost = has_events ? "true" : "coalesce(_rest::VARCHAR, '') NOT LIKE '%\"op\":%'";
+            if (name == "key.format" && (value == "plain" ? "" : value) != keys &&
+                !value.starts_with(keys + " or "))
+                is_lost = keys.empty() ? "NOT starts_with(_key, '{')" : "true";
+            if (is_lost.empty()) continue;
+            DLOG_TRY_ASSIGN(const bool loses_rows,
+                            has_rows(database_, before_, "_error IS NULL AND " + is_lost));
+            if (loses_rows)
+                return reject("the rows of " + quoted(table_.name) +
+                                  " would be unreadable with another " + name,
+                              "TRUNCATE the table first.");
+        }
+        return {};
+    }
+
+    /// A table's readers get no warning. If the settings have formats, which apply only after the
+    /// transaction, just the partitions can be checked.
+    Done check_former_stream(bool converts) {
+        if (before_.topic->is_keyed() || !table_.topic->has_primary_key() ||
+            table_.topic->declared_validation == false)
+            return {};
+        const std::string is_misplaced =
+            "starts_with(_error, " + in_quotes(kWrongPartitionError, '\'') + ')';
+        DLOG_TRY_ASSIGN(
+            const auto error,
+            database_.ask("SELECT _error FROM public." + quoted(table_.name) + " WHERE " +
+                          (converts ? is_misplaced : "_error IS NOT NULL") + " LIMIT 1"));
+        if (!error) return {};
+        return fail(sqlstate::kIntegrityConstraintViolation,
+                    quoted(table_.name) + " has a record that would not be a valid row: " + *error,
+                    error->starts_with(kWrongPartitionError)
+                        ? "Copy the topic with dlog topic repartition, and give the copy its key."
+                        : "Set schema.validation=false to keep such records.");
+    }
+
     Done check_kind() {
         // The transaction's own rows would be lost.
         if (table_.topic->has_row_ids() != before_.topic->has_row_ids())
@@ -181,6 +245,13 @@ class SettingsChange {
         if (before_.topic->is_stream() && table_.topic->is_keyless_table())
             DLOG_TRY(has_rows(database_, table_));
         return {};
+    }
+
+    Done check_view() {
+        if (table_.topic->view == before_.topic->view || table_.topic->view.empty()) return {};
+        DLOG_TRY(check_view_setting(database_, *table_.topic));
+        DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
+        return record_columns_above(database_, table_.name, {});
     }
 
     Result<std::int64_t> count_values(const std::string& column) {
@@ -225,9 +296,8 @@ class SettingsChange {
             DLOG_TRY(check_generation(database_, table_, now));
         if (was != nullptr && *was == now) return {};
         DLOG_TRY(database_.type_name(engine_type(now.type)));
-        DLOG_TRY(check_generation(database_, table_, now));
-        if (was == nullptr || was->default_value != now.default_value)
-            DLOG_TRY(database_.check_default(std::make_shared<contract::Topic>(), now));
+        if (now.is_generated() || was == nullptr || was->default_value != now.default_value)
+            DLOG_TRY(check_expression_of(database_, table_, now));
         if (now.domain != (was == nullptr ? "" : was->domain))
             return reject("a setting cannot change the domain of column " + quoted(now.name),
                           "Use ALTER TABLE or ALTER DOMAIN.");
@@ -277,6 +347,34 @@ class SettingsChange {
 };
 
 }  // namespace
+
+Done check_new_definition(Database& database, const std::string& name, Settings settings) {
+    Table table{.name = name};
+    DLOG_TRY(take_definition(settings, table));
+    DLOG_TRY(check_column_count(table.fields.size() + table.dropped.size()));
+    for (const Field& field : table.fields) {
+        if (!field.domain.empty())
+            return reject("a setting cannot give column " + quoted(field.name) + " a domain",
+                          "Use CREATE TABLE.");
+        DLOG_TRY(database.type_name(engine_type(field.type)));
+        DLOG_TRY(check_expression_of(database, table, field));
+    }
+    for (const Constraint& constraint : table.constraints) {
+        // These need other topics, or changes to them.
+        if (constraint.is_unique || !constraint.table.empty() ||
+            constraint.kind == ConstraintKind::kIdentity)
+            return reject("a new topic cannot have UNIQUE, a foreign key or an identity column",
+                          "Use CREATE TABLE.");
+        for (const std::string& column : constraint.columns)
+            if (!column.empty()) DLOG_TRY(table.field(column));
+        DLOG_TRY(check_rows(database, table, constraint));
+    }
+    const std::vector<schema::Index> indexes = std::exchange(table.indexes, {});
+    DLOG_TRY(save_table(database, table, std::move(settings)));
+    for (const schema::Index& index : indexes) DLOG_TRY(add_index(database, table, index));
+    if (!table.topic->view.empty()) DLOG_TRY(check_view_setting(database, *table.topic));
+    return database.purge(table.topic);
+}
 
 Done change_settings(Database& database, Table& table, Settings settings) {
     return SettingsChange(database, table).run(std::move(settings));

@@ -17,6 +17,7 @@
 #include "ddl/table.h"
 #include "ddl/view_columns.h"
 #include "schema/external.h"
+#include "schema/foreign_sql.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
 
@@ -131,9 +132,9 @@ Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlR
         redefine(database, view, with_view_columns(view->view, schema::identifiers_text(after))));
     DLOG_TRY_ASSIGN(Table renamed, read_table(database, view->name));
     for (schema::Comment& comment : renamed.comments)
-        if ((comment.kind == "column" || comment.kind == "type") && comment.name == from)
-            comment.name = to;
+        if (comment.kind == "column" && comment.name == from) comment.name = to;
     DLOG_TRY(save_table(database, renamed));
+    DLOG_TRY(record_columns(database, view->name));
     return follow_column(database, *view, before, from, to);
 }
 
@@ -185,6 +186,13 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
     const bool keeps_columns =
         std::ranges::mismatch(before, recorded_columns(*replaced.topic)).in1 == before.end();
     return keeps_columns ? Done() : record_columns_above(database, name, {});
+}
+
+Done check_view_setting(Database& database, const contract::Topic& view) {
+    const auto query = schema::self_contained(view.view);
+    if (!query) return fail(sqlstate::kSyntaxError, "a view must be a single SELECT");
+    DLOG_TRY(check_query(database, SqlReader(*query), *query));
+    return record_columns(database, view.name);
 }
 
 bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {

@@ -14,6 +14,8 @@ namespace dlog::ddl {
 enum class ViewKind : std::uint8_t { kStored, kMaterialized, kContinuous };
 
 [[nodiscard]] Done create_view(Database& database, SqlReader& reader, bool replaces);
+/// Runs the checks of CREATE VIEW on a query that was given as a setting, and records its columns.
+[[nodiscard]] Done check_view_setting(Database& database, const contract::Topic& view);
 /// For a temporary view, the engine runs `text`, the whole statement, directly.
 [[nodiscard]] Done alter_view(Database& database, SqlReader& reader, const std::string& text);
 [[nodiscard]] Done drop_views(Database& database, SqlReader& reader, ViewKind kind);

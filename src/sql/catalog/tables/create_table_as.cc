@@ -48,6 +48,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
         raise(sqlstate::kDuplicateTable, "relation \"" + existing->name + "\" already exists");
     contract::NewTopic topic{
         .name = info.table, .fields = {}, .settings = settings_of(context, info)};
+    value_or_raise(contract::check_no_definition(topic.settings));
     for (const auto& column : info.columns.Logical()) {
         // `char_padding.cc` tags the columns that have a length or a precision.
         const auto tag = info.tags.find(column.Name());

@@ -159,8 +159,9 @@ bool RecordColumns::read(DataChunk& out) {
     if (chosen_.empty()) return false;
     out.Reset();
     fill_record_parts(out);
+    const std::int64_t count_before = misfit_count_;
     fill_fields(out);
-    fill_generated(out);
+    fill_generated(out, count_before);
     out.SetCardinality(chosen_.size());
     return true;
 }
@@ -312,7 +313,7 @@ void RecordColumns::fill_fields(DataChunk& out) {
     }
 }
 
-void RecordColumns::fill_generated(DataChunk& out) {
+void RecordColumns::fill_generated(DataChunk& out, std::int64_t count_before) {
     if (std::ranges::all_of(generations_, std::logical_not())) return;
     std::vector<Vector*> fields(generations_.size());
     for (std::size_t i = 0; i < declared_.size(); ++i) {
@@ -334,6 +335,9 @@ void RecordColumns::fill_generated(DataChunk& out) {
             if (sources_[place] == source_of_field(i) && &out.data[place] != fields[i])
                 out.data[place].Reference(*fields[i]);
     }
+    // A record with an invalid input is counted already.
+    const auto failures = FlatVector::Validity(ignored).CountValid(rows.size());
+    misfit_count_ = std::max(misfit_count_, count_before + static_cast<std::int64_t>(failures));
 }
 
 }  // namespace dlog::duck

@@ -52,7 +52,8 @@ class RecordColumns {
     /// Returns the declared columns that must be decoded for `out`, in order.
     std::vector<JsonFields::Target> targets_in(duckdb::DataChunk& out);
     void fill_fields(duckdb::DataChunk& out);
-    void fill_generated(duckdb::DataChunk& out);
+    /// `count_before` is the number of misfits in earlier chunks.
+    void fill_generated(duckdb::DataChunk& out, std::int64_t count_before);
     /// Returns null if the output has no such column.
     duckdb::Vector* find(Source source, duckdb::DataChunk& out) const;
 

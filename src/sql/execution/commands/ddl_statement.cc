@@ -115,6 +115,7 @@ class SessionDatabase : public ddl::Database {
     }
     std::string_view database_name() override { return session_.state().log->database(); }
     Done purge(const TopicPtr& topic) override {
+        if (search_index_ && search_index_->first == topic->name) search_index_.reset();
         return in_transaction([&] { value_or_raise(staged().purge(topic)); });
     }
     Done rename(const TopicPtr& topic, const std::string& name) override {

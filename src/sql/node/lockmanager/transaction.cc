@@ -114,11 +114,15 @@ port::Task<Result<LockProgress>> Transaction::lock_rows(LockCall call,
     const locking::Request table{{.topic = call.topic}, locking::intention_of(call.options.mode)};
     if ((held_.modes_of(table.resource) & locking::bit_of(table.mode)) == 0)
         items.push_back(make_item(ItemKind::kTable, table, 0));
-    const auto route =
-        core_.view->find(call.topic)->uses_row_ids() ? partition_for_row_id : partition_for_key;
+    const node::TopicView& topic = *core_.view->find(call.topic);
+    const auto route = topic.uses_row_ids() ? partition_for_row_id : partition_for_key;
     for (const ByteView key : keys) {
-        // All nodes must compute the same hash, and it should differ between topics.
-        const storage::KeyHash hash = storage::hash_key(key, {call.topic.low, call.topic.high});
+        // All nodes must compute the same hash, also before and after the key is widened. It should
+        // differ between topics.
+        std::string scratch;
+        const storage::KeyHash hash = storage::hash_key(
+            as_bytes(topic.config.compaction_strategy.key_prefixes.unify(as_text(key), scratch)),
+            {call.topic.low, call.topic.high});
         const locking::Request row{{hash.high, hash.low, call.topic, true}, call.options.mode};
         items.push_back(make_item(ItemKind::kRow, row, route(key, partition_count)));
         // A reference needs no offset, and must not wait for a transaction that writes the row.

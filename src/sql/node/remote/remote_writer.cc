@@ -41,8 +41,8 @@ contract::Result<void> apply_table_format(contract::NewRecord& record) {
         return contract::fail(
             sqlstate::kFeatureNotSupported,
             "cannot write rows to \"" + topic.name + "\", which has format=debezium",
-            "Change the rows in the source database, and the columns with dlog "
-            "topic alter.");
+            "Change the rows in the source database. Add a column without a default, and widen one "
+            "with dlog topic alter.");
     }
     if (!topic.cdc->keys || !record.key) return {};
     auto stored = decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), *record.key);

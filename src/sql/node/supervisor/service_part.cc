@@ -23,10 +23,11 @@ metadata::Rejection kafka_rejection(const wire::Error& error) {
     if (error.sqlstate == sqlstate::kInsufficientPrivilege)
         code = ErrorCode::kTopicAuthorizationFailed;
     if (error.sqlstate.starts_with("40")) code = metadata::kCatalogConflict;
-    // The outcome may be unknown.
-    if (error.sqlstate.starts_with("08") || error.sqlstate.starts_with("57"))
+    // The outcome may be unknown, or the engines are busy.
+    if (error.sqlstate.starts_with("08") || error.sqlstate.starts_with("53") ||
+        error.sqlstate.starts_with("57"))
         code = ErrorCode::kRequestTimedOut;
-    return {code, "The definition cannot be changed: " + error.message + '.' +
+    return {code, "The definition is rejected: " + error.message + '.' +
                       (error.hint.empty() ? "" : ' ' + error.hint)};
 }
 
@@ -36,16 +37,17 @@ port::Task<metadata::Rejection> run_alteration(Session* session) {
     co_return response.error ? kafka_rejection(*response.error) : metadata::Rejection{};
 }
 
-port::Task<metadata::Rejection> alter_in_sql(node::Core* core, Service* service,
-                                             access::Caller caller, std::string topic,
-                                             metadata::ConfigMap settings) {
+/// The statement is `verb`, the topic's name, `clause`, and the rest of a list of settings.
+port::Task<metadata::Rejection> run_with_settings(node::Core* core, Service* service,
+                                                  const char* verb, const char* clause,
+                                                  access::Caller caller, std::string topic,
+                                                  metadata::ConfigMap settings) {
     const std::string list = joined(settings, ", ", [](const auto& setting) {
         return in_quotes(setting.first, '\'') + " = " + in_quotes(setting.second, '\'');
     });
-    wire::HttpStatement statement{
-        .text = "ALTER TABLE " + in_quotes(topic, '"') + " SET (" + list + ')',
-        .format = wire::RowFormat::kCsv,
-        .names_topics = true};
+    wire::HttpStatement statement{.text = verb + in_quotes(topic, '"') + clause + list + ')',
+                                  .format = wire::RowFormat::kCsv,
+                                  .names_topics = true};
     auto session =
         co_await service->connect(core->ports.spawn, std::move(caller), std::move(statement));
     if (!session) co_return kafka_rejection(session.error());
@@ -66,7 +68,10 @@ port::Task<metadata::Rejection> alter_in_sql(node::Core* core, Service* service,
 }  // namespace
 
 ServicePart::ServicePart(node::Core& core, Service& service) : core_(core), service_(service) {
-    core.part<definitions::SqlAlterations>().alter = std::bind_front(alter_in_sql, &core, &service);
+    auto& sql = core.part<definitions::SqlAlterations>();
+    sql.alter = std::bind_front(run_with_settings, &core, &service, "ALTER TABLE ", " SET (");
+    sql.check_new = std::bind_front(run_with_settings, &core, &service, "CREATE TABLE ",
+                                    " () WITH (validate_only, ");
 }
 
 }  // namespace dlog::supervisor

@@ -29,7 +29,7 @@ std::string row_key(const std::string& language) {
 }
 
 void write(dlog::Client& client, dlog::Table& table, int number) {
-    const std::string key = row_key("cpp");
+    const std::string key = R"(["cpp", "01"])";  // The SDK finds its canonical spelling.
     must(table.put_if(key, "{\"n\":" + std::to_string(number) + "}", must(table.get(key)).version));
     must(client.transact(
         {dlog::fact::set(dlog::entity("languages"), dlog::attr("cpp"), number * 1e21)}));

@@ -39,11 +39,6 @@ bool is_readable(const Field& field, bool is_nested) {
     }
 }
 
-std::vector<schema::Column> key_columns_of(std::vector<schema::Column> columns) {
-    std::erase_if(columns, [](const schema::Column& column) { return !column.is_key; });
-    return columns;
-}
-
 /// `may_have_exponent` allows `1e2` and `100.0`.
 std::optional<Value> read_integer(std::string_view text, bool may_have_exponent,
                                   const schema::ColumnType& type) {
@@ -242,7 +237,7 @@ class RowType::Row final : public cel::Object {
 };
 
 RowType::RowType(const std::vector<schema::Column>& columns)
-    : columns_(schema::value_types_of(columns)), key_rules_({key_columns_of(columns)}) {
+    : columns_(schema::value_types_of(columns)), key_rules_({schema::key_columns_of(columns)}) {
     for (Field& column : columns_) {
         if (column.kind == FieldKind::kJsonb) column.kind = FieldKind::kJson;
         if (!is_readable(column, false)) column.kind = FieldKind::kOpaque;

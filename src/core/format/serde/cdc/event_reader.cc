@@ -33,6 +33,14 @@ bool is_unavailable(std::string_view value) {
     return std::ranges::count(kUnavailableValues, value) > 0;
 }
 
+/// Validation must see such a member even if it is null: the source has renamed the column too, and
+/// its old name may now be another column's.
+bool names_renamed_column(const TableFormat& format, std::string_view quoted) {
+    const std::string_view name = quoted.substr(1, quoted.size() - 2);
+    return !format.members.contains(name) &&
+           std::ranges::contains(format.columns, name, &schema::Column::name);
+}
+
 }  // namespace
 
 std::string row_with_error(const EventRow& read) {
@@ -137,7 +145,7 @@ void EventReader::write_row(std::string_view after, std::string_view before) {
     for (JsonChildren members(after); const auto member = members.next();) {
         std::string_view value = member->value;
         // A JSON column reads null as a value, so SQL's NULL is an absent member.
-        if (value == "null") continue;
+        if (value == "null" && !names_renamed_column(*format_, member->key)) continue;
         if (is_unavailable(value)) {
             if (!old_values) {
                 old_values.emplace();

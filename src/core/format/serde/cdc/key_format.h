@@ -4,6 +4,10 @@
 /// row must have exactly one. The setting is therefore a template, such as `{"id":0,"name":""}`: a
 /// key of the producer with its values zeroed. A stored key is the template with a row's values
 /// filled in, and SQL writes its keys in the same way. `key_spelling.h` lists the zeroed values.
+///
+/// If the source widens a key, such as from INT to BIGINT, the schema at the start of each key
+/// changes, but the bytes of its values do not. The template is then followed by ` or schema-id:7`,
+/// or by ` or ` and the embedded schema. Keys that differ only in these schemas are one key.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +16,9 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/key_prefixes.h"
 #include "schema/columns.h"
 #include "serde/cdc/logical_types.h"
 
@@ -34,10 +40,19 @@ class KeyFormat {
     [[nodiscard]] static bool is_structured(std::string_view key,
                                             std::span<const schema::Column> columns);
 
-    /// Set if keys are in the registry's wire format.
-    [[nodiscard]] std::optional<std::int32_t> schema_id() const { return schema_id_; }
-    /// These two are inverses, unless keys are framed: see `decoding/table_keys.h`. They return
-    /// nothing for an input that has no counterpart.
+    /// Returns the setting with the schema of a stored key added. Empty if the setting has that
+    /// schema already, or if the two do not have schemas of the same kind. `of` may reject it.
+    [[nodiscard]] static std::string with_schema_of(std::string_view setting, std::string_view key);
+    /// Returns the start of a key for each schema, oldest first. Empty unless there are several.
+    [[nodiscard]] static KeyPrefixes prefixes_of(std::string_view setting);
+
+    /// Newest first. Empty unless keys are in the registry's wire format.
+    [[nodiscard]] std::span<const std::int32_t> schema_ids() const { return schema_ids_; }
+    [[nodiscard]] std::optional<std::int32_t> schema_id() const {
+        return schema_ids_.empty() ? std::nullopt : std::optional(schema_ids_.front());
+    }
+    /// These two are inverses, except that `json_of` uses the newest schema. They return nothing
+    /// for an input that has no counterpart. For framed keys, see `decoding/table_keys.h`.
     [[nodiscard]] std::optional<std::string> canonical_of(std::string_view json) const;
     [[nodiscard]] std::optional<std::string> json_of(std::string_view canonical) const;
 
@@ -45,11 +60,15 @@ class KeyFormat {
     /// and `write` drops what the format cannot hold.
     [[nodiscard]] Result<std::string> read(std::string_view json) const;
     [[nodiscard]] std::optional<std::string> write(std::string_view canonical) const;
+    /// Returns a canonical key without zeros, with which two encodings can be compared.
+    [[nodiscard]] std::string sample_key() const;
 
   private:
     struct Template;
 
-    std::optional<std::int32_t> schema_id_;
+    std::vector<std::int32_t> schema_ids_;
+    /// Those of embedded schemas, newest first.
+    KeyPrefixes prefixes_;
     std::shared_ptr<const Template> template_;
 };
 

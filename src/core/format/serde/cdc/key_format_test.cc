@@ -51,12 +51,23 @@ const KeySample kKeySamples[] = {
     {"TIMESTAMPTZ", R"("infinity")"},
     {"TIMESTAMPTZ", R"("2026-03-04T05:06:07.5+00:00")"},
     {"INTERVAL", R"("P1Y2M3DT4H5M6.000007S")"},
+    {"INT[]", "[]", "BIGINT[]"},
+    {"TEXT[]", R"([null,"a"])"},
+    {"NUMERIC(12,3)[]", R"(["1.500"])"},
+    {"BYTEA[]", R"(["ADYx"])"},
+    {"TIMESTAMPTZ[]", R"(["2026-03-04T05:06:07.500000Z"])"},
 };
 
 /// Returns the text of a value, in which small magnitudes are as likely as large ones.
 std::string generated_text(const schema::KeyType& type, Random& random) {
     using enum schema::KeyKind;
     const std::uint64_t bits = random.next();
+    if (type.is_array) {
+        schema::ArrayElements elements(bits % 4);
+        for (auto& element : elements)
+            if (random.next() % 4 != 0) element = generated_text(type.element(), random);
+        return schema::join_array(elements);
+    }
     const std::int64_t number = static_cast<std::int64_t>(bits) >> random.next() % 64;
     const auto nanos = static_cast<std::int64_t>(bits % 86'400'000'000 * 1000);
     const bool is_infinite = bits % 16 == 0;
@@ -125,6 +136,26 @@ TEST_CASE("each value has one stored key in each spelling, also after its column
             REQUIRE(wider.json_of(schema::join_key(texts, wider_types)).value_or("none") == stored);
         }
     }
+}
+
+TEST_CASE("keys that differ only in the schemas of their format have one canonical key") {
+    const auto columns = *schema::parse_columns("k BIGINT PRIMARY KEY");
+    const auto key = [](const std::string& type, const std::string& value) {
+        return R"({"schema":{"type":")" + type + R"(","doc":" or "},"payload":)" + value + '}';
+    };
+    const std::string narrow = KeyFormat::setting_for(key("int32", "7"), columns);
+    CHECK(KeyFormat::prefixes_of(narrow).all.empty());
+    CHECK(KeyFormat::with_schema_of(narrow, key("int32", "8")).empty());
+    CHECK(KeyFormat::with_schema_of(narrow, "8").empty());
+    CHECK(!KeyFormat::of(KeyFormat::with_schema_of(narrow, key("double", "8")), columns, {}));
+    const std::string wide = KeyFormat::with_schema_of(narrow, key("int64", "8"));
+    const KeyFormat format = KeyFormat::of(wide, columns, {}).value();
+    CHECK(format.canonical_of(key("int32", "7")) == "7");
+    CHECK(format.canonical_of(key("int64", "7")) == "7");
+    CHECK(!format.canonical_of(key("int16", "7")));
+    CHECK(format.json_of("7") == key("int64", "7"));
+    std::string scratch;
+    CHECK(KeyFormat::prefixes_of(wide).unify(key("int64", "7"), scratch) == key("int32", "7"));
 }
 
 }  // namespace

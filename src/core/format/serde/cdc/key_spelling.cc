@@ -191,9 +191,47 @@ Spelled write_time(const KeySpelling& spelling, std::string_view text) {
     return string ? Spelled(jackson_string(*string)) : std::nullopt;
 }
 
+/// Returns the spelling of an array's elements. Without a pattern, it is Debezium's default.
+KeySpelling element_spelling(const KeySpelling& array) {
+    const schema::KeyType type = array.type.element();
+    if (const auto first = JsonChildren(array.pattern).next())
+        return {type, array.encoding, std::string(first->value)};
+    const bool is_bare = type.is_number() && array.encoding.strings != Strings::kBase64;
+    return {type, array.encoding, is_bare || type.kind == KeyKind::kDate ? "0" : "\"\""};
+}
+
+Result<std::string> read_array(const KeySpelling& element, std::string_view json) {
+    if (!json.starts_with('[')) return std::unexpected("it is not an array");
+    schema::ArrayElements texts;
+    for (JsonChildren values(json); const auto value = values.next();) {
+        auto& text = texts.emplace_back();
+        if (value->value == "null") continue;
+        DLOG_TRY_ASSIGN(text, element.read(value->value));
+    }
+    return schema::join_array(texts);
+}
+
+Spelled write_array(const KeySpelling& element, std::string_view text) {
+    const auto texts = schema::split_array(text);
+    if (!texts) return std::nullopt;
+    std::string json = "[";
+    for (const auto& one : *texts) {
+        const Spelled value = one ? element.write(*one) : "null";
+        if (!value) return std::nullopt;
+        json.append(json.size() > 1 ? "," : "").append(*value);
+    }
+    return json + ']';
+}
+
 }  // namespace
 
 std::string KeySpelling::pattern_of(std::string_view json, const schema::KeyType& type) {
+    if (type.is_array && json.starts_with('[')) {
+        for (JsonChildren elements(json); const auto element = elements.next();)
+            if (element->value != "null")
+                return '[' + pattern_of(element->value, type.element()) + ']';
+        return "[]";
+    }
     if (json.starts_with('{')) {
         const auto precision = parse_as<int>(find_member(json, "precision"));
         return precision ? "{\"precision\":" + std::to_string(*precision) + '}' : "{}";
@@ -207,6 +245,8 @@ std::string KeySpelling::pattern_of(std::string_view json, const schema::KeyType
 }
 
 std::string KeySpelling::find_fault() const {
+    if (type.is_array && !type.is_nested && pattern.starts_with('['))
+        return element_spelling(*this).find_fault();
     const Kind kind = encoding.kind;
     const bool is_string = pattern.starts_with('"');
     const bool is_bare = is_bare_scalar(pattern);
@@ -225,6 +265,7 @@ std::string KeySpelling::find_fault() const {
 
 Result<std::string> KeySpelling::read(std::string_view json) const {
     if (json.empty() || json == "null") return std::unexpected("it is null");
+    if (type.is_array) return read_array(element_spelling(*this), json);
     std::string text;
     if (encoding.kind == Kind::kJson)
         text = json;
@@ -240,6 +281,7 @@ Result<std::string> KeySpelling::read(std::string_view json) const {
 }
 
 std::optional<std::string> KeySpelling::write(std::string_view text) const {
+    if (type.is_array) return write_array(element_spelling(*this), text);
     if (is_temporal(encoding.kind)) return write_time(*this, text);
     if (encoding.kind == Kind::kDecimal) return write_decimal(*this, text);
     const bool is_bits = encoding.kind == Kind::kBits;

@@ -9,6 +9,7 @@
 /// | `"FFFFFFFF"` | UUIDs in uppercase |
 /// | `"0000-00-00T00:00:00.000Z"`, `"P0"` | times and intervals; see `string_of_time` |
 /// | `{}`, `{"precision":6}` | Debezium's objects for decimals and times |
+/// | `[0]` | arrays, with the pattern of their first element; `[]` if that is not known |
 ///
 /// The pattern, and not the column, has the length and the scale, so stored keys stay valid when
 /// the column is widened.

@@ -212,10 +212,15 @@ Encoding encoding_of_type(std::string_view sql_type) {
     }
 }
 
-Encoding encoding_of_schema(std::string_view schema) {
+std::string_view schema_of_elements(std::string_view schema) {
     for (int depth = 0; depth < kArrayDepthMax && find_member(schema, "type") == "\"array\"";
          ++depth)
         schema = find_member(schema, "items");
+    return schema;
+}
+
+Encoding encoding_of_schema(std::string_view schema) {
+    schema = schema_of_elements(schema);
     const std::string name = string_in(find_member(schema, "name"));
     const auto known = std::ranges::find(kLogicalTypes, name, &NamedEncoding::name);
     if (known == std::end(kLogicalTypes))

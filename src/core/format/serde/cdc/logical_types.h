@@ -44,6 +44,8 @@ struct Encoding {
     std::optional<int> scale = {};
     Strings strings = Strings::kUnknown;
     bool is_typed = false;  ///< See `Assumptions::is_typed`.
+
+    bool operator==(const Encoding&) const = default;
 };
 
 /// The settings that state what a record without a schema cannot.
@@ -56,6 +58,8 @@ struct Assumptions {
 
 /// Returns the kind and the scale of a SQL type, or of its elements.
 [[nodiscard]] Encoding encoding_of_type(std::string_view sql_type);
+/// Returns the schema itself, unless it is that of an array.
+[[nodiscard]] std::string_view schema_of_elements(std::string_view schema);
 /// Returns the encoding that a Connect schema, in JsonConverter's form, states.
 [[nodiscard]] Encoding encoding_of_schema(std::string_view schema);
 /// Returns the name and the schema of each field of a Connect schema.

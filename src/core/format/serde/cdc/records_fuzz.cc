@@ -28,6 +28,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         if (const auto canonical = keys.canonical_of(key))
             DLOG_ASSERT(keys.json_of(*canonical) == key, key);
         (void)keys.json_of(input.substr(key.size()));
+        const std::string widened = KeyFormat::with_schema_of(setting, input.substr(key.size()));
+        if (const auto both = KeyFormat::of(widened, columns, (*format)->assumptions))
+            DLOG_ASSERT(both->canonical_of(key) == keys.canonical_of(key), key);
     }
     return 0;
 }

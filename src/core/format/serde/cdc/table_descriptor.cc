@@ -28,8 +28,7 @@ Result<TableFormatPtr> table_format_of(const schema::Descriptor& table) {
 
 std::vector<schema::Column> undecided_key_of(const schema::Descriptor& table) {
     if (has_own_records(table) || !table.conversion.key_format.empty()) return {};
-    std::vector<schema::Column> key = table.schema.columns;
-    std::erase_if(key, [](const schema::Column& column) { return !column.is_key; });
+    std::vector<schema::Column> key = schema::key_columns_of(table.schema.columns);
     // An object is a canonical key of such a column, unless a connector writes the table.
     if (key.size() == 1 && encoding_of_type(key[0].type).kind == Kind::kJson &&
         !table.conversion.has_events)

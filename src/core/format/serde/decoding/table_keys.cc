@@ -1,5 +1,7 @@
 #include "serde/decoding/table_keys.h"
 
+#include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "serde/frame.h"
@@ -8,34 +10,55 @@ namespace dlog::decoding {
 
 namespace {
 
-const SchemaVersion* key_version(const cdc::KeyFormat& format, const TopicSchemas* schemas) {
-    return schemas == nullptr ? nullptr : schemas->key.find(*format.schema_id());
+const SchemaVersion* key_version(const TopicSchemas* schemas, std::int32_t id) {
+    return schemas == nullptr ? nullptr : schemas->key.find(id);
 }
 
-std::optional<std::string> frame_key(const cdc::KeyFormat& format, const SchemaVersion& version,
-                                     std::string_view canonical) {
-    const auto json = format.write(canonical);
-    if (!json) return std::nullopt;
-    std::string framed;
-    serde::append_frame_header(framed, version.id);
+/// Returns the payload of a framed key.
+std::optional<std::string> encode_payload(const cdc::KeyFormat& format,
+                                          const SchemaVersion* version,
+                                          std::string_view canonical) {
+    auto json = version == nullptr ? std::nullopt : format.write(canonical);
     // Encoding would change the whitespace.
-    if (version.codec.type() == serde::SchemaType::kJson) return framed.append(*json);
-    if (!version.codec.encode(*json, framed)) return std::nullopt;
-    return framed;
+    if (!json || version->codec.type() == serde::SchemaType::kJson) return json;
+    std::string payload;
+    if (!version->codec.encode(*json, payload)) return std::nullopt;
+    return payload;
+}
+
+std::optional<std::string> decode_payload(const cdc::KeyFormat& format,
+                                          const SchemaVersion* version, std::string_view payload,
+                                          std::size_t* work) {
+    std::string json;
+    if (version == nullptr || !version->codec.decode(payload, json, work)) return std::nullopt;
+    auto canonical = format.read(json);
+    // A value or a Protobuf message can have many encodings, but a row must have one stored key.
+    if (!canonical || encode_payload(format, version, *canonical) != payload) return std::nullopt;
+    return *std::move(canonical);
+}
+
+/// Returns the one payload of a key: that of the oldest schema that can express it. Schemas may
+/// disagree on single values, as Protobuf's `int32` and `optional int32` do on 0.
+std::optional<std::string> payload_of(const cdc::KeyFormat& format, const TopicSchemas* schemas,
+                                      std::string_view canonical) {
+    for (const std::int32_t id : format.schema_ids() | std::views::reverse)
+        if (auto payload = encode_payload(format, key_version(schemas, id), canonical))
+            return payload;
+    return std::nullopt;
 }
 
 std::optional<std::string> unframe_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
                                        std::string_view stored, std::size_t* work) {
-    const SchemaVersion* const version = key_version(format, schemas);
     const auto frame = serde::read_frame(stored);
-    std::string json;
-    if (version == nullptr || !frame || frame->schema_id != version->id ||
-        !version->codec.decode(frame->payload, json, work))
-        return std::nullopt;
-    auto canonical = format.read(json);
-    // A value or a Protobuf message can have many encodings, but a row must have one stored key.
-    if (!canonical || frame_key(format, *version, *canonical) != stored) return std::nullopt;
-    return *std::move(canonical);
+    if (!frame || !std::ranges::contains(format.schema_ids(), frame->schema_id)) return {};
+    // Compaction does not tell the format's schemas apart, so the key's own must not matter here.
+    for (const std::int32_t id : format.schema_ids()) {
+        auto key = decode_payload(format, key_version(schemas, id), frame->payload, work);
+        if (key && (format.schema_ids().size() == 1 ||
+                    payload_of(format, schemas, *key) == frame->payload))
+            return key;
+    }
+    return std::nullopt;
 }
 
 }  // namespace
@@ -51,10 +74,27 @@ std::optional<std::string> stored_key(const cdc::KeyFormat& format, const TopicS
                                       std::string_view canonical) {
     if (canonical.starts_with(kMisfitKeyMark)) return std::string(canonical.substr(1));
     if (!format.schema_id()) return format.json_of(canonical);
-    const SchemaVersion* const version = key_version(format, schemas);
-    auto framed = version == nullptr ? std::nullopt : frame_key(format, *version, canonical);
-    if (!framed || unframe_key(format, schemas, *framed, nullptr) != canonical) return std::nullopt;
-    return framed;
+    const auto payload = payload_of(format, schemas, canonical);
+    if (!payload) return std::nullopt;
+    for (const std::int32_t id : format.schema_ids()) {
+        if (decode_payload(format, key_version(schemas, id), *payload, nullptr) != canonical)
+            continue;
+        std::string framed;
+        serde::append_frame_header(framed, id);
+        return framed + *payload;
+    }
+    return std::nullopt;
+}
+
+bool have_same_payloads(const cdc::KeyFormat& format, const TopicSchemas* schemas) {
+    if (!format.schema_id()) return true;
+    const SchemaVersion* const newest = key_version(schemas, *format.schema_id());
+    const auto payload = encode_payload(format, newest, format.sample_key());
+    // Encoding takes the members by name, so only decoding notices another order.
+    const auto sample = payload ? decode_payload(format, newest, *payload, nullptr) : std::nullopt;
+    return sample && std::ranges::all_of(format.schema_ids(), [&](std::int32_t id) {
+               return decode_payload(format, key_version(schemas, id), *payload, nullptr) == sample;
+           });
 }
 
 }  // namespace dlog::decoding

@@ -16,12 +16,16 @@ namespace dlog::decoding {
 /// because it is not UTF-8, so such a record is a row of its own, which DELETE can remove.
 inline constexpr char kMisfitKeyMark = '\xFF';
 
-/// The two functions are inverses. `schemas` may be null. For `work`, see `Codec::decode`.
+/// The two functions are inverses, except that `stored_key` prefers the format's newest schema.
+/// `schemas` may be null. For `work`, see `Codec::decode`.
 [[nodiscard]] std::string canonical_key(const cdc::KeyFormat& format, const TopicSchemas* schemas,
                                         std::string_view stored, std::size_t* work = nullptr);
 /// Returns nothing if the format cannot express the key.
 [[nodiscard]] std::optional<std::string> stored_key(const cdc::KeyFormat& format,
                                                     const TopicSchemas* schemas,
                                                     std::string_view canonical);
+
+/// Whether all schema ids of the format are known, and encode a key's values with the same bytes.
+[[nodiscard]] bool have_same_payloads(const cdc::KeyFormat& format, const TopicSchemas* schemas);
 
 }  // namespace dlog::decoding

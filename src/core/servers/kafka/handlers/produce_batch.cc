@@ -389,6 +389,9 @@ port::Task<BatchStage> await_key_format(node::Core* owner, ProducePart* part,
     }
     const auto current = owner->view->topics().find(part->topic_id);
     if (current != owner->view->topics().end()) {
+        // A later key of the batch may have yet another schema.
+        if (current->second->descriptor().conversion != part->topic->descriptor().conversion)
+            part->foreign_key.clear();
         part->other_topic = current->second;
         part->topic = part->other_topic.get();
     }
@@ -476,7 +479,7 @@ void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& wo
 
 port::Task<void> prepare_in_pool(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                  partition::Partition* partition) {
-    // This ends, because a batch adopts once, and fetches once before that and once afterwards.
+    // This ends, because a key.format has few schemas, and a batch fetches once for each adoption.
     // These two stages hold no slot of the pool, which other topics need.
     while (is_wanted(*owner, *part, *work, *partition)) {
         if (part->stage == BatchStage::kAdoptKeyFormat)

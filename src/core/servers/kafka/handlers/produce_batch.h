@@ -59,7 +59,7 @@ struct ProducePart {
     Buffer batch;
     BatchStage stage = BatchStage::kValidate;
     subjects::BatchSchemas schemas;
-    /// Set at most once, and kept after kAdoptKeyFormat.
+    /// Kept after kAdoptKeyFormat, unless that has changed the format.
     std::string foreign_key;
     /// The decompressed size; known after validation.
     std::size_t records_bytes = 0;

@@ -10,6 +10,7 @@
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/configs/new_definition.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
@@ -201,10 +202,17 @@ port::Task<Response> handle_create_topics(Request request) {
         } else if (topic.name == kTiersTopicName && !is_from_node) {
             // Its creator would choose the durability of all remote segment lists, for good.
             refused.emplace_back(std::move(topic.name), std::unexpected(internal_topic()));
-        } else if (body->validate_only || admit(request, topic)) {
-            creation.topics.push_back(std::move(topic));
-        } else {
+        } else if (!body->validate_only && !admit(request, topic)) {
             refused.emplace_back(std::move(topic.name), std::unexpected(over_quota()));
+        } else {
+            // SQL's own CREATE TABLE sends a dry run.
+            metadata::Rejection fault;
+            if (!body->validate_only && !(is_from_node && has_system_prefix(topic.name)))
+                fault = co_await check_new_definition(&request, &topic);
+            if (fault.code == ErrorCode::kNone)
+                creation.topics.push_back(std::move(topic));
+            else
+                refused.emplace_back(std::move(topic.name), std::unexpected(std::move(fault)));
         }
     }
     auto reply = co_await control::change(core, std::move(creation));

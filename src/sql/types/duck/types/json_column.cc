@@ -5,6 +5,7 @@
 
 #include <duckdb/common/type_visitor.hpp>
 
+#include "base/hex.h"
 #include "base/json_text.h"
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
@@ -15,6 +16,7 @@
 #include "duck/types/sort_key.h"
 #include "duck/types/type_names.h"
 #include "duck/vectors.h"
+#include "schema/value_checks.h"
 
 namespace dlog::duck {
 namespace {
@@ -115,6 +117,18 @@ void cast_nested_to_json(duckdb::ClientContext& context, duckdb::Vector& from, d
     }
 }
 
+/// Writes `\x00ab` as `\x00\x61b`, so that a table accepts a copy of the record from a producer.
+void escape_hex_lookalikes(duckdb::Vector& blobs, idx_t count) {
+    blobs.Flatten(count);
+    const Texts texts(blobs, count);
+    for (idx_t row = 0; row < count; ++row) {
+        const std::string_view text = texts.at(row).value_or("");
+        if (!schema::looks_hexadecimal(text)) continue;
+        const std::string escape = "\\x" + hex(static_cast<std::uint8_t>(text[4]), 2);
+        set_text(blobs, row, std::string(text).replace(4, 1, escape));
+    }
+}
+
 /// Whether `expect_readable` can reject a value of this type.
 bool has_unreadable_values(const LogicalType& type) {
     return duckdb::TypeVisitor::Contains(type, [&](const LogicalType& part) {
@@ -201,6 +215,7 @@ void JsonColumn::read(duckdb::ClientContext& context, duckdb::Vector& vector, id
         cast_nested_to_json(context, vector, *cast_, count);
     else
         duckdb::VectorOperations::DefaultCast(vector, *cast_, count);
+    if (type.id() == LogicalTypeId::BLOB) escape_hex_lookalikes(*cast_, count);
     cast_->ToUnifiedFormat(count, cells_);
 }
 

@@ -26,6 +26,7 @@
 #include "duck/types/type_names.h"
 #include "duck/types/vector_type.h"
 #include "schema/text_cast.h"
+#include "schema/value_checks.h"
 #include "schema/value_rules.h"
 #include "serde/frame.h"
 
@@ -260,18 +261,33 @@ std::string nested_json_text(yyjson_val* value, const LogicalType& type) {
     return is_wrapped ? std::string(text_of(value)) : written(value);
 }
 
+/// Returns whether DuckDB's cast would read the number as infinity or as zero.
+bool exceeds_float(std::string_view text, const LogicalType& type) {
+    if (!type.IsFloating()) return false;
+    const duckdb::string_t view(text.data(), static_cast<std::uint32_t>(text.size()));
+    double number = 0;
+    if (!duckdb::TryCast::Operation(view, number, false)) return false;
+    if (type.id() == LogicalTypeId::FLOAT) {
+        if (std::isfinite(number) && std::abs(number) >= 0x1.ffffffp127) return true;
+        number = static_cast<double>(static_cast<float>(number));
+    }
+    return is_float_out_of_range(number, text);
+}
+
 /// Rewrites a JSON value for DuckDB's strict cast to a nested type. The cast rejects an object
 /// unless it has exactly the members of its STRUCT, and the lenient cast hides invalid values.
 /// Recursion is limited by the depth of the type.
 struct CastInput {
     std::string json;
     bool has_undeclared_members = false;
-    bool has_inexact_time = false;
+    bool has_inexact_value = false;
     bool is_padded = false;
 
     void append(yyjson_val* value, const LogicalType& type) {
         const bool is_object = yyjson_is_obj(value);
-        if (yyjson_is_str(value) && is_inexact_time(text_of(value), type)) has_inexact_time = true;
+        if (yyjson_is_str(value)) has_inexact_value |= is_inexact_time(text_of(value), type);
+        if (yyjson_is_str(value) || yyjson_is_raw(value))
+            has_inexact_value |= exceeds_float(text_of(value), type);
         if (value == nullptr || yyjson_is_null(value))
             json += "null";
         else if (is_padded && yyjson_is_str(value))
@@ -322,7 +338,7 @@ struct CastInput {
         while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
             append_name(text_of(name));
             if (type.id() == LogicalTypeId::MAP)
-                has_inexact_time |= is_inexact_time(text_of(name), duckdb::MapType::KeyType(type));
+                has_inexact_value |= is_inexact_time(text_of(name), duckdb::MapType::KeyType(type));
             const LogicalType* const child = member_type(type, text_of(name));
             append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
         }
@@ -353,7 +369,7 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
     const LogicalType& type = target.type;
     CastInput input{.json = {}, .is_padded = target.is_padded};
     input.append(value, type);
-    if (input.has_inexact_time) return Fit::kMisfit;
+    if (input.has_inexact_value) return Fit::kMisfit;
     duckdb::Value from(std::move(input.json));
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
@@ -473,9 +489,11 @@ bool JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
         *error =
             root == nullptr ? unreadable_value(json, reason) : "the value is not a JSON object";
     bool fits = !has_value || yyjson_is_obj(root);
+    bool has_column = false;
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());
+        has_column |= value != nullptr;
         // A target without a vector only excludes its member from `rest`.
         const Fit fit = target.vector == nullptr ? Fit::kComplete : fill(target, value, row, error);
         const std::string_view similar = value == nullptr ? find_misspelling(root, target) : "";
@@ -485,6 +503,13 @@ bool JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
         if (rest == nullptr || value == nullptr || target.in_rest == InRest::kAlways) continue;
         if (fit == Fit::kComplete || (fit == Fit::kMisfit && target.in_rest == InRest::kIfPartial))
             taken_.push_back(target.name);
+    }
+    if (!has_column && topic_ && yyjson_obj_size(root) > 1) {
+        const std::string_view fault = schema::envelope_fault([&](std::string_view name) {
+            return yyjson_obj_getn(root, name.data(), name.size()) && !topic_->find_member(name);
+        });
+        fits = fits && fault.empty();
+        if (error != nullptr && error->empty()) *error = fault;
     }
     if (rest == nullptr) return fits;
     rest->clear();

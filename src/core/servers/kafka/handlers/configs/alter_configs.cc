@@ -2,11 +2,13 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "base/lookup.h"
 #include "control/controller.h"
 #include "kafka/audit_events.h"
 #include "kafka/authorization.h"
@@ -58,12 +60,15 @@ struct Redefinition {
     /// Whether rows or other relations could be at odds with the new definition. An external table
     /// has no records. A copy, or an operator's repartition, follows a source that was checked.
     [[nodiscard]] bool needs_sql(const metadata::Author& author) const {
-        if (author.is_operator() && topic->configs.contains(metadata::kMirrorWriterSetting))
+        if (author.is_operator() &&
+            !value_or_empty(topic->configs, metadata::kMirrorWriterSetting).empty())
             return false;
         const schema::Descriptor& was = topic->descriptor();
         if (!metadata::mirror_source_of(topic->configs).empty() || was.external) return false;
-        const bool drops_view = !was.view.empty() && next.view.empty() && !next.has_schema();
-        return drops_view || was.schema != next.schema || was.constraints != next.constraints ||
+        return was.conversion.has_events != next.conversion.has_events ||
+               was.conversion.key_format != next.conversion.key_format || was.view != next.view ||
+               was.sequence != next.sequence || was.object != next.object ||
+               was.schema != next.schema || was.constraints != next.constraints ||
                was.indexes != next.indexes || was.model() != next.model() ||
                was.is_table() != next.is_table();
     }
@@ -121,6 +126,19 @@ std::optional<Redefinition> find_redefinition(const node::Core& core,
         if (text != schema::setting_text(topic->descriptor(), setting.name))
             found.changed[setting.name] = std::move(text);
     }
+    const auto is_omitted = [&](const std::string& name) {
+        return schema::is_descriptor_setting(name) &&
+               !std::ranges::contains(resource.changes, name, &metadata::ConfigChange::name);
+    };
+    const auto names = found.changed | std::views::keys;
+    if (const auto omitted = std::ranges::find_if(names, is_omitted);
+        request.replaces_all && omitted != names.end() && topic->descriptor().is_table() &&
+        found.needs_sql(request.author)) {
+        found.rejection = {
+            protocol::ErrorCode::kInvalidConfig,
+            "AlterConfigs would remove the table's setting " + *omitted +
+                ", because it omits it. Send it too, or use IncrementalAlterConfigs."};
+    }
     return found;
 }
 
@@ -129,10 +147,16 @@ port::Task<metadata::Rejection> redefine(const Request* request, Redefinition wa
     if (wanted.rejection.code != protocol::ErrorCode::kNone) co_return wanted.rejection;
     const auto& alter = request->core->part<definitions::SqlAlterations>().alter;
     const bool needs_sql = wanted.needs_sql(author);
+    const schema::Descriptor& was = wanted.topic->descriptor();
+    if (needs_sql && (was.sequence != wanted.next.sequence || was.object != wanted.next.object)) {
+        co_return metadata::Rejection{protocol::ErrorCode::kInvalidConfig,
+                                      "Only SQL can change sequence or sql.object: use ALTER "
+                                      "SEQUENCE, ALTER TYPE or the like."};
+    }
     if (needs_sql && alter) {
         const auto sets_authors = [&](const metadata::ConfigChange& change) {
             return change.name == schema::kAuthorsSetting &&
-                   change.value.value_or("") != wanted.topic->descriptor().authors;
+                   change.value.value_or("") != was.authors;
         };
         if (std::ranges::any_of(wanted.change.settings, sets_authors))
             co_return metadata::Rejection{protocol::ErrorCode::kInvalidConfig,
@@ -140,7 +164,7 @@ port::Task<metadata::Rejection> redefine(const Request* request, Redefinition wa
         co_return co_await alter(*request->caller, wanted.topic->name, std::move(wanted.changed));
     }
     // The first columns of a topic take nothing away from SQL.
-    if (needs_sql && wanted.topic->descriptor().has_schema()) {
+    if (needs_sql && was.has_schema()) {
         co_return metadata::Rejection{
             protocol::ErrorCode::kInvalidConfig,
             "The definition cannot be changed: the controller's node has no SQL engine to check it "
