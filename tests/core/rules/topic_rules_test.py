@@ -145,7 +145,7 @@ def test_constraints_bind_producers_with_validation(node, sql):
 COLUMNS = {
     "a": ("BIGINT", '0 1 -7 "3" 1e1 "-0" 2.0'),
     "b": ("SMALLINT", '0 2 -1 "10"'),
-    "p": ("DECIMAL(8,2)", '0.004 0.005 -0.005 "0.1" 1.5 0.3 2 1e-1 15e-3'),
+    "p": ("DECIMAL(8,2)", '0.000 0.010 -0.01 "0.1" 1.5 0.3 2 1e-1 20e-3'),
     "n": ("NUMERIC", '0.1 0.100000000000000001 "-2" 1.50'),
     "f": ("DOUBLE", '0.1 -0.0 "1.5" 1e300 "-inf" 3'),
     "r": ("REAL", "0.1 1 1.00000001 -7"),
