@@ -149,7 +149,9 @@ def test_a_primary_key_over_existing_keys_adopts_their_format(node, sql):
     committed = ("consume", "later", "--isolation", "read_committed")
     eventually(lambda: len(dlog(node, *committed).splitlines()), "the markers are written", equals=9)
     assert "not a column" in dlog(node, "topic", "alter", "later", "--config", "schema=other INT PRIMARY KEY", code=1)
-    dlog(node, "topic", "alter", "later", "--config", "schema=id INT PRIMARY KEY, v INT")
+    alter = ("topic", "alter", "later", "--config", "schema=id INT PRIMARY KEY, v INT")
+    assert "schema.validation=false" in dlog(node, *alter, code=1)
+    dlog(node, *alter, "--config", "schema.validation=false")
     assert sql("SELECT v FROM later WHERE id = 1") == [(1,)]
     assert sql("DELETE FROM later WHERE id IS NULL RETURNING v") == [(0,)]
     assert sql("SELECT count(*), count(id) FROM later") == [(8, 8)]

@@ -241,6 +241,8 @@ class Replay:
         self.producer.list_topics(table, PATIENCE_S)
         for key, value in zip(*parts):
             self.producer.produce(table, value, key, on_delivery=lambda error, _: errors.add(error and str(error)))
+            if not errors:  # The first key decides the format, so an empty array must not overtake it.
+                self.producer.flush(PATIENCE_S)
         assert self.producer.flush(PATIENCE_S) == 0
         return errors - {None}
 

@@ -140,6 +140,9 @@ def test_a_definition_that_involves_other_topics_needs_sql(node, sql, alter):
         assert "Use CREATE TABLE" in dlog(node, "topic", "create", next(NAMES), *options, code=1)
         for rest in "(n INT) WITH (constraints = '{}')", "WITH (constraints = '{}') AS SELECT 1 AS n":
             assert "in the statement" in error_of(sql, f"CREATE TABLE {next(NAMES)} {rest.format(constraint)}")
+    for column in "n INT UNIQUE", "n VARCHAR(3) CHECK (n > '')", "n INT REFERENCES referenced":
+        assert "setting constraints" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
+    assert "is not a view" in alter("referenced", {"view": "SELECT 1"})
     assert "ALTER SEQUENCE" in alter("counter", {"sequence": ""})
     assert "ALTER TYPE" in alter("hue", {"sql.object": "enum 'b'"})
 
@@ -258,6 +261,17 @@ def test_a_format_cannot_make_rows_unreadable(sql, alter):
     assert all("TRUNCATE" in alter(table, settings) for settings in formats)
     sql.execute(f"TRUNCATE {table}")
     assert not any(alter(table, settings) for settings in formats)
+
+
+def test_the_records_of_a_connector_are_checked_with_their_formats(node, sql, alter):
+    dlog(node, "topic", "create", "events", "--partitions", "1", "-c", "cleanup.policy=compact")
+    produce = ("produce", "events", "--key-separator", "|")
+    dlog(node, *produce, text='{"id":1}|{"op":"c","after":{"at":1000}}\n')
+    keyed = {"schema": "id INT PRIMARY KEY, at TIMESTAMP", "format": "debezium"}
+    assert "debezium.time.unit" in alter("events", keyed)
+    assert alter("events", keyed | {"debezium.time.unit": "ms"}) == ""
+    assert "TRUNCATE" in alter("events", {"debezium.time.unit": "unknown"})
+    assert sql.execute("SELECT id, at::text FROM events").fetchall() == [(1, "1970-01-01 00:00:01")]
 
 
 def test_a_key_is_declared_only_over_records_that_are_valid_rows(node, sql, alter):

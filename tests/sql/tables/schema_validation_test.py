@@ -85,11 +85,9 @@ def make(node, topic: str, **config: str) -> None:
     admin.create_topics([confluent_kafka.admin.NewTopic(topic, 1, 1, config=config)])[topic].result(PATIENCE_S)
 
 
-def is_changed(value: bytes) -> bool:
-    """SQL can read these values, but it rounds such a decimal, and libpq ends such a text early."""
-    if value == rb'{"name":"\u0000"}':
-        return True
-    price = re.fullmatch(rb'{"price":"?([-+.eE\d ]+)"?}', value)
+def is_rounded(value: bytes) -> bool:
+    """A stream's reader rounds a decimal as PostgreSQL does, but a validated record must keep its value."""
+    price = re.fullmatch(rb'{"price":"?([-+._eE\d ]+)"?}', value)
     with contextlib.suppress(decimal.InvalidOperation):
         return bool(price) and decimal.Decimal(price[1].decode()) * 100 % 1 != 0
     return False
@@ -121,7 +119,7 @@ def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
     assert len(rows) == len(written)
     in_sql = {value: error for value, (_, error) in zip(written, rows)}
     wrong = {value: error for value, error in in_sql.items()
-             if (error is not None or is_changed(value)) != (value in refused)}
+             if (error is not None or is_rounded(value)) != (value in refused)}
     assert not wrong
     assert 100 < len(refused) < len(set(written)) - 100
 

@@ -58,16 +58,18 @@ bool fits_precision(std::string_view time, const ValueType& type) {
     return std::cmp_less_equal(fraction.find_last_not_of('0') + 1, *type.key_type.modifier);
 }
 
-/// Whether SQL need not round the text, which is a valid decimal.
-bool fits_scale(std::string_view text, const ColumnType& type) {
-    const std::string plain = plain_number(trim(text), 0).value_or("");
-    return !plain.contains('.') || plain.size() - plain.find('.') <= type.scale + 1U;
+/// Whether SQL would round the text, which is a valid decimal.
+bool is_rounded(std::string_view text, const ColumnType& type) {
+    const auto plain = plain_number(trim(text), 0);
+    // It has too many digits for an exact decimal, or underscores.
+    if (!plain) return text.contains("e-") || text.contains("E-") || text.size() > type.width;
+    return plain->contains('.') && plain->size() - plain->find('.') > type.scale + 1U;
 }
 
 bool fits_scalar(std::string_view text, const ValueType& type) {
     if (!fits_text(text, type.scalar)) return false;
     if (type.scalar.kind == TypeKind::kFloat) return is_in_float_range(text, type.scalar);
-    if (type.scalar.kind == TypeKind::kDecimal) return fits_scale(text, type.scalar);
+    if (type.scalar.kind == TypeKind::kDecimal) return !is_rounded(text, type.scalar);
     return type.scalar.kind != TypeKind::kTimestamp || fits_precision(text, type);
 }
 
@@ -94,7 +96,7 @@ bool fits_number(std::string_view number, const ColumnType& type, bool is_nested
                                         : is_finite_as<double>(number);
         case TypeKind::kDecimal:
             return is_short_decimal(number, type) ||
-                   (fits_text(number, type) && fits_scale(number, type));
+                   (fits_text(number, type) && !is_rounded(number, type));
         case TypeKind::kBoolean:
             return !is_nested && (number == "0" || number == "-0" || number == "1");
         default:
@@ -259,9 +261,6 @@ Fit fit_of_value(std::string_view json, const ValueType& type, bool is_nested) {
     if (type.kind >= kList) return fit_of_container(json, type);
     if (json[0] == '"') {
         const bool is_text = type.kind == kScalar && type.scalar.kind == TypeKind::kText;
-        // PostgreSQL's text has no NUL, at which its clients would stop reading.
-        if (is_text && json.contains("\\u0000") && string_in(json).contains('\0'))
-            return Fit::kMisfit;
         if (is_text && json.size() - 2 <= type.length_max.value_or(SIZE_MAX)) return Fit::kFits;
         // Within a list or struct, DuckDB reads only an integer's own spelling.
         if (is_nested && type.kind == kScalar && type.scalar.kind == TypeKind::kInteger) {

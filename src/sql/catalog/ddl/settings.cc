@@ -6,7 +6,6 @@
 
 #include "base/ascii.h"
 #include "base/key_partition.h"
-#include "base/quotes.h"
 #include "base/result.h"
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
@@ -76,6 +75,21 @@ bool has_same_key(const Table& one, const Table& other) {
         });
 }
 
+/// The engine would ignore a constraint that follows a type's name.
+Done check_type(Database& database, const Field& field) {
+    int depth = 0;
+    for (SqlReader reader(field.type); !reader.is_at_end(); reader.skip()) {
+        const SqlToken& token = reader.peek();
+        depth += static_cast<int>(token.is_sign('(')) - static_cast<int>(token.is_sign(')'));
+        if (depth == 0 && (is_at_constraint(reader) || token.is("references")))
+            return reject(
+                "the setting schema cannot have a constraint, as on column " + quoted(field.name),
+                "Use the setting constraints, or SQL.");
+    }
+    DLOG_TRY(database.type_name(engine_type(field.type)));
+    return {};
+}
+
 Done check_expression_of(Database& database, const Table& table, Field field) {
     if (field.is_generated()) return check_generation(database, table, field);
     return set_default(database, field, std::string(field.default_value));
@@ -106,16 +120,14 @@ class SettingsChange {
         });
         DLOG_TRY(check_other_relations());
         DLOG_TRY(check_key(settings.contains("cleanup.policy")));
-        DLOG_TRY(check_formats(settings));
-        const bool converts = settings.contains("format") || settings.contains("key.format");
+        DLOG_TRY(check_key_schemas(settings));
         DLOG_TRY_ASSIGN(const auto counts, count_retyped_values());
-        DLOG_TRY(save_table(database_, table_, std::move(settings)));
-        table_ = table_of(table_.topic);
+        DLOG_TRY(save(std::move(settings)));
         DLOG_TRY(check_kind());
         DLOG_TRY(check_view());
-        DLOG_TRY(check_former_stream(converts));
         for (const Field& field : table_.fields) DLOG_TRY(check_column(field));
         for (const auto& [column, count] : counts) DLOG_TRY(check_values_fit(column, count));
+        DLOG_TRY(check_records_are_rows());
         DLOG_TRY(check_constraints());
         return check_indexes();
     }
@@ -183,50 +195,53 @@ class SettingsChange {
                           : "Use ALTER TABLE ... ADD PRIMARY KEY.");
     }
 
-    /// The transaction keeps reading with the old formats, so this finds the rows that cannot have
-    /// the new ones. A row with an `_error` has nothing to lose.
-    Done check_formats(const Settings& settings) {
-        const contract::Topic& topic = *before_.topic;
-        const bool has_events = topic.cdc && topic.cdc->has_events;
-        const std::string keys = topic.cdc ? topic.cdc->key_format : "";
-        // A tombstone with one schema would no longer delete the record with another.
-        if (const auto next = settings.find("key.format");
-            next != settings.end() && !next->second.starts_with(keys) &&
-            !cdc::KeyFormat::prefixes_of(keys).all.empty())
-            return reject("the key.format of " + quoted(table_.name) + " cannot lose a schema",
-                          "Keep its present value, or create the table again.");
-        if (!was_readable_ || !topic.has_primary_key() || topic.declared_validation == false)
+    /// A tombstone with one schema would no longer delete the record with another.
+    Done check_key_schemas(const Settings& settings) {
+        const std::string keys = before_.topic->cdc ? before_.topic->cdc->key_format : "";
+        const auto next = settings.find("key.format");
+        if (next == settings.end() || next->second.starts_with(keys) ||
+            cdc::KeyFormat::prefixes_of(keys).all.empty())
             return {};
-        for (const auto& [name, value] : settings) {
-            std::string is_lost;
-            if (name == "format" && (value == "debezium") != has_events)
-                is_lost = has_events ? "true" : "coalesce(_rest::VARCHAR, '') NOT LIKE '%\"op\":%'";
-            if (name == "key.format" && (value == "plain" ? "" : value) != keys &&
-                !value.starts_with(keys + " or "))
-                is_lost = keys.empty() ? "NOT starts_with(_key, '{')" : "true";
-            if (is_lost.empty()) continue;
-            DLOG_TRY_ASSIGN(const bool loses_rows,
-                            has_rows(database_, before_, "_error IS NULL AND " + is_lost));
-            if (loses_rows)
-                return reject("the rows of " + quoted(table_.name) +
-                                  " would be unreadable with another " + name,
-                              "TRUNCATE the table first.");
-        }
-        return {};
+        return reject("the key.format of " + quoted(table_.name) + " cannot lose a schema",
+                      "Keep its present value, or create the table again.");
     }
 
-    /// A table's readers get no warning. If the settings have formats, which apply only after the
-    /// transaction, just the partitions can be checked.
-    Done check_former_stream(bool converts) {
+    /// Returns the number of rows with an `_error`, and of NULLs, in a table with a PRIMARY KEY.
+    Result<std::int64_t> count_gaps(const Table& table) {
+        std::string sum = "count(_error)";
+        for (const Field& field : table.fields)
+            if (before_.topic->find_field(field.name) && table_.find_field(field.name))
+                sum += " + count(*) - count(" + quoted(field.name) + ')';
+        DLOG_TRY_ASSIGN(
+            const auto count,
+            database_.ask("SELECT (" + sum + ")::VARCHAR FROM public." + quoted(table.name)));
+        return std::stoll(count.value_or("0"));
+    }
+
+    /// Saves the table. Its readers get no warning, so no record may become unreadable.
+    Done save(Settings settings) {
+        const auto converts = [](const std::string& name) {
+            return name.ends_with("format") || name.starts_with("debezium.");
+        };
+        const bool compares = was_readable_ && before_.topic->has_primary_key() &&
+                              std::ranges::any_of(settings | std::views::keys, converts);
+        DLOG_TRY_ASSIGN(const std::int64_t gaps, compares ? count_gaps(before_) : 0);
+        DLOG_TRY(save_table(database_, table_, std::move(settings)));
+        table_ = table_of(table_.topic);
+        if (!compares || table_.topic->declared_validation == false) return {};
+        DLOG_TRY_ASSIGN(const std::int64_t new_gaps, count_gaps(table_));
+        if (new_gaps <= gaps) return {};
+        return reject("rows of " + quoted(table_.name) + " would be unreadable with these formats",
+                      "TRUNCATE the table first.");
+    }
+
+    Done check_records_are_rows() {
         if (before_.topic->is_keyed() || !table_.topic->has_primary_key() ||
             table_.topic->declared_validation == false)
             return {};
-        const std::string is_misplaced =
-            "starts_with(_error, " + in_quotes(kWrongPartitionError, '\'') + ')';
-        DLOG_TRY_ASSIGN(
-            const auto error,
-            database_.ask("SELECT _error FROM public." + quoted(table_.name) + " WHERE " +
-                          (converts ? is_misplaced : "_error IS NOT NULL") + " LIMIT 1"));
+        DLOG_TRY_ASSIGN(const auto error,
+                        database_.ask("SELECT _error FROM public." + quoted(table_.name) +
+                                      " WHERE _error IS NOT NULL LIMIT 1"));
         if (!error) return {};
         return fail(sqlstate::kIntegrityConstraintViolation,
                     quoted(table_.name) + " has a record that would not be a valid row: " + *error,
@@ -249,6 +264,8 @@ class SettingsChange {
 
     Done check_view() {
         if (table_.topic->view == before_.topic->view || table_.topic->view.empty()) return {};
+        if (!before_.topic->is_stream() && before_.topic->view.empty())
+            return fail(sqlstate::kWrongObjectType, quoted(table_.name) + " is not a view");
         DLOG_TRY(check_view_setting(database_, *table_.topic));
         DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
         return record_columns_above(database_, table_.name, {});
@@ -295,7 +312,7 @@ class SettingsChange {
         if (now.is_generated() && changes_columns())
             DLOG_TRY(check_generation(database_, table_, now));
         if (was != nullptr && *was == now) return {};
-        DLOG_TRY(database_.type_name(engine_type(now.type)));
+        DLOG_TRY(check_type(database_, now));
         if (now.is_generated() || was == nullptr || was->default_value != now.default_value)
             DLOG_TRY(check_expression_of(database_, table_, now));
         if (now.domain != (was == nullptr ? "" : was->domain))
@@ -356,7 +373,7 @@ Done check_new_definition(Database& database, const std::string& name, Settings 
         if (!field.domain.empty())
             return reject("a setting cannot give column " + quoted(field.name) + " a domain",
                           "Use CREATE TABLE.");
-        DLOG_TRY(database.type_name(engine_type(field.type)));
+        DLOG_TRY(check_type(database, field));
         DLOG_TRY(check_expression_of(database, table, field));
     }
     for (const Constraint& constraint : table.constraints) {

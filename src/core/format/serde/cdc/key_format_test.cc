@@ -51,7 +51,7 @@ const KeySample kKeySamples[] = {
     {"TIMESTAMPTZ", R"("infinity")"},
     {"TIMESTAMPTZ", R"("2026-03-04T05:06:07.5+00:00")"},
     {"INTERVAL", R"("P1Y2M3DT4H5M6.000007S")"},
-    {"INT[]", "[]", "BIGINT[]"},
+    {"INT[]", "[7]", "BIGINT[]"},
     {"TEXT[]", R"([null,"a"])"},
     {"NUMERIC(12,3)[]", R"(["1.500"])"},
     {"BYTEA[]", R"(["ADYx"])"},

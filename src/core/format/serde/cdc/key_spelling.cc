@@ -191,13 +191,9 @@ Spelled write_time(const KeySpelling& spelling, std::string_view text) {
     return string ? Spelled(jackson_string(*string)) : std::nullopt;
 }
 
-/// Returns the spelling of an array's elements. Without a pattern, it is Debezium's default.
 KeySpelling element_spelling(const KeySpelling& array) {
-    const schema::KeyType type = array.type.element();
-    if (const auto first = JsonChildren(array.pattern).next())
-        return {type, array.encoding, std::string(first->value)};
-    const bool is_bare = type.is_number() && array.encoding.strings != Strings::kBase64;
-    return {type, array.encoding, is_bare || type.kind == KeyKind::kDate ? "0" : "\"\""};
+    const auto first = JsonChildren(array.pattern).next();
+    return {array.type.element(), array.encoding, std::string(first ? first->value : "")};
 }
 
 Result<std::string> read_array(const KeySpelling& element, std::string_view json) {
@@ -245,6 +241,9 @@ std::string KeySpelling::pattern_of(std::string_view json, const schema::KeyType
 }
 
 std::string KeySpelling::find_fault() const {
+    if (type.is_array && pattern == "[]")
+        return "an array without a value does not show how its elements are spelled: set "
+               "key.format";
     if (type.is_array && !type.is_nested && pattern.starts_with('['))
         return element_spelling(*this).find_fault();
     const Kind kind = encoding.kind;

@@ -65,8 +65,7 @@ struct Redefinition {
             return false;
         const schema::Descriptor& was = topic->descriptor();
         if (!metadata::mirror_source_of(topic->configs).empty() || was.external) return false;
-        return was.conversion.has_events != next.conversion.has_events ||
-               was.conversion.key_format != next.conversion.key_format || was.view != next.view ||
+        return was.conversion != next.conversion || was.view != next.view ||
                was.sequence != next.sequence || was.object != next.object ||
                was.schema != next.schema || was.constraints != next.constraints ||
                was.indexes != next.indexes || was.model() != next.model() ||
