@@ -283,8 +283,7 @@ Fit fit_of_value(std::string_view json, const ValueType& type, bool is_nested) {
 std::string_view envelope_fault(const std::function<bool(std::string_view)>& has) {
     if (has("schema") && has("payload"))
         return "the row is wrapped in a schema, which only a table with Kafka Connect's keys "
-               "reads: "
-               "set value.converter.schemas.enable=false in the connector";
+               "reads: set value.converter.schemas.enable=false in the connector";
     if (has("op") && has("before") && has("after"))
         return "the value is a change event: it needs a table with a PRIMARY KEY and "
                "format=debezium";
