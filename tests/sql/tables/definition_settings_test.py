@@ -142,7 +142,6 @@ def test_a_definition_that_involves_other_topics_needs_sql(node, sql, alter):
             assert "in the statement" in error_of(sql, f"CREATE TABLE {next(NAMES)} {rest.format(constraint)}")
     for column in "n INT UNIQUE", "n VARCHAR(3) CHECK (n > '')", "n INT REFERENCES referenced":
         assert "setting constraints" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
-    assert "is not a view" in alter("referenced", {"view": "SELECT 1"})
     assert "ALTER SEQUENCE" in alter("counter", {"sequence": ""})
     assert "ALTER TYPE" in alter("hue", {"sql.object": "enum 'b'"})
 

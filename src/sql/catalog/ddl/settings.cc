@@ -264,8 +264,6 @@ class SettingsChange {
 
     Done check_view() {
         if (table_.topic->view == before_.topic->view || table_.topic->view.empty()) return {};
-        if (!before_.topic->is_stream() && before_.topic->view.empty())
-            return fail(sqlstate::kWrongObjectType, quoted(table_.name) + " is not a view");
         DLOG_TRY(check_view_setting(database_, *table_.topic));
         DLOG_TRY_ASSIGN(table_, read_table(database_, table_.name));
         return record_columns_above(database_, table_.name, {});
