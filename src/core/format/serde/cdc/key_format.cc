@@ -20,7 +20,7 @@ constexpr std::string_view kSchemaIdPrefix = "schema-id:";
 /// Precedes that prefix for a JSON Schema, whose keys are spelled like those without a schema.
 constexpr std::string_view kJsonSchemaPrefix = "json-";
 constexpr std::string_view kOr = " or ";
-/// A key is compared with each of them.
+/// The number of schemas is limited, because each key is compared with all of them.
 constexpr std::size_t kKeySchemasMax = 16;
 
 /// JsonConverter wraps a key like this if `schemas.enable` is true.

@@ -67,7 +67,7 @@ class KeyFormat {
     struct Template;
 
     std::vector<std::int32_t> schema_ids_;
-    /// Those of embedded schemas, newest first.
+    /// Each embedded schema gives a key one prefix. The newest is first.
     KeyPrefixes prefixes_;
     std::shared_ptr<const Template> template_;
 };

@@ -18,7 +18,7 @@ namespace dlog::kafka {
 
 namespace {
 
-/// It is recursive, and `value_types_of` limits the depth.
+/// This function is recursive, and `value_types_of` limits the depth.
 bool is_opaque(const schema::ValueType& type) {
     return type.kind == schema::ValueType::Kind::kOpaque ||
            std::ranges::any_of(type.parts, is_opaque);
