@@ -193,7 +193,11 @@ std::string KeyFormat::with_schema_of(std::string_view setting, std::string_view
     if (embedded_prefix(parsed->templates[0]).empty() ||
         std::ranges::any_of(parsed->templates, has_prefix))
         return {};
-    return start + std::string(find_member(key, "schema"));
+    std::string widened = start + std::string(find_member(key, "schema"));
+    // A template that is not closed would swallow the new schema.
+    const auto next = parse_format_setting(widened);
+    if (next && next->templates.size() == parsed->templates.size()) return {};
+    return widened;
 }
 
 KeyPrefixes KeyFormat::prefixes_of(std::string_view setting) {
