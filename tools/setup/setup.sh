@@ -253,6 +253,8 @@ if [ "$level" = full ]; then
         die "pip could not install the wheels of tools/setup/moto-requirements.txt"
     step "building onetun and Rosenpass" "$setup/wireguard-peers.sh" "$root/.cache/wireguard-peers" ||
         die "cargo could not build onetun and Rosenpass"
+    step "fetching PostgreSQL's regression suite" "$setup/postgres-suite.sh" "$root/.cache/postgres-suite" ||
+        die "apt-get could not fetch the source package postgresql-15"
 fi
 [[ ! $level =~ full$|bench ]] || fetch_model .venv Xenova/all-MiniLM-L6-v2 onnx/model.onnx tokenizer.json
 case $level in

@@ -15,7 +15,6 @@ import pytest
 from catalog_accepted import ACCEPTED
 from catalog_calls import FAMILIES, routines
 from catalog_comparison import Comparison, Difference
-from differential_test import postgres  # noqa: F401
 
 pytestmark = pytest.mark.full
 
@@ -24,7 +23,7 @@ EXAMPLES = int(os.environ.get("DLOG_EXAMPLES", 3))
 
 
 @pytest.fixture(scope="module")
-def comparison(postgres, topics):  # noqa: F811
+def comparison(postgres, topics):
     return Comparison(postgres, topics)
 
 

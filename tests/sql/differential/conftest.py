@@ -1,8 +1,12 @@
-"""The node whose results are compared."""
+"""The servers whose results are compared."""
+
+import pathlib
+import tempfile
 
 import psycopg
 import pytest
 from node import Node
+from postgresql import PostgreSql
 
 
 @pytest.fixture(scope="module")
@@ -13,3 +17,15 @@ def topics(tmp_path_factory):
         with psycopg.connect(address, autocommit=True) as connection:
             connection.execute("SET TimeZone = 'UTC'")
             yield connection
+
+
+@pytest.fixture(scope="module")
+def postgres():
+    # Not in pytest's folder, which the user of the server may not read.
+    with tempfile.TemporaryDirectory(prefix="dlog-postgres-") as folder:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("LC_ALL", "C.UTF-8")  # Strings sort by their bytes, as in DuckDB.
+            server = PostgreSql(pathlib.Path(folder) / "server")
+        with server.connect() as connection:
+            yield connection
+        server.close()

@@ -5,14 +5,11 @@ DLOG_SEED is the first seed, and DLOG_SEEDS how many there are.
 
 import itertools
 import os
-import pathlib
-import tempfile
 
 import psycopg
 import pytest
 from case import PARTS, Case, Difference
 from draw import Draw, shrink
-from postgresql import PostgreSql
 from systems import Postgres, System, Tables, Topics
 from tables import TYPES
 
@@ -22,18 +19,6 @@ QUERIES = 8  # for each seed
 SHRINK_S = 20
 
 prefixes = (f"d{number}" for number in itertools.count())
-
-
-@pytest.fixture(scope="module")
-def postgres():
-    # Not in pytest's folder, which the user of the server may not read.
-    with tempfile.TemporaryDirectory(prefix="dlog-postgres-") as folder:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setenv("LC_ALL", "C.UTF-8")  # Strings sort by their bytes, as in DuckDB.
-            server = PostgreSql(pathlib.Path(folder) / "server")
-        with server.connect() as connection:
-            yield connection
-        server.close()
 
 
 def run(
