@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/joined.h"
 #include "base/sorted.h"
 #include "duck/errors.h"
 #include "statements/live/cut_delta.h"
@@ -387,12 +388,22 @@ std::int64_t LiveInputs::count_new_misfits() {
     std::int64_t count = 0;
     std::set<std::string> counted;
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
-        const LiveSource& log = plan_.sources[source];
-        if (!log.is_log() || !has_changed(source) || log.topic->find_field("_error") != nullptr ||
-            !counted.insert(log.topic->id).second)
+        const LiveSource& read = plan_.sources[source];
+        const auto declares = [&](const char* name) { return read.topic->find_field(name); };
+        if (!has_changed(source) || declares("_error") ||
+            (!read.is_log() && (declares("_offset") || declares("_partition"))) ||
+            !counted.insert(read.topic->id).second)
             continue;
-        SelectTree errors = select_of("SELECT count(_error)", table_of(log));
-        keep_new(*errors, source);
+        SelectTree errors = select_of("SELECT count(_error)", table_of(read));
+        if (read.is_log()) {
+            keep_new(*errors, source);
+        } else {
+            std::vector<std::string> firsts;
+            for (const std::int64_t first : input_of(source).from)
+                firsts.push_back(std::to_string(first));
+            errors->where_clause = expression_of("_error IS NOT NULL AND _offset >= ([" +
+                                                 joined(firsts) + "])[_partition + 1]");
+        }
         count += session_.run(std::move(errors))->GetRows().GetValue(0, 0).GetValue<std::int64_t>();
     }
     return count;

@@ -75,7 +75,7 @@ class LiveInputs {
     /// there are too many, or if the topic no longer has the required history.
     [[nodiscard]] bool read_changed_rows();
 
-    /// Returns the number of new records of append-only sources that have an `_error`.
+    /// Returns the number of new records, or new rows of keyed sources, that have an `_error`.
     [[nodiscard]] std::int64_t count_new_misfits();
 
     /// Restricts the SELECT to the new records of an append-only source.

@@ -43,6 +43,15 @@ digest::Bytes sha256_of(const std::string& text) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(text));
 }
 
+const char* identity_column(const LiveSource& source) {
+    return source.is_log() ? "_offset" : source.topic->key_column();
+}
+
+bool hides_row_identity(const LiveSource& source) {
+    return source.topic->find_field(identity_column(source)) != nullptr ||
+           (source.topic->partition_count > 1 && source.topic->find_field("_partition") != nullptr);
+}
+
 class LivePlanner {
   public:
     LivePlanner(LiveSession& session, live::Definition definition, std::string state_table)
@@ -256,6 +265,8 @@ class LivePlanner {
             read_sources(session_, plan_.window ? *plan_.window->records : select, is_inlined_);
         if (plan_.sources.empty() || plan_.sources.size() > kSourcesMax || select.sample)
             return "its FROM is not just topics with inner and left joins";
+        if (!plan_.is_continuous() && std::ranges::any_of(plan_.sources, hides_row_identity))
+            return "a column hides the system column that identifies its rows";
         const auto test_count = static_cast<std::size_t>(std::ranges::count_if(
             plan_.sources, [](const LiveSource& source) { return source.test.has_value(); }));
         if (contents_.subquery_count != (plan_.is_continuous() ? 0 : test_count) ||
@@ -308,7 +319,7 @@ class LivePlanner {
             // in another partition.
             if (source.is_log() || source.topic->partition_count > 1 || plan_.ranking)
                 keys.push_back(column_of_source(source, "_partition"));
-            keys.push_back(column_of_source(source, source.is_log() ? "_offset" : "_key"));
+            keys.push_back(column_of_source(source, identity_column(source)));
             // A ranking stores this column, whose type must stay when a table's first row changes.
             if (source.is_log() && plan_.ranking)
                 keys.back() =

@@ -160,8 +160,12 @@ class SubqueryInliner {
         std::vector<std::pair<std::string, std::string>> columns;
         for_from_items(*select.from_table, [&](duckdb::TableRef& item) {
             std::vector<std::string> names;
-            if (item.type == TableReferenceType::BASE_TABLE)
-                names = {"_partition", "_offset", "_timestamp", "_key"};
+            if (item.type == TableReferenceType::BASE_TABLE) {
+                const std::string& table = item.Cast<duckdb::BaseTableRef>().table_name;
+                const auto topic = value_or_raise(session_.pinned().find(table));
+                names = {"_partition", "_offset", "_timestamp",
+                         topic ? topic->key_column() : "_key"};
+            }
             if (SelectNode* const inner = select_in(item)) {
                 is_possible_ &= !is_read_as_row(item);
                 names = export_columns(*inner, true);

@@ -10,6 +10,7 @@
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/vectors.h"
+#include "schema/key_text.h"
 #include "schema/live.h"
 #include "statements/live/cut_delta.h"
 #include "streaming/changefeed/changefeed.h"
@@ -78,6 +79,16 @@ bool forms_cycle(contract::Log& log, const std::vector<std::string>& written,
                                [&](const auto& input) { return reached.contains(input.topic); });
 }
 
+/// Whether a value of the first SQL type can have more decimal places than the second one keeps.
+bool may_exceed_scale(std::string_view value_type, std::string_view column_type) {
+    using enum schema::KeyKind;
+    const schema::KeyType value = schema::key_type_of(value_type);
+    const schema::KeyType column = schema::key_type_of(column_type);
+    if (column.kind != kDecimal || column.is_unconstrained()) return false;
+    return value.kind == kReal || value.kind == kDouble ||
+           (value.kind == kDecimal && value.scale > column.scale);
+}
+
 void check_target(const contract::Topic& target, const LivePlan& plan) {
     if (target.has_primary_key() || target.is_live() || !target.view.empty() || target.is_internal)
         reject("a continuous query can write only to a plain topic, and " +
@@ -93,8 +104,13 @@ void check_target(const contract::Topic& target, const LivePlan& plan) {
         const contract::Field* const named = target.find_field(field.name);
         const std::string column =
             "column " + ddl::quoted(field.name) + " of relation " + ddl::quoted(target.name);
-        if (named == nullptr && target.find_member(field.name) == nullptr)
-            raise(sqlstate::kUndefinedColumn, column + " does not exist");
+        const contract::Field* const written = named ? named : target.find_member(field.name);
+        if (written == nullptr) raise(sqlstate::kUndefinedColumn, column + " does not exist");
+        if (may_exceed_scale(field.type, written->type))
+            raise(
+                sqlstate::kDatatypeMismatch,
+                column + " is of type " + written->type + ", but the query gives it " + field.type,
+                "A continuous query does not round: cast the expression to " + written->type + '.');
         if (named != nullptr && !named->member_clause.empty())
             reject(column + " is stored in the member " + ddl::quoted(named->member()),
                    "A continuous query names the members that it writes: use AS.");

@@ -112,7 +112,7 @@ DEFINITIONS = {
     "(n INT, CHECK (m > 0))": {"schema": "n INT", "constraints": "c CHECK (m > 0)"},
     "(n INT); CREATE INDEX ON {0} (n)": {"schema": "n INT", "indexes": "i{0} btree (n)"},
     "(n INT); CREATE INDEX ON {0} (m)": {"schema": "n INT", "indexes": "i{0} btree (m)"},
-    "(n TEXT); CREATE INDEX ON {0} USING bm25 (n)": {"schema": "n TEXT", "indexes": "i{0} bm25 (n)"},
+    "(n TEXT); CREATE INDEX ON {0} USING fulltext (n)": {"schema": "n TEXT", "indexes": "i{0} fulltext (n)"},
     "AS SELECT 1 AS n": {"view": "SELECT 1 AS n"},
     "AS SELEC 1": {"view": "SELEC 1"},
     "AS SELECT m": {"view": "SELECT m"},
@@ -142,8 +142,12 @@ def test_a_definition_that_involves_other_topics_needs_sql(node, sql, alter):
             assert "in the statement" in error_of(sql, f"CREATE TABLE {next(NAMES)} {rest.format(constraint)}")
     for column in "n INT UNIQUE", "n VARCHAR(3) CHECK (n > '')", "n INT REFERENCES referenced":
         assert "setting constraints" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
-    assert "ALTER SEQUENCE" in alter("counter", {"sequence": ""})
+    for column in "h hue", "h hue[]", "h STRUCT(a hue)":
+        assert "Use CREATE TABLE" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
+    sql.execute(f"CREATE TABLE {next(NAMES)} (n INT UNIQUE REFERENCES referenced, h hue, all_hues hue[])")
+    assert "ALTER SEQUENCE" in alter("counter", {"sequence": "INCREMENT BY 5"})
     assert "ALTER TYPE" in alter("hue", {"sql.object": "enum 'b'"})
+    sql.execute("ALTER SEQUENCE counter INCREMENT BY 5; ALTER TYPE hue RENAME VALUE 'a' TO 'b'")
 
 
 def test_a_definition_that_is_too_long_for_a_setting_names_the_limit(sql):
@@ -162,6 +166,7 @@ def test_a_setting_cannot_change_one_end_of_a_foreign_key(sql, alter):
     for table in ("parent", "child"):
         assert "DROP CONSTRAINT" in alter(table, {"constraints": ""})
         assert "DROP CONSTRAINT" in error_of(sql, f"ALTER TABLE {table} SET (constraints = '')")
+    sql.execute("ALTER TABLE child DROP CONSTRAINT child_id_fkey; INSERT INTO child VALUES (1)")
 
 
 def test_a_setting_cannot_give_a_table_another_key(sql, alter):
@@ -241,6 +246,7 @@ def test_a_table_rejects_bytes_that_look_hexadecimal(node, sql):
 
 @pytest.mark.parametrize(("columns", "value"), [
     ("v FLOAT8[]", '["1e999"]'), ("v REAL[]", "[1e39]"), ("v STRUCT(f REAL)", '{"f":"1e-60"}'),
+    ("v NUMERIC(5,2)", "1.234"), ("v NUMERIC(5,2)[]", '["1e-3"]'),
     ("n INT, v INT GENERATED ALWAYS AS (1 / n) VIRTUAL", 'null,"n":0'),
 ])  # fmt: skip
 def test_the_reader_of_a_stream_is_told_of_each_lost_value(node, sql, columns, value):
@@ -295,17 +301,20 @@ def test_a_request_that_replaces_all_settings_does_not_drop_a_definition_by_omis
     assert "IncrementalAlterConfigs" in str(done.exception(PATIENCE_S))
 
 
-@pytest.mark.parametrize(("value", "remedy"), [
-    ('{"schema":{"type":"struct"},"payload":{"n":1}}', "schemas.enable=false"),
-    ('{"before":null,"after":{"n":1},"op":"c"}', "format=debezium"),
+@pytest.mark.parametrize(("value", "remedy", "options", "unwrapped"), [
+    ('{"schema":{"type":"struct"},"payload":{"n":1}}', "schemas.enable=false", "", '{"n":1}'),
+    ('{"before":null,"after":{"n":1},"op":"c"}', "format=debezium", "WITH (format = 'debezium')", None),
 ])  # fmt: skip
-def test_an_envelope_is_not_taken_for_an_empty_row(node, sql, value, remedy):
-    table, stream = next(NAMES), next(NAMES)
+def test_an_envelope_is_not_taken_for_an_empty_row(node, sql, value, remedy, options, unwrapped):
+    table, stream, remedied = next(NAMES), next(NAMES), next(NAMES)
     sql.execute(f"CREATE TABLE {table} (n INT) WITH (schema.undeclared.members = 'keep')")
     assert remedy in dlog(node, "produce", table, text=value + "\n", code=1)
     sql.execute(f"CREATE STREAM {stream} (n INT)")
     dlog(node, "produce", stream, text=value + "\n")
     assert remedy in sql.execute(f"SELECT _error FROM {stream}").fetchone()[0]
+    sql.execute(f"CREATE TABLE {remedied} (id INT PRIMARY KEY, n INT) {options}")
+    dlog(node, "produce", remedied, "--key-separator", "|", text=f"7|{unwrapped or value}\n")
+    assert sql.execute(f"TABLE {remedied}").fetchall() == [(7, 1)]
 
 
 @pytest.mark.parametrize(("ddl", "after"), [
@@ -319,3 +328,7 @@ def test_an_event_with_a_reused_column_name_is_rejected(node, sql, ddl, after):
     sql.execute(f"ALTER TABLE {table} {ddl.format(table)}")
     line = f'1|{{"op":"c","after":{after}}}\n'
     assert "create the table again" in dlog(node, "produce", table, "--key-separator", "|", text=line, code=1)
+    columns = ", ".join(f"{column.name} TEXT" for column in sql.execute(f"TABLE {table}").description[1:])
+    sql.execute(f"DROP TABLE {table}; CREATE TABLE {table} (id INT PRIMARY KEY, {columns}) WITH (format = 'debezium')")
+    dlog(node, "produce", table, "--key-separator", "|", text=line)
+    assert sql.execute(f"SELECT v FROM {table}").fetchall() == [("new",)]

@@ -163,6 +163,46 @@ def test_a_statement_that_changes_no_row_leaves_a_table_as_it_was(node, sql):
             sql.execute(f"INSERT INTO untouched {statement}")
 
 
+def test_a_row_id_does_not_pass_for_a_producers_key(node, sql):
+    sql.execute("CREATE TABLE identified (n INT) WITH (partitions = 1)")
+    assert produce(node, "identified", 'ann={"n":1}') == ""
+    sql.execute("UPDATE identified SET n = 2")
+    assert sql.execute("SELECT _row_id FROM identified").fetchall() == [("dlog-row:0:0",)]
+    with pytest.raises(psycopg.errors.UndefinedColumn):
+        sql.execute("SELECT _key FROM identified")
+    keys = sql.execute("SELECT _key FROM dlog_records.identified ORDER BY _offset").fetchall()
+    assert keys == [("ann",), ("dlog-row:0:0",)]
+
+
+@pytest.mark.parametrize("column", ["_row_id", "_offset", "_partition"])
+def test_a_column_that_hides_a_system_column_does_not_merge_the_rows_of_a_view(sql, column):
+    table = next(NAMES)
+    sql.execute(f"CREATE TABLE {table} ({column} INT, n INT) WITH (partitions = 3)")
+    sql.execute(f"CREATE MATERIALIZED VIEW v{table} AS SELECT n FROM {table}")
+    for change in "INSERT INTO {} VALUES (1, 1)", "INSERT INTO {} VALUES (1, 2)", "UPDATE {} SET n = n + 10":
+        sql.execute(change.format(table))
+        sql.execute(f"REFRESH MATERIALIZED VIEW v{table}")
+        assert sorted(sql.execute(f"TABLE v{table}")) == sorted(sql.execute(f"SELECT n FROM {table}"))
+
+
+def test_a_continuous_query_must_round_to_the_scale_of_its_target(sql):
+    sql.execute("CREATE STREAM net (p NUMERIC(9,2)); CREATE STREAM gross (p NUMERIC(9,2))")
+    create = "CREATE CONTINUOUS QUERY taxed INTO gross AS SELECT (p * 1.19){} AS p FROM net"
+    with pytest.raises(psycopg.errors.DatatypeMismatch) as rejected:
+        sql.execute(create.format(""))
+    sql.execute(create.format("::" + rejected.value.diag.message_hint.split(" to ")[1].rstrip(".")))
+    sql.execute("INSERT INTO net VALUES (1.11)")
+    eventually(lambda: sql.execute("SELECT p::text FROM gross").fetchall(), equals=[("1.32",)])
+
+
+def test_a_canonical_key_is_its_own_canonical_key(sql):
+    sql.execute("CREATE TABLE spelled (id BYTEA PRIMARY KEY)")
+    canonical, other = sql.execute(r"SELECT dlog_key('spelled', k) FROM unnest('{\\x0061,\\x61}'::text[]) AS k")
+    assert (canonical, other) == ((r"\x0061",), ("a",))
+    with pytest.raises(psycopg.errors.UndefinedTable):
+        sql.execute("SELECT dlog_record_key('absent', '1')")
+
+
 @pytest.mark.parametrize("change", ["SELECT 1", "UPDATE {} SET n = 2"])
 def test_a_table_can_drop_its_last_column(sql, change):
     table = next(NAMES)
@@ -205,3 +245,36 @@ def test_misfits_are_counted_in_a_notice_a_views_status_and_over_http(node, sql)
         [(count, hint)] = notices
         assert count == "3000" and len(sql.execute(hint.split(": ")[1]).fetchall()) == 3000
         sql.execute("ALTER STREAM noisy SET (columns = 'always')")
+
+
+@pytest.mark.parametrize("fitting_count", [3, 150_000], ids=["unmerged", "merged"])
+def test_each_way_to_read_a_table_warns_of_its_misfits(node, sql, fitting_count):
+    notices, table = [], next(NAMES)
+    sql.add_notice_handler(lambda notice: notices.append(notice.message_primary.split()[0]))
+    sql.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, k INT, word TEXT) WITH (schema.validation = false)")
+    sql.execute(f"CREATE INDEX ON {table} (k); CREATE INDEX ON {table} USING fulltext (word)")
+    sql.execute(f"CREATE MATERIALIZED VIEW v{table} AS SELECT sum(n) FROM {table}")
+    for key in -1, -2:
+        assert produce(node, table, f'{key}={{"n":"many","k":{key},"word":"odd"}}') == ""
+        eventually(lambda: json.loads(dlog(node, "view", "describe", f"v{table}", "--json"))["misfits"], equals=-key)
+    sql.execute(f"INSERT INTO {table} SELECT i, i, i, 'even' FROM generate_series(1, {fitting_count}) AS i")
+    sql.execute(f"ALTER TABLE {table} SET (schema.validation = true)")
+    for rest, wanted in {
+        "sum(n) FROM {}": ["2"], "n FROM {} WHERE n + 1 < 0": ["2"], "n FROM {} WHERE id = -1": ["1"],
+        "n FROM {} WHERE id IN (-1, -2, 1)": ["2"], "n FROM {} ORDER BY k LIMIT 3": ["2"],
+        "n FROM {} WHERE k < 0": ["2"], "n FROM {} WHERE matches(word, 'odd')": ["2"],
+        "n FROM {} WHERE id = 1": [], "count(*) FROM {}": [], "n, _error FROM {} WHERE id = -1": [],
+    }.items():  # fmt: skip
+        def warnings(rest=rest):
+            notices.clear()
+            sql.execute("SELECT " + rest.format(table))
+            return notices
+
+        # Until an index is built, a lookup scans the table.
+        eventually(warnings, equals=wanted)
+    sql.execute(f"ALTER TABLE {table} SET (schema.validation = false)")
+    for change, wanted in ("UPDATE {} SET k = n WHERE id = -1", ["1"]), ("DELETE FROM {} WHERE n IS NULL", ["2"]):
+        notices.clear()
+        sql.execute(change.format(table))
+        assert notices == wanted, change
+    assert warnings("sum(n) FROM {}") == []

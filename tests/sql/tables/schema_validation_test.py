@@ -1,7 +1,5 @@
 """schema.validation=true: a producer is refused just what SQL would show a reason for in `_error`."""
 
-import contextlib
-import decimal
 import json
 import random
 import re
@@ -85,14 +83,6 @@ def make(node, topic: str, **config: str) -> None:
     admin.create_topics([confluent_kafka.admin.NewTopic(topic, 1, 1, config=config)])[topic].result(PATIENCE_S)
 
 
-def is_rounded(value: bytes) -> bool:
-    """A stream's reader rounds a decimal as PostgreSQL does, but a validated record must keep its value."""
-    price = re.fullmatch(rb'{"price":"?([-+._eE\d ]+)"?}', value)
-    with contextlib.suppress(decimal.InvalidOperation):
-        return bool(price) and decimal.Decimal(price[1].decode()) * 100 % 1 != 0
-    return False
-
-
 def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
     make(node, "loose")
     make(node, "strict", schema_validation="true")
@@ -118,8 +108,7 @@ def test_what_sql_cannot_read_is_refused_and_nothing_else(node):
         rows = connection.execute("SELECT _offset, _error FROM loose ORDER BY _offset").fetchall()
     assert len(rows) == len(written)
     in_sql = {value: error for value, (_, error) in zip(written, rows)}
-    wrong = {value: error for value, error in in_sql.items()
-             if (error is not None or is_rounded(value)) != (value in refused)}
+    wrong = {value: error for value, error in in_sql.items() if (error is not None) != (value in refused)}
     assert not wrong
     assert 100 < len(refused) < len(set(written)) - 100
 

@@ -43,6 +43,8 @@ class Model:
     width: int = 0
     # Each column's name in SQL, by its member.
     columns: dict[str, str] = field(default_factory=lambda: {"id": "id", "n": "n", "s": "s"})
+    # The members of dropped columns. Producers may still write them, and a rewrite may remove them.
+    dropped: list[str] = field(default_factory=list)
 
     def fits(self, member: str, value: object) -> bool:
         if value is None or member == "s":
@@ -50,7 +52,9 @@ class Model:
         if isinstance(value, str):
             return False
         width = self.width if member == "n" else 0
-        return width >= 2 or (value == int(value) and abs(value) < 2 ** (31, 63)[width])
+        if width >= 2:
+            return width > 2 or value == round(value, 2)
+        return value == int(value) and abs(value) < 2 ** (31, 63)[width]
 
     def read(self, row: Row, member: str) -> object:
         value = row.members.get(member)
@@ -75,7 +79,7 @@ class Model:
         return not (
             self.has_error(members)
             or (members.get("n") or 0) < 0
-            or (not is_open and any(name not in self.columns for name in members))
+            or (not is_open and any(name not in self.columns and name not in self.dropped for name in members))
         )
 
     def sql_rows(self) -> list[tuple]:
@@ -83,8 +87,11 @@ class Model:
                       for row in self.rows.values())  # fmt: skip
 
     def records(self) -> list[dict]:
-        return [{name: value for name, value in row.members.items() if value is not None}
+        return [self.without_dropped({name: value for name, value in row.members.items() if value is not None})
                 for _, row in sorted(self.rows.items())]  # fmt: skip
+
+    def without_dropped(self, members: dict) -> dict:
+        return {name: value for name, value in members.items() if name not in self.dropped}
 
 
 def plain(value: object) -> object:

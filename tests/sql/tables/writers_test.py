@@ -5,15 +5,18 @@ DLOG_SEED is the first seed, and DLOG_SEEDS how many there are.
 """
 
 import contextlib
+import dataclasses
 import json
 import os
 import random
+import re
 import time
 import urllib.request
 
 import confluent_kafka
 import psycopg
 import pytest
+from confluent_kafka import admin
 from dlog_command import dlog, dlog_at
 from node import Node
 from sql_clients import connect
@@ -111,12 +114,13 @@ class Run:
 
     def random_members(self, row_id: int) -> dict:
         choice = self.chance.choice
-        members = {"id": row_id, "n": choice([0, 1, 7, 42, None] * 2 + [-1, 2.5, 3_000_000_000]),
+        members = {"id": row_id, "n": choice([0, 1, 7, 42, None] * 2 + [-1, 2.5, 2.625, 3_000_000_000]),
                    "s": choice(["a", None])}
         if self.variant.format != "avro":
             renamed = self.model.columns["s"]
             odd = [{"n": "many"}, {"other": 1}, {"s": None, "S": "b"}, {"s": None, renamed: "c"}]
             members |= choice([{}] * 8 + odd)
+            members |= {name: choice([3, None]) for name in [*self.model.columns, *self.model.dropped][3:]}
         return {name: value for name, value in members.items() if value is not None}
 
     def step_produce(self) -> None:
@@ -188,7 +192,8 @@ class Run:
     def step_alter(self) -> None:
         model, variant = self.model, self.variant
         self.sql("DROP MATERIALIZED VIEW v")
-        action = self.chance.choice(["widen", "widen", "rename", "add", "add default"])
+        action = self.chance.choice(["widen", "widen", "rename", "add", "add", "add default", "drop"])
+        uses_setting = self.chance.random() < 0.5
         if action == "widen" and model.width + 1 < len(WIDTHS) - (self.variant.format == "debezium"):
             # A connector's decimals have the scale of their column, which therefore cannot become a float.
             model.width += 1
@@ -199,14 +204,37 @@ class Run:
             model.columns["s"] = name
         elif action == "add":
             name = f"c{len(self.history)}"
-            self.sql(f"ALTER TABLE t ADD {name} INT")
+            if uses_setting:
+                self.change_schema_setting(lambda columns: f"{columns}, {name} INT")
+            else:
+                self.sql(f"ALTER TABLE t ADD {name} INT")
             model.columns[name] = name
+        elif action == "drop" and len(model.columns) > 3:
+            name = list(model.columns)[-1]
+            if uses_setting:
+                self.change_schema_setting(lambda columns: re.sub(rf", {name} [^,]*", "", columns))
+            else:
+                self.sql(f"ALTER TABLE t DROP {name}")
+            model.dropped.append(model.columns.pop(name))
         elif variant.kind != "stream" and variant.format in ("json", "connect"):
             name = f"d{len(self.history)}"
             self.sql(f"ALTER TABLE t ADD {name} INT DEFAULT 9")
             model.columns[name] = name
             model.rows = {key: Row(row.members | {name: 9}, row.timestamp_ms) for key, row in model.rows.items()}
         self.create_view()
+
+    def change_schema_setting(self, change) -> None:
+        client = admin.AdminClient({"bootstrap.servers": self.node.bootstrap, "log_level": 0})
+        (described,) = client.describe_configs([admin.ConfigResource("topic", "t")]).values()
+        setting = f"schema={change(described.result(PATIENCE_S)['schema'].value)}"
+        self.history.append(setting)
+        dlog(self.node, "topic", "alter", "t", "--config", setting)
+
+    def step_convert(self) -> None:
+        if self.variant.kind != "stream" or self.chance.random() < 0.5:
+            return
+        self.sql("ALTER STREAM t SET (kind = 'table', schema.validation = false, retention.ms = -1)")
+        self.variant = self.model.variant = dataclasses.replace(self.variant, kind="keyless")
 
     def step_compact(self) -> None:
         if self.variant.kind == "stream":
@@ -257,17 +285,20 @@ class Run:
         assert rows("SELECT *, _error IS NOT NULL FROM t") == model.sql_rows()
         times = dict(rows("SELECT id, epoch_ms(_timestamp) FROM t"))
         assert all(row.timestamp_ms in (None, times[row_id]) for row_id, row in model.rows.items())
-        if self.variant.kind == "stream":
+        misfits = [row[0] for row in model.sql_rows() if row[-1]]
+        for condition, count in [("true", len(misfits)), *((f"id = {row_id}", None) for row_id in misfits[:1])]:
             self.notices.clear()
-            rows("SELECT * FROM t")
-            misfits = sum(row[-1] for row in model.sql_rows())
-            assert [notice.split()[0] for notice in self.notices] == [str(misfits)] * (misfits > 0)
+            rows(f"SELECT * FROM t WHERE {condition}")
+            # A lookup counts only the rows that it reads.
+            allowed = [str(count)] if count else ["1", str(len(misfits))]
+            assert [notice.split()[0] in allowed for notice in self.notices] == [True] * bool(misfits), self.notices
         self.session.execute("REFRESH MATERIALIZED VIEW v")
         assert rows("TABLE v") == [row[:2] for row in model.sql_rows()]
 
         def consumed() -> list[dict]:
             values = fold(self.variant.kind, self.consume())
-            return sorted(map(self.codec.members, values), key=lambda members: members["id"])
+            return sorted((model.without_dropped(self.codec.members(value)) for value in values),
+                          key=lambda members: members["id"])  # fmt: skip
 
         # The markers of a transaction may follow its commit.
         eventually(consumed, equals=model.records(), wait_s=PATIENCE_S / 8)
@@ -278,8 +309,8 @@ class Run:
 def test_an_acknowledged_record_reads_back_as_it_was_written(variant, seed, tmp_path):
     with contextlib.ExitStack() as stack:
         run = Run(variant, seed, tmp_path, stack)
-        steps = [run.step_produce] * 14 + [run.step_change] * 13 + [run.step_alter] * 5 + [run.step_compact] * 2
-        steps += [run.step_restart, run.step_restore]
+        steps = [run.step_produce] * 14 + [run.step_change] * 13 + [run.step_alter] * 6 + [run.step_compact] * 2
+        steps += [run.step_restart, run.step_restore, run.step_convert]
         run.chance.shuffle(steps)
         try:
             for step in steps:

@@ -33,18 +33,7 @@ void swap_definitions(Topic& topic, schema::Descriptor& other) {
     std::swap(topic.object, other.object);
     std::swap(topic.pipeline, other.pipeline);
     std::swap(topic.authors, other.authors);
-}
-
-/// Restores the settings from which a format was made.
-schema::Conversion conversion_of(const cdc::TableFormat& format) {
-    using schema::Conversion;
-    Conversion conversion{.has_events = format.has_events, .key_format = format.key_format};
-    if (const auto scale = format.assumptions.time_scale)
-        conversion.time_unit = static_cast<Conversion::TimeUnit>(*scale / 3 - 1);
-    if (const cdc::Strings strings = format.assumptions.decimals; strings != cdc::Strings::kUnknown)
-        conversion.decimals = strings == cdc::Strings::kText ? Conversion::Decimals::kString
-                                                             : Conversion::Decimals::kBase64;
-    return conversion;
+    std::swap(topic.conversion, other.conversion);
 }
 
 std::unexpected<Error> no_catalog() {
@@ -100,8 +89,7 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
     schema::Descriptor descriptor;
     swap_definitions(topic, descriptor);
     if (change.fields) descriptor.schema = {*change.fields, change.dropped};
-    const auto before = topic.cdc ? conversion_of(*topic.cdc) : schema::Conversion();
-    descriptor.conversion = before;
+    const schema::Conversion before = descriptor.conversion;
     for (const auto& [name, value] : change.settings) {
         // The log rejects an invalid value.
         if (schema::is_descriptor_setting(name)) (void)schema::set_setting(descriptor, name, value);

@@ -94,6 +94,8 @@ struct Scan {
     bool must_be_complete = false;
     /// The reader decodes the values itself with `Topic::subjects`, or needs none.
     bool keeps_frames = false;
+    /// The reader wants the records as they are stored, even if the topic has row ids.
+    bool keeps_keys = false;
 };
 
 class Locks;

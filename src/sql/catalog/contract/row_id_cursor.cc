@@ -49,7 +49,7 @@ class RowIdCursor final : public Cursor {
 }  // namespace
 
 std::unique_ptr<Cursor> with_row_ids(std::unique_ptr<Cursor> stored, const Scan& scan) {
-    if (!scan.topic->has_row_ids()) return stored;
+    if (!scan.topic->has_row_ids() || scan.keeps_keys) return stored;
     return std::make_unique<RowIdCursor>(std::move(stored), scan.partition);
 }
 

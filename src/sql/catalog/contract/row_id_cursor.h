@@ -7,8 +7,9 @@
 
 namespace dlog::contract {
 
-/// Returns `stored` itself unless `Topic::has_row_ids`. Otherwise the key of each record becomes
-/// the id of its row (base/row_id.h), and only a record that deletes a row has no value.
+/// Returns `stored` itself unless `Topic::has_row_ids`, or with `Scan::keeps_keys`. Otherwise the
+/// key of each record becomes the id of its row (base/row_id.h), and only a record that deletes a
+/// row has no value.
 [[nodiscard]] std::unique_ptr<Cursor> with_row_ids(std::unique_ptr<Cursor> stored,
                                                    const Scan& scan);
 

@@ -124,6 +124,7 @@ struct Topic {
     std::string log_name = {};
     /// Without a `schema` setting, `fields` are those of the latest version of the value subject.
     Subjects subjects = {};
+    schema::Conversion conversion = {};
     /// Null unless a connector's keys or change events are converted
     /// (docs/guides/sql/change-data-capture.md). The log does that in its cursors, writers and
     /// locks.
@@ -137,6 +138,8 @@ struct Topic {
     std::optional<schema::Kind> declared_kind = {};
     std::optional<bool> declared_validation = {};
     std::optional<bool> declared_rejection = {};
+    /// A live query's virtual topic, whose records are rows of a table with row ids.
+    bool shows_row_ids = false;
 
     /// The name by which requests to the log refer to the topic.
     [[nodiscard]] const std::string& address() const { return log_name.empty() ? name : log_name; }
@@ -165,6 +168,11 @@ struct Topic {
     /// Rows of a keyless table have changed. From then on, cursors show each record's row id as its
     /// key. Before, the table is read as a stream is (docs/decisions/0066).
     [[nodiscard]] bool has_row_ids() const { return model == "table" && is_keyless_table(); }
+    /// The system column with the keys that cursors show. A row id must not pass for the key that a
+    /// producer wrote.
+    [[nodiscard]] const char* key_column() const {
+        return has_row_ids() || shows_row_ids ? "_row_id" : "_key";
+    }
     /// If true, the latest record of each key is a row. Otherwise every record is a row.
     [[nodiscard]] bool is_keyed() const {
         return has_primary_key() || is_materialized() || has_row_ids();

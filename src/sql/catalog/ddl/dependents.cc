@@ -155,8 +155,8 @@ std::string with_column_renamed(Database& database, const std::string& query,
                 list.push_back(schema::quoted_name(to) + " AS " + schema::quoted_name(from));
             else if (needs_all || mentions(query, column))
                 list.push_back(schema::quoted_name(column));
-        for (const char* const column :
-             {"_partition", "_offset", "_timestamp", "_key", "_value", "_headers", "_error"})
+        for (const char* const column : {"_partition", "_offset", "_timestamp", table.key_column(),
+                                         "_value", "_headers", "_error"})
             if (!needs_all && table.view.empty() && table.find_field(column) == nullptr &&
                 mentions(query, column))
                 list.emplace_back(column);

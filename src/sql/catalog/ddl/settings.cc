@@ -86,6 +86,12 @@ Done check_type(Database& database, const Field& field) {
                 "the setting schema cannot have a constraint, as on column " + quoted(field.name),
                 "Use the setting constraints, or SQL.");
     }
+    // SQL stores a copy of a type's definition, by which DROP TYPE and ALTER TYPE find the column.
+    std::string domain;
+    DLOG_TRY_ASSIGN(const auto user_type, find_user_type(database, field.type, &domain));
+    if (user_type)
+        return reject("the setting schema cannot name the type " + field.type,
+                      "Use CREATE TABLE, or ALTER TABLE ... ADD COLUMN.");
     DLOG_TRY(database.type_name(engine_type(field.type)));
     return {};
 }
@@ -197,7 +203,7 @@ class SettingsChange {
 
     /// A tombstone with one schema would no longer delete the record with another.
     Done check_key_schemas(const Settings& settings) {
-        const std::string keys = before_.topic->cdc ? before_.topic->cdc->key_format : "";
+        const std::string& keys = before_.topic->conversion.key_format;
         const auto next = settings.find("key.format");
         if (next == settings.end() || next->second.starts_with(keys) ||
             cdc::KeyFormat::prefixes_of(keys).all.empty())
@@ -218,7 +224,7 @@ class SettingsChange {
         return std::stoll(count.value_or("0"));
     }
 
-    /// Saves the table. Its readers get no warning, so no record may become unreadable.
+    /// Saves the table. No row may become unreadable, unless validation is off.
     Done save(Settings settings) {
         const auto converts = [](const std::string& name) {
             return name.ends_with("format") || name.starts_with("debezium.");

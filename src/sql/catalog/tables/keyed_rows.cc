@@ -117,13 +117,17 @@ void require_key_schema(const contract::Topic& topic) {
 
 }  // namespace
 
+std::optional<std::string> formatted_key(const contract::Topic& topic, std::string_view key) {
+    if (!topic.cdc || !topic.cdc->keys) return std::nullopt;
+    require_key_schema(topic);
+    return decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), key);
+}
+
 std::int32_t home_of(const contract::Topic& topic, std::string_view key) {
     require_key_schema(topic);
     if (topic.partition_count == 1) return 0;
     if (topic.is_keyless_table()) return partition_for_row_id(as_bytes(key), topic.partition_count);
-    std::optional<std::string> stored;
-    if (topic.cdc && topic.cdc->keys)
-        stored = decoding::stored_key(*topic.cdc->keys, topic.subjects.schemas.get(), key);
+    const std::optional<std::string> stored = formatted_key(topic, key);
     return partition_for_key(as_bytes(stored ? *stored : key), topic.partition_count);
 }
 

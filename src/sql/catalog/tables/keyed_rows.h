@@ -42,6 +42,10 @@ struct RowShape {
     bool depends_on_zone = false;
 };
 
+/// Returns a canonical key in the table's `key.format`. Returns nothing if the table has none, or
+/// if that cannot express the key. Throws 55000 if the key's schema is not registered.
+[[nodiscard]] std::optional<std::string> formatted_key(const contract::Topic& topic,
+                                                       std::string_view key);
 /// Returns the partition that a record with this key belongs in.
 [[nodiscard]] std::int32_t home_of(const contract::Topic& topic, std::string_view key);
 /// Returns an id for a row that SQL inserts into a table with row ids (base/row_id.h). The ids of a

@@ -23,7 +23,7 @@ void MisfitCounts::QueryEnd(duckdb::ClientContext& context) {
     const std::lock_guard lock(mutex_);
     for (const auto& [topic, count] : std::exchange(scans_, {}))
         if (*count > 0) counts[topic] = std::max(counts[topic], count->load());
-    if (counts.empty()) return;
+    if (is_muted_.exchange(false) || counts.empty()) return;
     has_found_ = true;
     contract::Client* const client = NoticeReceiver::of(context).client;
     if (client == nullptr) return;

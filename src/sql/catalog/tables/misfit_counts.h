@@ -26,6 +26,9 @@ class MisfitCounts final : public duckdb::ClientContextState {
     /// Whether a query has found any since the last call.
     [[nodiscard]] bool take_has_found() { return has_found_.exchange(false); }
 
+    /// Suppresses the warnings of a query that the engine runs for its own checks.
+    void mute_next_query() { is_muted_ = true; }
+
     using ClientContextState::QueryEnd;
     void QueryEnd(duckdb::ClientContext& context) override;
 
@@ -33,6 +36,7 @@ class MisfitCounts final : public duckdb::ClientContextState {
     std::mutex mutex_;
     std::multimap<std::string, Count> scans_;
     std::atomic<bool> has_found_ = false;
+    std::atomic<bool> is_muted_ = false;
 };
 
 }  // namespace dlog::duck

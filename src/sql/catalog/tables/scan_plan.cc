@@ -306,7 +306,8 @@ std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData&
                      .range = piece.range,
                      .needs_headers = needs == Needs::kHeaders,
                      .must_be_complete = true,
-                     .keeps_frames = needs <= Needs::kFrames});
+                     .keeps_frames = needs <= Needs::kFrames,
+                     .keeps_keys = true});
 }
 
 std::int64_t microseconds(std::int64_t timestamp_ms) {

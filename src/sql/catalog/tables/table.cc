@@ -149,8 +149,12 @@ duckdb::virtual_column_map_t LogTable::GetVirtualColumns() const {
     }
     for (const Fixed& fixed : fixed_columns()) {
         const auto number = static_cast<duckdb::column_t>(fixed.source);
-        columns.emplace(kFirstHidden + number, duckdb::TableColumn(fixed.name, fixed.type));
-        if (has_plain_names_ && fixed.plain_name != nullptr)
+        // In `dlog_records`, the stored key is an ordinary column.
+        const bool is_key =
+            fixed.source == Source::kKey && !std::ranges::contains(sources_, Source::kKey);
+        const std::string name = is_key ? topic_->key_column() : fixed.name;
+        columns.emplace(kFirstHidden + number, duckdb::TableColumn(name, fixed.type));
+        if (has_plain_names_ && fixed.plain_name != nullptr && name == fixed.name)
             columns.emplace(kFirstPlain + number,
                             duckdb::TableColumn(fixed.plain_name, fixed.type));
     }

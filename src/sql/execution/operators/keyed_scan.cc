@@ -31,6 +31,7 @@
 #include "operators/subqueries.h"
 #include "operators/temporary_savepoints.h"
 #include "operators/upserts.h"
+#include "rowstore/misfit_rows.h"
 #include "rowstore/ordered_lookup.h"
 #include "rowstore/row_stores.h"
 #include "rowstore/store_snapshots.h"
@@ -134,8 +135,8 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
 }
 
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
-                     std::span<const std::int32_t> partitions) {
-    const std::string rows = rows_before(snapshot_stores(context, scan.table, scan.at, partitions));
+                     std::span<const StoreAt> stores) {
+    const std::string rows = rows_before(stores);
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     const contract::TopicPtr& topic = scan.table.topic();
     if (scan.at ||
@@ -295,8 +296,10 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     if (uses_indexes && !result) result = find_by_order(input, get, above, partitions);
     if (!result) result = passes_of(input).replace_scan(input.context, get, above);
     if (result) return result;
+    const auto stores = snapshot_stores(input.context, scan.table, scan.at, partitions);
+    count_misfit_rows(input.context, *scan.table.topic(), stores, places_of(scan.table, get));
     duckdb::Parser parser;
-    parser.ParseQuery(rows_for(input.context, scan, partitions));
+    parser.ParseQuery(rows_for(input.context, scan, stores));
     auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();
     const auto session = SessionState::of(input.context);
     const BoundTable bound(*session, scan.table);

@@ -34,6 +34,7 @@
 #include "operators/upserts.h"
 #include "schema/triples.h"
 #include "tables/keyed_rows.h"
+#include "tables/misfit_counts.h"
 #include "tables/row_records.h"
 #include "tables/table_indexes.h"
 #include "tables/transaction.h"
@@ -126,6 +127,7 @@ struct WriteState : duckdb::GlobalSinkState, RowChanges {
     std::size_t inserted_bytes = 0;
     DataChunk rows;
     idx_t count = 0;
+    MisfitCounts::Count misfits;  ///< null until a changed row has an `_error`
     duckdb::ColumnDataCollection returned;
     duckdb::ColumnDataScanState returning;
     bool is_returning = false;
@@ -194,6 +196,7 @@ class RowWriter {
 
     void take(ClientContext& context, DataChunk& chunk, WriteState& state) const {
         state.count += chunk.size();
+        if (layout_.action != Action::kInsert) count_misfits(context, chunk, state);
         const bool has_rows = layout_.action != Action::kDelete || layout_.is_returning;
         if (has_rows) arrange(chunk, state.rows);
         if (layout_.action != Action::kDelete)
@@ -257,6 +260,16 @@ class RowWriter {
     }
 
   private:
+    /// The statement may have chosen the row, or computed a value, from a NULL that hides one.
+    void count_misfits(ClientContext& context, DataChunk& chunk, WriteState& state) const {
+        const Texts errors(chunk.data[layout_.row_ids[5]], chunk.size());
+        for (idx_t row = 0; row < chunk.size(); ++row) {
+            if (!errors.at(row)) continue;
+            if (!state.misfits) state.misfits = MisfitCounts::of(context).add_scan(table_.name);
+            ++*state.misfits;
+        }
+    }
+
     bool can_spill(ClientContext& context) const {
         return layout_.action == Action::kInsert && !layout_.merged && !HeldWrites::of(context);
     }

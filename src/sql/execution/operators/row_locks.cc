@@ -344,16 +344,16 @@ class ClauseReader {
         }
         has_keyed_table_ = true;
         const bool has_partitions = keyed->topic()->partition_count > 1;
+        const std::string key_column = keyed->topic()->key_column();
         if (keyed->topic()->find_field("_offset") != nullptr ||
-            keyed->topic()->find_field("_key") != nullptr ||
+            keyed->topic()->find_field(key_column) != nullptr ||
             (has_partitions && keyed->topic()->find_field("_partition") != nullptr))
-            reject(
-                clause.strength +
-                " is not supported for a table that declares a column _key, _offset or _partition");
+            reject(clause.strength + " is not supported for a table that declares a column " +
+                   key_column + ", _offset or _partition");
         auto offset = duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name);
         const ExpressionTree place = has_partitions ? with_partition(*offset, kOffsetBits)
                                                     : ExpressionTree(std::move(offset));
-        const duckdb::ColumnRefExpression key("_key", name);
+        const duckdb::ColumnRefExpression key(key_column, name);
         duckdb::vector<ExpressionTree> arguments;
         arguments.push_back(
             duckdb::make_uniq<duckdb::ConstantExpression>(duckdb::Value::BIGINT(-1)));

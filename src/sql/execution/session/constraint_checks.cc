@@ -139,8 +139,9 @@ void lock_referenced_rows(ClientContext& context, const Constraint& key, const K
     if (rows.empty()) {
         if (transaction.can_renew_snapshot()) transaction.read_latest();
         const std::string condition = is_among(context, all_quoted(key.table_columns), keys);
-        for (const Key& row : run_inner_rows(
-                 context, "SELECT _key FROM " + table_sql(key.table) + " WHERE " + condition))
+        for (const Key& row :
+             run_inner_rows(context, std::string("SELECT ") + topic->key_column() + " FROM " +
+                                         table_sql(key.table) + " WHERE " + condition))
             rows.push_back(row.at(0).ToString());
     }
     (void)transaction.locks().lock_rows(transaction, topic, {locking::kKeyShare}, rows);

@@ -10,6 +10,7 @@
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/types/sort_key.h"
+#include "tables/misfit_counts.h"
 #include "tables/transaction.h"
 #include "translate/parsing.h"
 #include "translate/postgres_sql.h"
@@ -140,6 +141,7 @@ duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::Clie
     written.translate(*parser.statements[0]);
     duckdb::QueryParameters parameters(false);
     if (may_spill) parameters.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
+    MisfitCounts::of(context).mute_next_query();
     auto result = context.Query(std::move(parser.statements[0]), parameters);
     if (result->HasError()) result->GetErrorObject().Throw();
     return duckdb::unique_ptr_cast<duckdb::QueryResult, duckdb::MaterializedQueryResult>(

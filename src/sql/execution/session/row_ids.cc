@@ -44,11 +44,11 @@ bool has_matching_key(LogTransaction& transaction, const contract::TopicPtr& tab
                       const std::function<bool(std::string_view)>& matches) {
     if (contract::StagedTopic::is_new(*table)) return false;
     const std::vector<contract::OffsetRange> ranges = transaction.snapshot(table);
-    const auto stored = std::make_shared<contract::Topic>(*table);
-    stored->declared_kind.reset();
     for (std::size_t i = 0; i < ranges.size(); ++i) {
-        const auto cursor = transaction.log().read(
-            {.topic = stored, .partition = static_cast<std::int32_t>(i), .range = ranges[i]});
+        const auto cursor = transaction.log().read({.topic = table,
+                                                    .partition = static_cast<std::int32_t>(i),
+                                                    .range = ranges[i],
+                                                    .keeps_keys = true});
         while (const contract::RecordsPtr records = value_or_raise(cursor->next()))
             for (const contract::Record& record : records->all())
                 if (record.key.data() != nullptr && matches(record.key)) return true;

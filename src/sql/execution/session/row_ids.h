@@ -26,7 +26,7 @@ struct WriteTarget {
 [[nodiscard]] std::optional<std::string> target_needing_row_ids(
     duckdb::ClientContext& context, const duckdb::SQLStatement& statement, bool may_truncate);
 
-/// Throws 0A000 if the SQL may read `_key`, which is about to show row ids instead of record keys.
+/// Throws 0A000 if the SQL may read `_key`, which the table is about to lose.
 void expect_no_record_key(const contract::Topic& table, std::string_view sql, bool has_plain_names);
 
 /// Does nothing if the table has a key. The table keeps its row ids only if the transaction writes

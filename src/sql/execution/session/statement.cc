@@ -33,6 +33,7 @@
 #include "session/transaction_block.h"
 #include "tables/catalog.h"
 #include "tables/char_padding.h"
+#include "tables/misfit_counts.h"
 #include "tables/written_rows.h"
 #include "translate/column_names.h"
 #include "translate/expansion_limit.h"
@@ -600,9 +601,12 @@ std::unique_ptr<contract::Rows> DuckStatement::run_direct(
             context.RunFunctionInTransaction([&] { run_once(lock); });
             return std::nullopt;
         } catch (const std::exception& thrown) {
+            MisfitCounts::of(context).QueryEnd(context);
             return duckdb::ErrorData(thrown);
         }
     });
+    // DuckDB has run no query, whose end would send the warnings.
+    if (rows) MisfitCounts::of(context).QueryEnd(context);
     return rows;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "rowstore/misfit_rows.h"
 #include "rowstore/row_lookup.h"
 #include "rowstore/sorted_part.h"
 #include "tables/keyed_rows.h"
@@ -214,6 +215,7 @@ class OrderedLookup {
     /// Collects the rows that are visible to the statement and not in its transaction's write set.
     bool read(SortedPart& part, Places places) {
         std::vector<idx_t> columns = columns_;
+        misfits_.watch(*seen_.views.front().view, columns);
         const auto add_if_needed = [&](RowPart which) {
             return has_changes_ ? add_column(columns, seen_.views.front().view->place_of(which))
                                 : 0;
@@ -232,8 +234,11 @@ class OrderedLookup {
         const auto keep = [&](DataChunk& rows, std::span<const idx_t> seen) {
             duckdb::SelectionVector chosen(rows.size());
             idx_t count = 0;
-            for (const idx_t row : seen)
-                if (!is_changed(rows, row)) chosen.set_index(count++, row);
+            for (const idx_t row : seen) {
+                if (is_changed(rows, row)) continue;
+                misfits_.note(rows, row);
+                chosen.set_index(count++, row);
+            }
             DataChunk kept;
             kept.InitializeEmpty(found_->Types());
             for (idx_t i = 0; i < columns_.size(); ++i)
@@ -283,6 +288,7 @@ class OrderedLookup {
 
     duckdb::ClientContext& context_;
     const SeenRows& seen_;
+    MisfitRows misfits_{context_, *seen_.table.topic()};
     const IndexPlan& plan_;
     const std::vector<idx_t>& columns_;
     const bool has_changes_;

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
+#include "rowstore/misfit_rows.h"
 #include "rowstore/tail.h"
 #include "rowstore/tail_rows.h"
 
@@ -156,7 +157,10 @@ bool RowLookup::find_computed(const ComputedValue& value, std::span<const std::s
 
 void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
                      std::span<const std::string_view> values, const Use& use) {
+    if (all.empty()) return;
     std::vector<idx_t> columns = columns_;
+    MisfitRows misfits(context_, *topic_);
+    misfits.watch(all.front().view, columns);
     const std::size_t value = column ? add_column(columns, *column) : 0;
     // A non-UTF-8 key is stored in an escaped form that could equal a valid key. Its key columns
     // are NULL.
@@ -166,6 +170,7 @@ void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
         for (const idx_t row : seen) {
             if (column && !is_in_sorted(values, bytes_at(rows.data[value], row))) continue;
             if (is_by_key && FlatVector::IsNull(rows.data[own_key], row)) continue;
+            misfits.note(rows, row);
             use(rows, row);
         }
     };

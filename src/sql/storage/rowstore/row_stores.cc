@@ -19,8 +19,9 @@
 namespace dlog::duck {
 namespace {
 
-/// Change this when the tables of a row store change. Older files are then rebuilt from the log.
-constexpr const char* kStoreFormat = "4";
+/// Change this when a row store's tables, or the mapping from records to rows, change. Older files
+/// are then rebuilt from the log.
+constexpr const char* kStoreFormat = "5";
 /// The tail record limit is divided among a table's partitions, but into at most this many shares.
 /// Smaller shares would cause many small merges.
 constexpr std::int32_t kTailSharesMax = 8;

@@ -152,6 +152,19 @@ PartStatistics TailRows::statistics(duckdb::ClientContext& context, std::int64_t
     return summary.statistics();
 }
 
+std::vector<std::int64_t> TailRows::misfits(duckdb::ClientContext& context, std::int64_t count) {
+    const std::lock_guard lock(summaries_mutex_);
+    const idx_t column = shape_->fields.size() + static_cast<idx_t>(RowPart::kError);
+    while (checked_count_ < count) {
+        const std::int64_t done = checked_count_ % kPieceRecords;
+        const auto rows = piece(context, checked_count_ - done, count);
+        for (auto row = static_cast<idx_t>(done); row < rows->size(); ++row, ++checked_count_)
+            if (!duckdb::FlatVector::IsNull(rows->data[column], row))
+                misfits_.push_back(checked_count_);
+    }
+    return {misfits_.begin(), std::ranges::lower_bound(misfits_, count)};
+}
+
 void TailRows::read_from(duckdb::ClientContext& context, std::int64_t first, std::int64_t count,
                          const std::function<void(const DataChunk&)>& add) {
     while (first < count) {

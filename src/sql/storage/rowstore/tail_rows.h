@@ -56,6 +56,10 @@ class TailRows {
     [[nodiscard]] PartStatistics statistics(duckdb::ClientContext& context, std::int64_t count,
                                             duckdb::idx_t column);
 
+    /// Returns the positions of the records that have an error, in ascending order.
+    [[nodiscard]] std::vector<std::int64_t> misfits(duckdb::ClientContext& context,
+                                                    std::int64_t count);
+
     /// Like `RowIndex::find`, for the values of a column and several hashes.
     [[nodiscard]] bool find(duckdb::ClientContext& context, std::int64_t count,
                             duckdb::idx_t column, std::span<const std::uint64_t> hashes,
@@ -85,6 +89,8 @@ class TailRows {
 
     std::mutex summaries_mutex_;
     std::map<duckdb::idx_t, ColumnSummary> summaries_;  ///< by column
+    std::vector<std::int64_t> misfits_;  ///< among the first `checked_count_` records
+    std::int64_t checked_count_ = 0;
 };
 
 }  // namespace dlog::duck

@@ -8,6 +8,7 @@
 #include <duckdb/storage/buffer_manager.hpp>
 
 #include "operators/keyed_scan.h"
+#include "rowstore/misfit_rows.h"
 #include "rowstore/store_snapshots.h"
 #include "tables/read_validation.h"
 #include "tables/transaction.h"
@@ -166,6 +167,7 @@ class KeyedReader final : public TableReader {
     void read(const Piece& cut, std::span<const OffsetSpan> spans, const Use& use) {
         const StoreAt& store = store_of(cut);
         std::vector<idx_t> columns = columns_;
+        misfits_.watch(*store.view, columns);
         const std::size_t offset = add_column(columns, store.view->place_of(RowPart::kOffset));
         const std::size_t key =
             has_changes() ? add_column(columns, store.view->place_of(RowPart::kKey)) : 0;
@@ -180,8 +182,11 @@ class KeyedReader final : public TableReader {
         const auto use_wanted = [&](DataChunk& rows, std::span<const idx_t> seen) {
             duckdb::SelectionVector chosen(rows.size());
             idx_t count = 0;
-            for (const idx_t row : seen)
-                if (is_wanted(rows, row)) chosen.set_index(count++, row);
+            for (const idx_t row : seen) {
+                if (!is_wanted(rows, row)) continue;
+                misfits_.note(rows, row);
+                chosen.set_index(count++, row);
+            }
             if (count == 0) return;
             DataChunk kept;
             for (idx_t i = 0; i < columns_.size(); ++i)
@@ -230,6 +235,7 @@ class KeyedReader final : public TableReader {
 
     duckdb::ClientContext& context_;
     KeyedTable& table_;
+    MisfitRows misfits_{context_, *table_.topic()};
     std::vector<StoreAt> stores_;  ///< by partition
     /// Null for time travel, which ignores the write set.
     const Changes* changes_ = nullptr;

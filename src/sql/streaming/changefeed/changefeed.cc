@@ -91,8 +91,9 @@ class FeedRefresh {
     }
 
     void write_snapshot() {
-        const Collected rows = session_.run(select_of(
-            "SELECT *, _key, _partition, _offset FROM public." + in_quotes(table_->name, '"')));
+        const Collected rows = session_.run(
+            select_of(std::string("SELECT *, ") + table_->key_column() +
+                      ", _partition, _offset FROM public." + in_quotes(table_->name, '"')));
         std::vector<JsonColumn> columns;
         for (const contract::Field& field : table_->fields) columns.emplace_back(field.name);
         const std::size_t own = columns.size();
@@ -240,7 +241,7 @@ void check_changefeed(std::string_view query, const contract::Topic* table) {
     if (table->strategy.is_ranked())
         reject("a changefeed needs compaction.strategy=offset, which " + name + " does not have",
                "Create a materialized view of the table, and a changefeed of that.");
-    for (const char* const column : {"_key", "_partition", "_offset"})
+    for (const char* const column : {table->key_column(), "_partition", "_offset"})
         if (table->find_field(column) != nullptr)
             reject("the column " + std::string(column) + " of " + name +
                        " shadows a system column that a changefeed needs",

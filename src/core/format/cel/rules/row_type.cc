@@ -64,9 +64,7 @@ std::optional<Value> read_float(std::string_view text, const schema::ColumnType&
 std::optional<Value> read_decimal(std::string_view text, const schema::ColumnType& type,
                                   Evaluation& evaluation) {
     const auto parsed = parse_decimal(text, type.scale);
-    const bool is_numeric = type.width == 38 && type.scale == 18;  // which SQL never rounds
-    if (!parsed || (is_numeric && parsed->is_rounded) ||
-        !has_whole_digits(parsed->number, type.width - type.scale))
+    if (!parsed || parsed->is_rounded || !has_whole_digits(parsed->number, type.width - type.scale))
         return std::nullopt;
     return Value::decimal(evaluation.keep(parsed->number));
 }

@@ -45,8 +45,7 @@ TEST_CASE("a rule sees the value that SQL reads from a column") {
         {"BIGINT", "1e2", "100"},
         {"BIGINT", "null", "null"},
         {"UBIGINT", "18446744073709551615", "18446744073709551615u"},
-        {"DECIMAL(8,2)", "0.004", "0"},
-        {"DECIMAL(8,2)", R"("-0.005")", "-0.01"},
+        {"DECIMAL(8,2)", R"("-0.010")", "-0.01"},
         {"NUMERIC", "0.100000000000000001", "decimal('0.100000000000000001')"},
         {"REAL", "16777217", "16777216"},
         {"BOOLEAN", R"("no")", "false"},
@@ -62,7 +61,7 @@ TEST_CASE("a rule sees the value that SQL reads from a column") {
         {"JSON", R"({"b":["5"]})", "{'b': ['5']}"},
         {"INT[]", R"(["5",null])", "[5, null]"},
         {"STRUCT(b INT, c TEXT)", R"({"b":"5","d":1})", "{'b': 5, 'c': null}"},
-        {"MAP(VARCHAR, DECIMAL(4,1))", R"({"b":0.04})", "{'b': 0}"},
+        {"MAP(VARCHAR, DECIMAL(4,1))", R"({"b":0.0})", "{'b': 0}"},
     };
     for (const auto& [type, json, wanted] : cases)
         CHECK(column_verdict(type, json, wanted) == "ok");
@@ -75,6 +74,8 @@ TEST_CASE("a value that SQL may read differently is an error") {
         {"INT", R"("0x0")"},
         {"INT", "true"},
         {"DECIMAL(3,2)", "9.995"},
+        {"DECIMAL(8,2)", "0.004"},
+        {"MAP(VARCHAR, DECIMAL(4,1))", R"({"b":0.04})"},
         {"NUMERIC", "1e-19"},
         {"DOUBLE", R"("NaN")"},
         {"TEXT", "[1]"},

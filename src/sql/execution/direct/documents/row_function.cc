@@ -10,13 +10,17 @@
 #include <duckdb/planner/expression/bound_columnref_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
+#include "base/quotes.h"
 #include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
 #include "duck/types/json_column.h"
 #include "duck/types/json_fields.h"
 #include "duck/vectors.h"
+#include "schema/key_text.h"
+#include "tables/keyed_rows.h"
 #include "tables/row_records.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -104,25 +108,70 @@ void find_undeclared(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*
     if (input.AllConstant()) result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
 }
 
-void add_function_of_row(duckdb::DatabaseInstance& database, const std::string& name,
-                         const LogicalType& result, const duckdb::scalar_function_t& run) {
+std::string canonical_key(const contract::Topic& table, std::string_view key) {
+    // The canonical text of some bytes is also another spelling of others.
+    if (schema::is_encoded_key(key, table.fields)) return std::string(key);
+    return schema::encode_key(key, table.fields).value_or(std::string(key));
+}
+
+std::string record_key(const contract::Topic& table, std::string_view key) {
+    const std::string canonical = canonical_key(table, key);
+    return formatted_key(table, canonical).value_or(canonical);
+}
+
+template <auto Encode>
+void encode_keys(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
+    const Texts names(input.data[0], input.size());
+    const Texts keys(input.data[1], input.size());
+    contract::TopicPtr table;
+    fill(input, result, [&](std::size_t row) {
+        if (!names.at(row) || !keys.at(row)) return false;
+        const std::string_view name = *names.at(row);
+        if (!table || table->name != name)
+            table = value_or_raise(log_of(state.GetContext()).find(name));
+        if (!table)
+            raise(sqlstate::kUndefinedTable,
+                  "relation " + in_quotes(name, '"') + " does not exist");
+        const std::string key = Encode(*table, *keys.at(row));
+        duckdb::FlatVector::GetData<duckdb::string_t>(result)[row] =
+            duckdb::StringVector::AddStringOrBlob(result, key);
+        return true;
+    });
+}
+
+duckdb::ScalarFunction function_of_key(const std::string& name, const LogicalType& result,
+                                       const duckdb::scalar_function_t& run) {
+    duckdb::ScalarFunction function(name, {LogicalType::VARCHAR, LogicalType::VARCHAR}, result,
+                                    run);
+    function.SetStability(duckdb::FunctionStability::CONSISTENT_WITHIN_QUERY);
+    function.SetFallible();
+    return function;
+}
+
+duckdb::ScalarFunction function_of_row(const std::string& name, const LogicalType& result,
+                                       const duckdb::scalar_function_t& run) {
     duckdb::ScalarFunction function(name, {LogicalType::ANY, LogicalType::VARCHAR}, result, run);
     function.bind_extended = expect_row;
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
-    duckdb::CreateScalarFunctionInfo info(std::move(function));
-    info.internal = true;
-    duckdb::Connection connection(database);
-    connection.context->RunFunctionInTransaction([&] {
-        duckdb::Catalog::GetSystemCatalog(*connection.context)
-            .CreateFunction(*connection.context, info);
-    });
+    return function;
 }
 
 }  // namespace
 
 void add_row_function(duckdb::DatabaseInstance& database) {
-    add_function_of_row(database, "dlog_row", LogicalType::VARCHAR, write_rows);
-    add_function_of_row(database, "dlog_has_undeclared", LogicalType::BOOLEAN, find_undeclared);
+    duckdb::Connection connection(database);
+    connection.context->RunFunctionInTransaction([&] {
+        for (const duckdb::ScalarFunction& function :
+             {function_of_row("dlog_row", LogicalType::VARCHAR, write_rows),
+              function_of_row("dlog_has_undeclared", LogicalType::BOOLEAN, find_undeclared),
+              function_of_key("dlog_key", LogicalType::VARCHAR, encode_keys<canonical_key>),
+              function_of_key("dlog_record_key", LogicalType::BLOB, encode_keys<record_key>)}) {
+            duckdb::CreateScalarFunctionInfo info(function);
+            info.internal = true;
+            duckdb::Catalog::GetSystemCatalog(*connection.context)
+                .CreateFunction(*connection.context, info);
+        }
+    });
 }
 
 }  // namespace dlog::duck

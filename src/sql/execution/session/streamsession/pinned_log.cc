@@ -179,7 +179,8 @@ PinnedLog::Part& PinnedLog::part_of(const std::string& slot, const TopicPtr& top
                           .fields = topic->fields,
                           .id = topic->id + '-' + slot,
                           .model = "log",
-                          .columns = contract::ColumnPolicy::kNever};
+                          .columns = contract::ColumnPolicy::kNever,
+                          .shows_row_ids = topic->has_row_ids()};
     for (contract::Field& field : shown.fields) field.is_key = false;
     known->second = {.shown = std::make_shared<const contract::Topic>(std::move(shown)),
                      .source = topic};

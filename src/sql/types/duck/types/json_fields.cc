@@ -129,11 +129,17 @@ void store_text(std::string_view text, Vector& vector, std::size_t row) {
         duckdb::StringVector::AddString(vector, text.data(), text.size());
 }
 
-/// Casts a string as SQL does, but never rounds a value that PostgreSQL would reject.
+/// Returns whether a cast to a decimal type would round the number.
+bool exceeds_scale(std::string_view text, const LogicalType& type) {
+    return type.id() == LogicalTypeId::DECIMAL &&
+           has_too_many_decimals(without_exponent(text), duckdb::DecimalType::GetScale(type));
+}
+
+/// Casts a string as SQL does, but never rounds an exact number.
 bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::size_t row) {
     if (type.IsIntegral() && has_fraction(text)) return false;
     if (type.id() == LogicalTypeId::DECIMAL) text = without_exponent(text);
-    if (is_numeric(type) && has_too_many_decimals(text)) return false;
+    if (exceeds_scale(text, type)) return false;
     duckdb::Value value;
     std::string reason;
     if (!duckdb::Value(text).DefaultTryCastAs(type, value, &reason, false)) return false;
@@ -287,7 +293,8 @@ struct CastInput {
         const bool is_object = yyjson_is_obj(value);
         if (yyjson_is_str(value)) has_inexact_value |= is_inexact_time(text_of(value), type);
         if (yyjson_is_str(value) || yyjson_is_raw(value))
-            has_inexact_value |= exceeds_float(text_of(value), type);
+            has_inexact_value |=
+                exceeds_float(text_of(value), type) || exceeds_scale(text_of(value), type);
         if (value == nullptr || yyjson_is_null(value))
             json += "null";
         else if (is_padded && yyjson_is_str(value))
@@ -337,8 +344,11 @@ struct CastInput {
         yyjson_obj_iter members = yyjson_obj_iter_with(object);
         while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
             append_name(text_of(name));
-            if (type.id() == LogicalTypeId::MAP)
-                has_inexact_value |= is_inexact_time(text_of(name), duckdb::MapType::KeyType(type));
+            if (type.id() == LogicalTypeId::MAP) {
+                const LogicalType& key_type = duckdb::MapType::KeyType(type);
+                has_inexact_value |= is_inexact_time(text_of(name), key_type) ||
+                                     exceeds_scale(text_of(name), key_type);
+            }
             const LogicalType* const child = member_type(type, text_of(name));
             append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
         }
@@ -508,8 +518,14 @@ bool JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
         const std::string_view fault = schema::envelope_fault([&](std::string_view name) {
             return yyjson_obj_getn(root, name.data(), name.size()) && !topic_->find_member(name);
         });
-        fits = fits && fault.empty();
-        if (error != nullptr && error->empty()) *error = fault;
+        // The statement may have selected only the columns that an ordinary row lacks.
+        const auto has_value_for = [&](const contract::Field& field) {
+            return yyjson_obj_getn(root, field.member().data(), field.member().size()) != nullptr;
+        };
+        if (!fault.empty() && std::ranges::none_of(topic_->fields, has_value_for)) {
+            fits = false;
+            if (error != nullptr && error->empty()) *error = fault;
+        }
     }
     if (rest == nullptr) return fits;
     rest->clear();

@@ -17,7 +17,6 @@ namespace {
 using duckdb::LogicalType;
 
 constexpr std::uint8_t kWidth = 38;
-constexpr std::uint8_t kScale = 18;
 
 LogicalType bind_type(duckdb::BindLogicalTypeInput& input) {
     if (input.modifiers.empty()) return numeric_type();
@@ -30,13 +29,13 @@ LogicalType bind_type(duckdb::BindLogicalTypeInput& input) {
 }  // namespace
 
 LogicalType numeric_type() {
-    return LogicalType::DECIMAL(kWidth, kScale);
+    return LogicalType::DECIMAL(kWidth, kNumericScale);
 }
 
 bool is_numeric(const LogicalType& type) {
     return type.id() == duckdb::LogicalTypeId::DECIMAL &&
            duckdb::DecimalType::GetWidth(type) == kWidth &&
-           duckdb::DecimalType::GetScale(type) == kScale;
+           duckdb::DecimalType::GetScale(type) == kNumericScale;
 }
 
 void define_numeric(duckdb::ClientContext& context, const std::string& catalog) {
@@ -45,11 +44,11 @@ void define_numeric(duckdb::ClientContext& context, const std::string& catalog) 
             .bind_function = bind_type;
 }
 
-bool has_too_many_decimals(std::string_view number) {
+bool has_too_many_decimals(std::string_view number, std::uint8_t scale) {
     const std::size_t point = number.find('.');
     const std::size_t last = number.find_last_not_of("0 \t\n\v\f\r");
     return point != std::string_view::npos && last != std::string_view::npos &&
-           last > point + kScale;
+           last > point + scale;
 }
 
 void reject_decimals(std::string_view number) {

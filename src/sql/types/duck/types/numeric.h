@@ -13,6 +13,9 @@
 
 namespace dlog::duck {
 
+/// The decimal places of a NUMERIC that specifies none.
+inline constexpr std::uint8_t kNumericScale = 18;
+
 duckdb::LogicalType numeric_type();
 bool is_numeric(const duckdb::LogicalType& type);
 
@@ -20,8 +23,8 @@ bool is_numeric(const duckdb::LogicalType& type);
 /// types in its own `TEMP_CATALOG`, and then in `SYSTEM_CATALOG`.
 void define_numeric(duckdb::ClientContext& context, const std::string& catalog);
 
-/// Returns whether the number has more decimal places than NUMERIC. It must have no exponent.
-bool has_too_many_decimals(std::string_view number);
+/// Returns whether the number has more than `scale` decimal places. It must have no exponent.
+bool has_too_many_decimals(std::string_view number, std::uint8_t scale = kNumericScale);
 /// Throws 22003 for a number with too many decimal places.
 [[noreturn]] void reject_decimals(std::string_view number);
 
