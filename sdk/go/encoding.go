@@ -15,7 +15,8 @@ import (
 type Key []any
 
 // EncodeKey returns the record key that SQL writes for a primary key. key is a string, integer, bool, [16]byte (a UUID)
-// or a [Key] of these. Pass a date as "2006-01-02", and any other type as the text that SQL shows in _key.
+// or a [Key] of these. Pass a date as "2006-01-02", and any other type as text. A [Table] accepts any
+// spelling of a value, whereas a record needs the text that SQL shows in _key.
 func EncodeKey(key any) (string, error) {
 	parts, composite := key.(Key)
 	if !composite || len(parts) == 0 {
@@ -37,7 +38,7 @@ func EncodeKey(key any) (string, error) {
 			id := value.Convert(reflect.TypeFor[[16]byte]()).Interface().([16]byte)
 			text, quoted = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]), true
 		default: // The text of a float, decimal or timestamp depends on the column's exact type.
-			return "", newError(ErrUsage, "unsupported key type %T; pass the text that SQL shows in _key", part)
+			return "", newError(ErrUsage, "unsupported key type %T; pass it as text", part)
 		}
 		if len(parts) == 1 {
 			return text, nil

@@ -194,6 +194,22 @@ func TestConcurrentCompareAndSetsLoseNoUpdate(t *testing.T) {
 	equal(t, must(table.Get(ctx, "")).Value, []byte{})
 }
 
+func TestATableAcceptsAnySpellingOfAKey(t *testing.T) {
+	ctx, client := t.Context(), connect(t)
+	must(client.Exec(ctx, `CREATE TABLE p (a CHAR(3), b NUMERIC(5,2), n INT, PRIMARY KEY (a, b)) WITH (partitions = 3);
+		CREATE TABLE c (id INT PRIMARY KEY, n INT) WITH (partitions = 3, "key.format" = '{"id":0}')`))
+	plain, connected := must(client.Table(ctx, "p")), must(client.Table(ctx, "c"))
+	watch := puller(t, plain.Watch(ctx, dlog.Key{"x", "5.0"}))
+	equal(t, must(watch()).Key, `["x",5.00]`)
+	version := must(plain.Put(ctx, dlog.Key{"x ", 5}, `{"n":1}`))
+	equal(t, []int64{must(watch()).Version, must(plain.Get(ctx, dlog.Key{"x", 5})).Version}, []int64{version, version})
+	version = must(connected.Put(ctx, "07", `{"n":2}`))
+	equal(t, scalar(t, client, "SELECT n::BIGINT FROM c WHERE id = 7"), any(int64(2)))
+	is(t, connected.CompareAndDelete(ctx, 7, version+1), dlog.ErrConflict)
+	is(t, connected.CompareAndDelete(ctx, 7, version), nil)
+	is(t, errorOf(puller(t, connected.Watch(ctx, 7))()), dlog.ErrUsage)
+}
+
 func TestATableAgreesWithSQL(t *testing.T) {
 	ctx, client := t.Context(), connect(t)
 	must(client.Exec(ctx, `CREATE TABLE t (a VARCHAR, b INT, n BIGINT NOT NULL, PRIMARY KEY (a, b))

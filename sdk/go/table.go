@@ -35,6 +35,30 @@ var (
 	schemaToken        = regexp.MustCompile(`(?:"[^"]*")+|(?:'[^']*')+|[^\s,()]+|\S`)
 )
 
+// canonicalPattern matches the usual keys that are certainly canonical, and so need no request to the node. It returns
+// nil if all keys need one.
+func canonicalPattern(keyTypes []string) *regexp.Regexp {
+	const uuid = `[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}`
+	whole, parts := `(?s:.*)`, []string{}
+	for _, keyType := range keyTypes {
+		switch keyType {
+		case "VARCHAR":
+			whole, parts = `(?s:.*[^ ])?`, append(parts, `"(?:[^"\\\x00-\x1f]*[^"\\\x00- ])?"`)
+		case "UUID":
+			whole, parts = uuid, append(parts, `"`+uuid+`"`)
+		case "SMALLINT", "INTEGER", "BIGINT":
+			whole = `(?:0|-?[1-9][0-9]*)`
+			parts = append(parts, whole)
+		default:
+			return nil
+		}
+	}
+	if len(parts) > 1 {
+		whole = `\[` + strings.Join(parts, ",") + `\]`
+	}
+	return regexp.MustCompile("^" + whole + "$")
+}
+
 // membersOf returns the JSON member of each column that has a MEMBER clause in the schema setting.
 func membersOf(schema string) map[string]string {
 	unquoted := func(token string) string {
@@ -97,6 +121,8 @@ type Table struct {
 	required      []string
 	hasColumns    bool
 	hasPrimaryKey bool
+	hasKeyFormat  bool
+	canonical     *regexp.Regexp
 	sampled       *atomic.Bool
 }
 
@@ -116,7 +142,8 @@ func (c *Client) Table(ctx context.Context, name string) (*Table, error) {
 		return nil, newError(ErrUsage, "%q has a compaction.strategy, so a put might not take effect; use SQL", name)
 	}
 	t := &Table{client: c, name: name, valueSQL: "dlog_row(_dlog_table, _rest)", constraints: settings["constraints"],
-		hasColumns: settings["schema"] != "", sampled: new(atomic.Bool)}
+		hasColumns: settings["schema"] != "", hasKeyFormat: cmp.Or(settings["key.format"], "plain") != "plain",
+		canonical: canonicalPattern(nil), sampled: new(atomic.Bool)}
 	if t.hasColumns {
 		if err := t.describe(ctx, membersOf(settings["schema"]), settings["model"] == "document"); err != nil {
 			return nil, err
@@ -132,6 +159,7 @@ func (c *Client) Table(ctx context.Context, name string) (*Table, error) {
 
 func (t *Table) describe(ctx context.Context, members map[string]string, isDocument bool) error {
 	columns, err := lookUp(ctx, t.client, t.client.config.Timeout, pgx.RowToMap, "DESCRIBE "+identifier(t.name))
+	var keyTypes []string
 	for _, column := range columns {
 		name := fmt.Sprint(column["column_name"])
 		if slices.Contains(recordColumns, strings.ToLower(name)) {
@@ -139,6 +167,7 @@ func (t *Table) describe(ctx context.Context, members map[string]string, isDocum
 				"rename the column, or use SQL", t.name, name)
 		}
 		if key, _ := column["key"].(string); key != "" {
+			keyTypes = append(keyTypes, fmt.Sprint(column["column_type"]))
 			continue
 		}
 		if column["null"] == "NO" {
@@ -153,7 +182,36 @@ func (t *Table) describe(ctx context.Context, members map[string]string, isDocum
 			t.valueSQL, t.hasColumns = "coalesce("+document+"::VARCHAR, 'null')", false
 		}
 	}
+	t.canonical = canonicalPattern(keyTypes)
 	return err
+}
+
+// encode returns the keys as _key shows them. Only the node can spell those of most types.
+func (t *Table) encode(ctx context.Context, keys ...any) (texts []string, err error) {
+	texts, areCanonical := make([]string, len(keys)), t.canonical != nil
+	for index, key := range keys {
+		if texts[index], err = EncodeKey(key); err != nil {
+			return nil, err
+		}
+		areCanonical = areCanonical && t.canonical.MatchString(texts[index])
+	}
+	if areCanonical {
+		return texts, nil
+	}
+	return lookUp(ctx, t.client, t.client.config.Timeout, pgx.RowTo[string],
+		"SELECT dlog_key($1, k) FROM unnest($2::VARCHAR[]) WITH ORDINALITY AS keys(k, n) ORDER BY n", t.name, texts)
+}
+
+func (t *Table) recordKey(ctx context.Context, text string) ([]byte, error) {
+	if !t.hasKeyFormat {
+		return append([]byte{}, text...), nil // A nil key would be no key.
+	}
+	keys, err := lookUp(ctx, t.client, t.client.config.Timeout, pgx.RowTo[[]byte],
+		"SELECT dlog_record_key($1, $2)", t.name, text)
+	if err != nil {
+		return nil, err
+	}
+	return keys[0], nil
 }
 
 // At returns a read-only view of the table as it was at a time.
@@ -200,11 +258,9 @@ func (t *Table) Get(ctx context.Context, key any) (Entry, error) {
 
 // GetMany returns an entry for each key, in the same order and from one snapshot.
 func (t *Table) GetMany(ctx context.Context, keys ...any) (entries []Entry, err error) {
-	texts := make([]string, len(keys))
-	for index, key := range keys {
-		if texts[index], err = EncodeKey(key); err != nil {
-			return nil, err
-		}
+	texts, err := t.encode(ctx, keys...)
+	if err != nil {
+		return nil, err
 	}
 	condition, argument := "_key IN (SELECT unnest($1::VARCHAR[]))", any(texts)
 	if len(texts) == 1 {
@@ -294,10 +350,11 @@ func (t *Table) put(ctx context.Context, key, value any, version *int64) (int64,
 
 func (t *Table) write(ctx context.Context, key any, value []byte, version *int64,
 	forbidden *regexp.Regexp) (int64, error) {
-	text, err := EncodeKey(key)
+	texts, err := t.encode(ctx, key)
 	if err != nil {
 		return Absent, err
 	}
+	text := texts[0]
 	if !t.at.IsZero() || version != nil && *version < Absent {
 		return Absent, newError(ErrUsage, "a write needs the current table, and an entry's version or Absent")
 	}
@@ -311,7 +368,10 @@ func (t *Table) write(ctx context.Context, key any, value []byte, version *int64
 		}
 		t.sampled.Store(true)
 	}
-	record := Record{Topic: t.name, Key: append([]byte{}, text...), Value: value}
+	record := Record{Topic: t.name, Value: value}
+	if record.Key, err = t.recordKey(ctx, text); err != nil {
+		return Absent, err
+	}
 	if version != nil {
 		record.Headers = []Header{{Key: "dlog-expect", Value: strconv.AppendInt(nil, *version, 10)}}
 	}
@@ -325,7 +385,7 @@ func (t *Table) write(ctx context.Context, key any, value []byte, version *int64
 		if version == nil || errorCode(rejection) != "INVALID_RECORD" {
 			return Absent, rejection
 		}
-		if mayConflict, err := t.mayConflict(ctx, text, *version); err != nil {
+		if mayConflict, err := t.mayConflict(ctx, text, record.Key, *version); err != nil {
 			return Absent, err
 		} else if mayConflict {
 			conflict := newError(ErrConflict, "key %q of %q is not at version %d; read it again", text, t.name, *version)
@@ -339,14 +399,14 @@ func (t *Table) write(ctx context.Context, key any, value []byte, version *int64
 }
 
 // mayConflict reports whether the key has another version, or its partition has an open transaction.
-func (t *Table) mayConflict(ctx context.Context, key string, version int64) (bool, error) {
+func (t *Table) mayConflict(ctx context.Context, key string, recordKey []byte, version int64) (bool, error) {
 	const readUncommitted, latest = 0, -1
 	admin := t.client.Admin()
 	partitions, err := admin.Partitions(ctx, t.name)
 	if err != nil {
 		return false, err
 	}
-	partition := PartitionFor([]byte(key), len(partitions))
+	partition := PartitionFor(recordKey, len(partitions))
 	written, err := admin.listOffsets(ctx, t.name, partitions[partition:partition+1], readUncommitted, latest)
 	if err != nil {
 		return false, err
@@ -391,10 +451,14 @@ func (t *Table) rejectMisplacedKeys(ctx context.Context) error {
 // or the loop breaks. It continues after a failover.
 func (t *Table) Watch(ctx context.Context, key any) iter.Seq2[Entry, error] {
 	return sequence(func(yield func(Entry) bool) error {
-		text, err := EncodeKey(key)
+		if t.hasKeyFormat {
+			return newError(ErrUsage, "%q has a key.format, so its records are not entries; use SUBSCRIBE", t.name)
+		}
+		texts, err := t.encode(ctx, key)
 		if err != nil {
 			return err
 		}
+		text := texts[0]
 		if !t.at.IsZero() {
 			return newError(ErrUsage, "an earlier state cannot be watched")
 		}

@@ -342,3 +342,8 @@ def test_record_time_shows_imported_history(node, client, name):
         # The option outlasts the reset of a pooled session.
         by_record_time.execute("SELECT set_config('TimeZone', 'Asia/Tokyo', false)")
         assert by_record_time.execute(query).scalar() == 1
+
+
+def test_the_metadata_of_a_changed_table_has_its_row_ids(client, name):
+    client.execute(f"CREATE TABLE {name} (n INT); INSERT INTO {name} VALUES (1); UPDATE {name} SET n = 2")
+    assert client.scan(name, metadata=True).collect().columns == ["n", "_partition", "_offset", "_timestamp", "_row_id"]

@@ -173,6 +173,39 @@ def test_a_schema_violation_is_not_a_conflict(client, name):
     assert Decimal(table.get(1).value["n"]) == number
 
 
+@pytest.mark.parametrize(("columns", "spellings"), [
+    ("a BIGINT", ["07", 7, "+7"]),
+    ("a CHAR(3)", ["x  ", "x"]),
+    ("a UUID", ["A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11"]),
+    ("a TIMESTAMPTZ", ["2024-01-05T12:00:00+02:00", "2024-01-05 10:00:00Z"]),
+    ("a CHAR(3), b INT", [("x ", 5), ("x", "05"), ("x", 5)]),
+    ("a TEXT, b NUMERIC(5,2)", [('"', 5), ('"', "5.0")]),
+])
+def test_a_table_accepts_any_spelling_of_a_key(client, name, columns, spellings):
+    key = ", ".join("ab"[: columns.count(", ") + 1])
+    client.execute(f"CREATE TABLE {name} ({columns}, n INT, PRIMARY KEY ({key})) WITH (partitions = 3)")
+    table = client.table(name)
+    with table.watch(spellings[0]) as watch:
+        versions = [table.put(each, {"n": 1}) for each in spellings]
+        assert [entry.version for entry in take(watch, len(versions) + 1)] == [dlog.ABSENT, *versions]
+    assert table.get_many(spellings) == [table.get(each) for each in spellings] == [*table.scan()] * len(spellings)
+    table.delete(spellings[0])
+    assert not [*table.scan()]
+
+
+def test_a_table_writes_keys_as_its_connector_does(client, name):
+    client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, n INT) WITH (partitions = 3)")
+    client.produce(name, {"n": 1}, '{"id":7}')
+    table = client.table(name)
+    table.put("07", {"n": 2}, if_version=table.get(7).version)
+    with pytest.raises(dlog.ConflictError):
+        table.delete(7, if_version=dlog.ABSENT)
+    assert [entry.value for entry in table.scan()] == [{"id": 7, "n": 2}]
+    assert {record.key() for record in client.consume(name)} == {b'{"id":7}'}
+    with pytest.raises(dlog.UsageError, match="SUBSCRIBE"):
+        table.watch(7)
+
+
 def test_a_table_that_hides_the_key_is_rejected(client, name):
     client.execute(f"CREATE TABLE {name} (id INT PRIMARY KEY, _key TEXT)")
     with pytest.raises(dlog.UsageError, match="declares the column _key"):

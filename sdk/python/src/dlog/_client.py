@@ -447,7 +447,7 @@ class Client(Resource):
     def scan(self, topic: str, *, at: datetime | None = None, metadata: bool = False) -> polars.LazyFrame:
         """Returns a Polars LazyFrame whose column selection, filters and limit run on the node.
 
-        `metadata` adds the columns _partition, _offset, _timestamp and _key.
+        `metadata` adds the columns _partition, _offset, _timestamp and _key, or _row_id in a table with row ids.
         """
         from ._scan import scan
 

@@ -62,7 +62,7 @@ def encode_key(key: Key) -> str:
     for part in parts:
         # The text of a float, decimal or timestamp depends on the column's exact type.
         if not isinstance(part, KeyPart) or isinstance(part, datetime):
-            raise UsageError(f"unsupported key type {type(part).__name__}; pass the text that SQL shows in _key")
+            raise UsageError(f"unsupported key type {type(part).__name__}; pass it as text")
     if len(parts) > 1:
         # The node writes \u001F where Python writes \u001f.
         return re.sub(r"\\(?:u(....)|.)", lambda m: f"\\u{m[1].upper()}" if m[1] else m[0], to_json(parts))

@@ -18,6 +18,7 @@ from polars.io.plugins import register_io_source
 
 from ._result import Result, polars_frame
 from ._sql import at_clause, identifier, literal
+from .errors import RequestError
 
 _log = logging.getLogger("dlog")
 
@@ -119,11 +120,22 @@ def _where(predicate: pl.Expr, types: Mapping[str, str]) -> str:
     return " WHERE " + " AND ".join(conditions) if conditions else ""
 
 
+def _key_column(query: Callable[[str], Result], source: str) -> str:
+    try:
+        query(f"SELECT _key FROM {source} LIMIT 0").rows()
+    except RequestError as error:
+        if error.code != "42703":  # undefined_column
+            raise
+        return "_row_id"
+    return "_key"
+
+
 def scan(query: Callable[[str], Result], topic: str, at: datetime | None, metadata: bool) -> pl.LazyFrame:
     source = identifier(topic) + at_clause(at)
     names = query(f"SELECT * FROM {source} LIMIT 0").columns
     if metadata:
-        names += [name for name in ("_partition", "_offset", "_timestamp", "_key") if name not in names]
+        names += [name for name in ("_partition", "_offset", "_timestamp", _key_column(query, source))
+                  if name not in names]  # fmt: skip
     empty = f"SELECT {', '.join(map(identifier, names))} FROM {source} LIMIT 0"
     schema = query(empty).to_polars().schema
     type_list = ", ".join(f"typeof(first({name})) AS {name}" for name in map(identifier, names))

@@ -25,6 +25,23 @@ _SAMPLED_PARTITIONS_MAX = 16
 _RECORD_COLUMNS = {"_key", "_value", "_partition", "_offset", "_timestamp", "_error", "_rest"}
 _REPAIR = "run dlog topic repartition, and give all producers one partitioner"
 _SCHEMA_TOKEN = re.compile(r"""(?:"[^"]*")+|(?:'[^']*')+|[^\s,()]+|\S""")
+# The usual keys that are certainly canonical, by column type: alone, and as a part of a composite key.
+_INTEGER = "(?:0|-?[1-9][0-9]*)"
+_UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_CANONICAL = {
+    "VARCHAR": ("(?s:.*[^ ])?", r'"(?:[^"\\\x00-\x1f]*[^"\\\x00- ])?"'),
+    "UUID": (_UUID, f'"{_UUID}"'),
+    **dict.fromkeys(["SMALLINT", "INTEGER", "BIGINT"], (_INTEGER, _INTEGER)),
+}
+
+
+def _canonical_pattern(key_types: list[str]) -> re.Pattern[str] | None:
+    """Matches keys that need no request to the node. Returns None if all keys need one."""
+    if not all(each in _CANONICAL for each in key_types):
+        return None
+    if len(key_types) <= 1:
+        return re.compile(_CANONICAL[key_types[0]][0] if key_types else "(?s:.*)")
+    return re.compile(r"\[" + ",".join(_CANONICAL[each][1] for each in key_types) + r"\]")
 
 
 def _members(schema: str) -> dict[str, str]:
@@ -84,6 +101,8 @@ class Table:
                 "rename the column, or use SQL"
             )
         columns = [column for column in described if not column["key"]]
+        self._canonical = _canonical_pattern([column["column_type"] for column in described if column["key"]])
+        self._has_key_format = (settings.get("key.format") or "plain") != "plain"
         members = _members(settings.get("schema") or "")
         required = [column["column_name"] for column in columns if column["null"] == "NO"]
         self._required = [members.get(column, column) for column in required]
@@ -104,6 +123,19 @@ class Table:
 
     def __repr__(self) -> str:
         return f"<dlog.Table {self.name!r}>"
+
+    def _encode(self, keys: Iterable[Key]) -> list[str]:
+        """Returns the keys as `_key` shows them. Only the node can spell those of most types."""
+        texts = [encode_key(key) for key in keys]
+        if self._canonical and all(map(self._canonical.fullmatch, texts)):
+            return texts
+        query = "SELECT dlog_key($1, k) FROM unnest($2::VARCHAR[]) WITH ORDINALITY AS keys(k, n) ORDER BY n"
+        return [text for (text,) in self._client._look_up(query, self.name, texts)]
+
+    def _record_key(self, text: str) -> bytes:
+        if not self._has_key_format:
+            return text.encode()
+        return bytes(self._client._look_up("SELECT dlog_record_key($1, $2)", self.name, text)[0][0])
 
     def _select(self, condition: str, at: datetime | None) -> str:
         source = f"{identifier(self.name)} AS _dlog_table{at_clause(at)}"
@@ -134,13 +166,13 @@ class Table:
 
     def get(self, key: Key, *, at: datetime | None = None) -> Entry:
         """Returns the key's entry, now or at an earlier time."""
-        text = encode_key(key)
+        (text,) = self._encode([key])
         rows = self._client._look_up(self._select("_key = $1", at), text)
         return self._entry(*rows[0]) if rows else Entry(text)
 
     def get_many(self, keys: Iterable[Key], *, at: datetime | None = None) -> list[Entry]:
         """Returns an entry for each key, in the same order and from one snapshot."""
-        texts = [encode_key(key) for key in keys]
+        texts = self._encode(keys)
         rows = self._client._look_up(self._select("_key IN (SELECT unnest($1::VARCHAR[]))", at), texts)
         found = {row[0]: self._entry(*row) for row in rows}
         return [found.get(text, Entry(text)) for text in texts]
@@ -163,12 +195,12 @@ class Table:
         for column in self._required:
             if isinstance(value, Mapping) and value.get(column) is None:
                 raise UsageError(f"{self.name!r} needs a value for its NOT NULL column {column!r}")
-        return self._write(encode_key(key), value, if_version)
+        return self._write(key, value, if_version)
 
     def delete(self, key: Key, *, if_version: int | None = None) -> None:
         """Deletes the key, if it exists. `if_version` works as in `put`."""
         self._reject_constraints("REFERENCED")
-        self._write(encode_key(key), None, if_version)
+        self._write(key, None, if_version)
 
     def _reject_constraints(self, *kinds: str) -> None:
         for name, kind, *_ in self._constraints:
@@ -189,42 +221,46 @@ class Table:
             if key is not None and record.value() is not None and partition_for(key, len(ends)) != partition:
                 raise UsageError(f"{self.name!r} has keys that another partitioner has placed: {_REPAIR}")
 
-    def _write(self, key: str, value: Mapping[str, Any] | str | None, version: int | None) -> int:
+    def _write(self, key: Key, value: Mapping[str, Any] | str | None, version: int | None) -> int:
         if version is not None and (type(version) is not int or not ABSENT <= version < 2**63):
             raise UsageError(f"if_version must be an entry's version or dlog.ABSENT, not {version!r}")
         if not self._has_primary_key and not self._is_sampled:
             with contextlib.suppress(UnavailableError):  # A write does not need the other partitions.
                 self._reject_misplaced_keys()
             self._is_sampled = True
+        (text,) = self._encode([key])
+        record_key = self._record_key(text)
         headers = None if version is None else {"dlog-expect": str(version)}
         # Conflicts and invalid values share a code, and librdkafka drops the node's message. A conflict can end
         # before it is seen, so only a second rejection proves that the value is invalid.
         for is_last in False, True:
             try:
                 with self._client._table_writers.borrow() as writer:
-                    return writer.write(self.name, value, key, headers=headers).offset
+                    return writer.write(self.name, value, record_key, headers=headers).offset
             except RequestError as error:
                 if version is None or error.code != "INVALID_RECORD":
                     raise
-                if self._may_conflict(key, version):
+                if self._may_conflict(text, record_key, version):
                     raise ConflictError(
-                        f"key {key!r} of {self.name!r} is not at version {version}; read it again", error.code
+                        f"key {text!r} of {self.name!r} is not at version {version}; read it again", error.code
                     ) from error
                 if is_last:
                     error.add_note("The value violates the table's columns, constraints or rule.")
                     raise
         raise AssertionError("unreachable")
 
-    def _may_conflict(self, key: str, version: int) -> bool:
+    def _may_conflict(self, key: str, record_key: bytes, version: int) -> bool:
         """Whether the key has another version, or its partition has an open transaction."""
         admin = self._client.admin
-        partition = partition_for(key, len(admin.partitions(self.name)))
+        partition = partition_for(record_key, len(admin.partitions(self.name)))
         high_watermark = admin._high_watermark(self.name, partition)
         return admin.offsets(self.name)[partition] < high_watermark or self.get(key).version != version
 
     def watch(self, key: Key) -> Watch:
         """Yields the key's current entry, and then each committed change as it was written."""
-        text = encode_key(key)
+        if self._has_key_format:
+            raise UsageError(f"{self.name!r} has a key.format, so its records are not entries; use SUBSCRIBE")
+        (text,) = self._encode([key])
         # The offsets are read before the value, so that no change falls between them.
         ends = self._client.admin.offsets(self.name)
         if self._has_primary_key:

@@ -29,7 +29,7 @@ public final class Encoding {
      * Returns the record key that SQL writes for a primary key.
      *
      * @param key a String, integer, Boolean, UUID or LocalDate, or a List of these in the table's column order
-     * @throws Usage for any other type; pass the text that SQL shows in {@code _key}
+     * @throws Usage for any other type; pass it as text, which outside a {@link Table} must be that of {@code _key}
      */
     public static String key(Object key) {
         List<?> parts = key instanceof List<?> list && !list.isEmpty() ? list : Collections.singletonList(key);
@@ -37,7 +37,7 @@ public final class Encoding {
             // The text of a float, decimal or timestamp depends on the column's exact type.
             if (!(isInteger(part) || part instanceof String || part instanceof Boolean || part instanceof UUID
                     || part instanceof LocalDate)) {
-                throw new Usage("unsupported key " + part + "; pass the text that SQL shows in _key");
+                throw new Usage("unsupported key " + part + "; pass it as text");
             }
         }
         return parts.size() == 1 ? parts.get(0).toString() : toJson(parts);

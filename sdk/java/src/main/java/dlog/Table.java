@@ -15,7 +15,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 /** A key-value view of a compacted topic. Keys are those of {@link Encoding#key}. It is thread-safe. */
 public final class Table {
     private record Definition(String valueSql, String constraints, List<String> required, boolean hasColumns,
-            boolean hasPrimaryKey, AtomicBoolean sampled) {}
+            boolean hasPrimaryKey, boolean hasKeyFormat, Pattern canonical, AtomicBoolean sampled) {}
 
     private static final int SAMPLED_PARTITIONS_MAX = 16;
     private static final String REPAIR = "run dlog topic repartition, and give all producers one partitioner";
@@ -62,6 +62,20 @@ public final class Table {
         return token.substring(1, token.length() - 1).replace(quote + quote, quote);
     }
 
+    /** Matches the usual keys that are certainly canonical, and so need no request to the node. */
+    private static Pattern canonicalPattern(List<String> keyTypes) {
+        String uuid = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+        boolean isList = keyTypes.size() > 1;
+        var parts = keyTypes.stream().map(type -> switch (type) {
+            case "VARCHAR" -> isList ? "\"[^\"\\\\\\x00-\\x1f]*(?<! )\"" : "(?s:.*)(?<! )";
+            case "UUID" -> isList ? '"' + uuid + '"' : uuid;
+            case "SMALLINT", "INTEGER", "BIGINT" -> "(?:0|-?[1-9][0-9]*)";
+            default -> "(?!)";
+        }).toList();
+        return Pattern.compile(isList ? "\\[" + String.join(",", parts) + "\\]"
+                : parts.isEmpty() ? "(?s:.*)" : parts.getFirst());
+    }
+
     static Table open(DLogClient client, String name) {
         var settings = client.admin().settings(name);
         check(settings.getOrDefault("cleanup.policy", "").contains("compact"),
@@ -72,11 +86,15 @@ public final class Table {
         String valueSql = "dlog_row(_dlog_table, _rest)::VARCHAR";
         var members = members(settings.getOrDefault("schema", ""));
         var required = new ArrayList<String>();
+        var keyTypes = new ArrayList<String>();
         for (var column : hasColumns ? client.lookUp("DESCRIBE " + identifier(name)) : List.<Map<String, Object>>of()) {
             String columnName = (String) column.get("column_name");
             check(!RECORD_COLUMNS.contains(columnName.toLowerCase(Locale.ROOT)), "'" + name + "' declares the column "
                     + columnName + ", a name that key-value access needs: rename the column, or use SQL");
-            if (!Objects.toString(column.get("key"), "").isEmpty()) continue;
+            if (!Objects.toString(column.get("key"), "").isEmpty()) {
+                keyTypes.add((String) column.get("column_type"));
+                continue;
+            }
             if ("NO".equals(column.get("null"))) required.add(members.getOrDefault(columnName, columnName));
             if (hasColumns && "document".equals(settings.get("model"))) {
                 // A cast would escape the bytes of a BLOB. An unreadable document is NULL, but has a version.
@@ -91,12 +109,27 @@ public final class Table {
             hasPrimaryKey = error.code().equals("42703"); // undefined_column
             if (!hasPrimaryKey) throw error;
         }
+        boolean hasKeyFormat = !settings.getOrDefault("key.format", "").matches("|plain");
         return new Table(client, name, new Definition(valueSql, settings.getOrDefault("constraints", ""), required,
-                hasColumns, hasPrimaryKey, new AtomicBoolean()), null);
+                hasColumns, hasPrimaryKey, hasKeyFormat, canonicalPattern(keyTypes), new AtomicBoolean()), null);
     }
 
     /** Returns a read-only view of the table as it was at a time. */
     public Table at(Instant time) { return new Table(client, name, definition, Objects.requireNonNull(time)); }
+
+    /** Returns the keys as {@code _key} shows them. Only the node can spell those of most types. */
+    private String[] encodeKeys(List<?> keys) {
+        String[] texts = keys.stream().map(Encoding::key).toArray(String[]::new);
+        if (Arrays.stream(texts).allMatch(definition.canonical.asMatchPredicate())) return texts;
+        String query = "SELECT dlog_key(?, k) AS k FROM unnest(?::VARCHAR[]) WITH ORDINALITY AS keys(k, n) ORDER BY n";
+        return client.lookUp(query, name, texts).stream().map(row -> (String) row.get("k")).toArray(String[]::new);
+    }
+
+    private byte[] recordKey(Object key) {
+        String text = encodeKeys(Collections.singletonList(key))[0];
+        if (!definition.hasKeyFormat) return text.getBytes(UTF_8);
+        return (byte[]) client.lookUp("SELECT dlog_record_key(?, ?) AS k", name, text).getFirst().get("k");
+    }
 
     private String select(String condition) {
         String rest = "_offset AS o, epoch_ms(_timestamp) AS ms, _partition AS p FROM " + identifier(name)
@@ -128,7 +161,7 @@ public final class Table {
 
     /** Returns an entry for each key, in the same order and from one snapshot. */
     public List<Entry> getMany(List<?> keys) {
-        String[] texts = keys.stream().map(Encoding::key).toArray(String[]::new);
+        String[] texts = encodeKeys(keys);
         var found = new HashMap<String, Entry>();
         var rows = texts.length == 1 ? client.lookUp(select("_key = ?"), texts[0])
                 : client.lookUp(select("_key IN (SELECT unnest(?::VARCHAR[]))"), (Object) texts);
@@ -190,7 +223,7 @@ public final class Table {
             }
             definition.sampled.set(true);
         }
-        var record = new ProducerRecord<>(name, Encoding.key(key).getBytes(UTF_8), value);
+        var record = new ProducerRecord<>(name, recordKey(key), value);
         if (version != null) record.headers().add("dlog-expect", version.toString().getBytes(UTF_8));
         return client.write(record, false).offset();
     }
@@ -216,8 +249,10 @@ public final class Table {
      */
     public Cursor<Entry> watch(Object key) {
         check(at == null, "an earlier state cannot be watched");
-        String text = Encoding.key(key);
-        byte[] bytes = text.getBytes(UTF_8);
+        check(!definition.hasKeyFormat,
+                "'" + name + "' has a key.format, so its records are not entries; use SUBSCRIBE");
+        byte[] bytes = recordKey(key);
+        String text = new String(bytes, UTF_8);
         // The offsets are read before the value, so that no change falls between them.
         var ends = client.admin().offsets(name, Start.END);
         if (definition.hasPrimaryKey) ends.keySet().retainAll(Set.of(Encoding.partition(bytes, ends.size())));

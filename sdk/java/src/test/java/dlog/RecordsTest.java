@@ -191,6 +191,22 @@ class RecordsTest extends Support {
     record Row(long n) {}
 
     @Test
+    void aTableAcceptsAnySpellingOfAKey(DLogClient client) {
+        client.execute("CREATE TABLE p (a CHAR(3), b NUMERIC(5,2), n INT, PRIMARY KEY (a, b)) WITH (partitions=3)");
+        client.execute("CREATE TABLE c (id INT PRIMARY KEY, n INT) WITH (partitions=3, \"key.format\"='{\"id\":0}')");
+        Table plain = client.table("p"), connected = client.table("c");
+        var watch = plain.watch(List.of("x", "5.0"));
+        assertEquals("[\"x\",5.00]", watch.next().key());
+        long version = plain.put(List.of("x ", 5), new Row(1));
+        assertEquals(List.of(version, version), List.of(watch.next().version(), plain.get(List.of("x", 5)).version()));
+        long other = connected.put("07", new Row(2));
+        assertEquals(2L, client.execute("SELECT n::BIGINT FROM c WHERE id = 7").scalar());
+        assertThrows(Conflict.class, () -> connected.compareAndDelete(7, other + 1));
+        connected.compareAndDelete(7, other);
+        assertThrows(Usage.class, () -> connected.watch(7));
+    }
+
+    @Test
     void aTableAgreesWithSql(DLogClient client) {
         client.execute("CREATE TABLE t (a VARCHAR, b INT, n BIGINT NOT NULL, PRIMARY KEY (a, b)) WITH (partitions=3)");
         client.execute("INSERT INTO t VALUES ('x', 1, 9007199254740993)");
