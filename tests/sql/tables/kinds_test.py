@@ -247,22 +247,23 @@ def test_misfits_are_counted_in_a_notice_a_views_status_and_over_http(node, sql)
         sql.execute("ALTER STREAM noisy SET (columns = 'always')")
 
 
-@pytest.mark.parametrize("fitting_count", [3, 150_000], ids=["unmerged", "merged"])
+@pytest.mark.parametrize("fitting_count", [3, 40_000], ids=["unmerged", "merged"])
 def test_each_way_to_read_a_table_warns_of_its_misfits(node, sql, fitting_count):
     notices, table = [], next(NAMES)
     sql.add_notice_handler(lambda notice: notices.append(notice.message_primary.split()[0]))
-    sql.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, k INT, word TEXT) WITH (schema.validation = false)")
-    sql.execute(f"CREATE INDEX ON {table} (k); CREATE INDEX ON {table} USING fulltext (word)")
+    sql.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, k INT, v vector(1)) "
+                "WITH (schema.validation = false)")
+    sql.execute(f"CREATE INDEX ON {table} (k); CREATE INDEX ON {table} USING hnsw (v vector_l2_ops)")
     sql.execute(f"CREATE MATERIALIZED VIEW v{table} AS SELECT sum(n) FROM {table}")
     for key in -1, -2:
-        assert produce(node, table, f'{key}={{"n":"many","k":{key},"word":"odd"}}') == ""
+        assert produce(node, table, f'{key}={{"n":"many","k":{key},"v":[{key}]}}') == ""
         eventually(lambda: json.loads(dlog(node, "view", "describe", f"v{table}", "--json"))["misfits"], equals=-key)
-    sql.execute(f"INSERT INTO {table} SELECT i, i, i, 'even' FROM generate_series(1, {fitting_count}) AS i")
+    sql.execute(f"INSERT INTO {table} SELECT i, i, i FROM generate_series(1, {fitting_count}) AS i")
     sql.execute(f"ALTER TABLE {table} SET (schema.validation = true)")
     for rest, wanted in {
         "sum(n) FROM {}": ["2"], "n FROM {} WHERE n + 1 < 0": ["2"], "n FROM {} WHERE id = -1": ["1"],
         "n FROM {} WHERE id IN (-1, -2, 1)": ["2"], "n FROM {} ORDER BY k LIMIT 3": ["2"],
-        "n FROM {} WHERE k < 0": ["2"], "n FROM {} WHERE matches(word, 'odd')": ["2"],
+        "n FROM {} WHERE k < 0": ["2"], "n FROM {} ORDER BY v <-> '[0]' LIMIT 2": ["2"],
         "n FROM {} WHERE id = 1": [], "count(*) FROM {}": [], "n, _error FROM {} WHERE id = -1": [],
     }.items():  # fmt: skip
         def warnings(rest=rest):

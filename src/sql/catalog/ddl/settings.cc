@@ -75,6 +75,25 @@ bool has_same_key(const Table& one, const Table& other) {
         });
 }
 
+/// SQL stores a copy of a type's definition, by which DROP TYPE and ALTER TYPE find the column.
+Done check_no_user_type(Database& database, std::string_view type) {
+    for (SqlReader reader(type); !reader.is_at_end(); reader.skip()) {
+        SqlReader rest = reader;
+        const auto name = schema::take_relation(rest);
+        // A word follows the name of a STRUCT's field, unlike that of a type.
+        const auto is_next = [&](char sign) { return rest.peek().is_sign(sign); };
+        if (!name || !(rest.is_at_end() || rest.peek().is("array") ||
+                       std::ranges::any_of(std::string_view(",)["), is_next)))
+            continue;
+        std::string domain;
+        DLOG_TRY_ASSIGN(const auto found, find_user_type(database, quoted(*name), &domain));
+        if (found)
+            return reject("the setting schema cannot name the type " + quoted(*name),
+                          "Use CREATE TABLE, or ALTER TABLE ... ADD COLUMN.");
+    }
+    return {};
+}
+
 /// The engine would ignore a constraint that follows a type's name.
 Done check_type(Database& database, const Field& field) {
     int depth = 0;
@@ -86,12 +105,7 @@ Done check_type(Database& database, const Field& field) {
                 "the setting schema cannot have a constraint, as on column " + quoted(field.name),
                 "Use the setting constraints, or SQL.");
     }
-    // SQL stores a copy of a type's definition, by which DROP TYPE and ALTER TYPE find the column.
-    std::string domain;
-    DLOG_TRY_ASSIGN(const auto user_type, find_user_type(database, field.type, &domain));
-    if (user_type)
-        return reject("the setting schema cannot name the type " + field.type,
-                      "Use CREATE TABLE, or ALTER TABLE ... ADD COLUMN.");
+    DLOG_TRY(check_no_user_type(database, field.type));
     DLOG_TRY(database.type_name(engine_type(field.type)));
     return {};
 }
