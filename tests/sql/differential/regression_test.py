@@ -86,7 +86,7 @@ def test_no_outcome_is_worse_than_its_record(servers, totals, name):
         if outcome == Outcome.AGREES:
             continue
         after.outcomes[place] = outcome
-        report = (f"{name}.sql:{place} {outcome}: {statement.sql[:1000]}\n"
+        report = (f"{name}.sql:{place} {outcome and outcome.name.lower()}: {statement.sql[:1000]}\n"
                   f"  PostgreSQL: {wanted.summary(found)}\n  DLog:       {found.summary(wanted)}")  # fmt: skip
         if outcome and outcome.is_wrong:
             print(report)

@@ -144,10 +144,12 @@ def test_a_definition_that_involves_other_topics_needs_sql(node, sql, alter):
         assert "setting constraints" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
     for column in "h hue", "h hue[]", "h STRUCT(a hue)":
         assert "Use CREATE TABLE" in dlog(node, "topic", "create", next(NAMES), "-c", f"schema={column}", code=1)
+    sql.execute("CREATE TYPE zone AS ENUM ('a')")
+    dlog(node, "topic", "create", next(NAMES), "-c", "schema=hue TIMESTAMP WITH TIME ZONE, s STRUCT(hue INT)")
     sql.execute(f"CREATE TABLE {next(NAMES)} (n INT UNIQUE REFERENCES referenced, h hue, all_hues hue[])")
     assert "ALTER SEQUENCE" in alter("counter", {"sequence": "INCREMENT BY 5"})
     assert "ALTER TYPE" in alter("hue", {"sql.object": "enum 'b'"})
-    sql.execute("ALTER SEQUENCE counter INCREMENT BY 5; ALTER TYPE hue RENAME VALUE 'a' TO 'b'")
+    sql.execute("ALTER SEQUENCE counter INCREMENT BY 5; ALTER TYPE hue ADD VALUE 'b'")
 
 
 def test_a_definition_that_is_too_long_for_a_setting_names_the_limit(sql):

@@ -77,7 +77,11 @@ bool has_same_key(const Table& one, const Table& other) {
 
 /// SQL stores a copy of a type's definition, by which DROP TYPE and ALTER TYPE find the column.
 Done check_no_user_type(Database& database, std::string_view type) {
+    // A type is first, or follows a field's name. Later words, as in WITH TIME ZONE, are no names.
+    int candidates = 1;
     for (SqlReader reader(type); !reader.is_at_end(); reader.skip()) {
+        if (reader.peek().is_sign('(') || reader.peek().is_sign(',')) candidates = 3;
+        if (candidates-- <= 0) continue;
         SqlReader rest = reader;
         const auto name = schema::take_relation(rest);
         // A word follows the name of a STRUCT's field, unlike that of a type.

@@ -142,7 +142,7 @@ TEST_CASE("a CHECK passes unless it is FALSE") {
         {"(a > 0) IS TRUE", R"({"a":1})", "{}"},
         {"(a IS NULL) <> (b IS NULL)", R"({"a":1})", "{}"},
         {"a NOT BETWEEN 1 AND b", R"({"a":1})", R"({"a":1,"b":1})"},
-        {"p + 0.1 <= 0.3", R"({"p":0.204})", R"({"p":0.205})"},
+        {"p + 0.1 <= 0.3", R"({"p":0.200})", R"({"p":0.21})"},
         {"a / 2 = -1 AND abs(a) % 2 = 1", R"({"a":-3})", R"({"a":-2})"},
         {"t::text = ANY ((ARRAY['x'::character varying, 'y'])::text[])", R"({"t":"y"})",
          R"({"t":"z"})"},

@@ -108,14 +108,14 @@ void find_undeclared(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*
     if (input.AllConstant()) result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
 }
 
-std::string shown_key(const contract::Topic& table, std::string_view key) {
+std::string canonical_row_key(const contract::Topic& table, std::string_view key) {
     // The canonical text of some bytes is also another spelling of others.
     if (schema::is_encoded_key(key, table.fields)) return std::string(key);
     return schema::encode_key(key, table.fields).value_or(std::string(key));
 }
 
 std::string record_key(const contract::Topic& table, std::string_view key) {
-    const std::string canonical = shown_key(table, key);
+    const std::string canonical = canonical_row_key(table, key);
     return formatted_key(table, canonical).value_or(canonical);
 }
 
@@ -164,7 +164,7 @@ void add_row_function(duckdb::DatabaseInstance& database) {
         for (const duckdb::ScalarFunction& function :
              {function_of_row("dlog_row", LogicalType::VARCHAR, write_rows),
               function_of_row("dlog_has_undeclared", LogicalType::BOOLEAN, find_undeclared),
-              function_of_key("dlog_key", LogicalType::VARCHAR, encode_keys<shown_key>),
+              function_of_key("dlog_key", LogicalType::VARCHAR, encode_keys<canonical_row_key>),
               function_of_key("dlog_record_key", LogicalType::BLOB, encode_keys<record_key>)}) {
             duckdb::CreateScalarFunctionInfo info(function);
             info.internal = true;

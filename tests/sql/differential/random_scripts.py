@@ -161,7 +161,7 @@ class Forms:
             f"SELECT {other} AS {one} FROM {self.table()} WHERE {one} > #1",
             f"SELECT {other} % 2 AS {one}, count(*) FROM {self.table()} GROUP BY {one}, {other}",
             f"SELECT p.{one}, q.{other} FROM q p JOIN p q ON {self.link('p', 'q')}",
-            f"SELECT x.{one} FROM {self.table()} x ({one}{f', {other}' * (one != other)})",
+            f"SELECT x.{one} FROM {self.table()} x (c, id, a, b)",
             f"WITH p AS (SELECT * FROM {self.table()} WHERE a > #1) SELECT {one} FROM p",
             f"SELECT (SELECT max({one}) FROM (SELECT {other} FROM {self.table()}) y) IS NULL FROM p WHERE id = 1",
         )
@@ -171,6 +171,7 @@ class Forms:
         return self.pick(
             "SELECT a FROM p, q",
             "SELECT p.a FROM p x",
+            "SELECT x.c FROM p x (c)",
             "SELECT a + 1 AS n FROM p WHERE n > #1",
             "SELECT a + 1 AS n, n + 1 FROM p",
             "SELECT * FROM p x, (SELECT x.a) y",
