@@ -34,6 +34,8 @@ LEFT_OUT = re.compile(r"""(explain | load | alter\s+system | create\s+(subscript
                                                               | default\s+privileges | owned)
                            | alter\b.*\bowner\s+to)\b
                           | copy\b.*\b(from|to)\s+(program\b|') | .*[\s(]:'\w+'""", re.I | re.S | re.X)  # fmt: skip
+# The results of these depend on the order of tied rows, which varies between runs of a parallel UNION ALL.
+TIES = re.compile(r"last_value\(y\) over w.*union all select null, 42", re.S)
 
 
 def split(text: str) -> Iterator[tuple[int, Statement]]:
@@ -54,7 +56,7 @@ def split(text: str) -> Iterator[tuple[int, Statement]]:
                 data, position = inline_data(text, position)
             elif data_file and re.match(r"copy\b.*\bfrom :'filename'", sql, re.I):
                 sql, data = sql.replace(":'filename'", "STDIN"), data_file.read_bytes()
-            if sql and not LEFT_OUT.match(sql):
+            if sql and not LEFT_OUT.match(sql) and not TIES.search(sql):
                 yield line, Statement(sql, copy_data=data)
         elif not token.startswith("\\") and (tokens or token.strip()):
             line = line if tokens else text.count("\n", 0, start) + 1
