@@ -20,6 +20,7 @@
 #include "ddl/views.h"
 #include "schema/descriptor_settings.h"
 #include "schema/key_text.h"
+#include "schema/sql_parts.h"
 #include "serde/cdc/table_format.h"
 
 namespace dlog::ddl {

@@ -12,6 +12,7 @@
 
 #include "base/row_id.h"
 #include "base/sqlstate.h"
+#include "contract/staged_topics.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
 #include "duck/sql_trees.h"

@@ -37,17 +37,22 @@ port::Task<metadata::Rejection> run_alteration(Session* session) {
     co_return response.error ? kafka_rejection(*response.error) : metadata::Rejection{};
 }
 
-/// The statement is `verb`, the topic's name, `clause`, and the rest of a list of settings.
+/// A statement is `verb`, the topic's name, `clause`, and the rest of a list of settings.
+struct SettingsStatement {
+    const char* verb;
+    const char* clause;
+};
+
 port::Task<metadata::Rejection> run_with_settings(node::Core* core, Service* service,
-                                                  const char* verb, const char* clause,
-                                                  access::Caller caller, std::string topic,
-                                                  metadata::ConfigMap settings) {
+                                                  SettingsStatement form, access::Caller caller,
+                                                  std::string topic, metadata::ConfigMap settings) {
     const std::string list = joined(settings, ", ", [](const auto& setting) {
         return in_quotes(setting.first, '\'') + " = " + in_quotes(setting.second, '\'');
     });
-    wire::HttpStatement statement{.text = verb + in_quotes(topic, '"') + clause + list + ')',
-                                  .format = wire::RowFormat::kCsv,
-                                  .names_topics = true};
+    wire::HttpStatement statement{
+        .text = form.verb + in_quotes(topic, '"') + form.clause + list + ')',
+        .format = wire::RowFormat::kCsv,
+        .names_topics = true};
     auto session =
         co_await service->connect(core->ports.spawn, std::move(caller), std::move(statement));
     if (!session) co_return kafka_rejection(session.error());
@@ -69,9 +74,11 @@ port::Task<metadata::Rejection> run_with_settings(node::Core* core, Service* ser
 
 ServicePart::ServicePart(node::Core& core, Service& service) : core_(core), service_(service) {
     auto& sql = core.part<definitions::SqlAlterations>();
-    sql.alter = std::bind_front(run_with_settings, &core, &service, "ALTER TABLE ", " SET (");
-    sql.check_new = std::bind_front(run_with_settings, &core, &service, "CREATE TABLE ",
-                                    " () WITH (validate_only, ");
+    sql.alter = std::bind_front(run_with_settings, &core, &service,
+                                SettingsStatement{"ALTER TABLE ", " SET ("});
+    sql.check_new =
+        std::bind_front(run_with_settings, &core, &service,
+                        SettingsStatement{"CREATE TABLE ", " () WITH (validate_only, "});
 }
 
 }  // namespace dlog::supervisor
