@@ -32,6 +32,7 @@ VARIANTS = [
     Variant("keyless"),
     Variant("keyless", is_validated=False),
     Variant("keyless", "avro"),
+    Variant("keyless", "avro", is_validated=False),
     Variant("keyed"),
     Variant("keyed", is_validated=False),
     Variant("keyed", is_from_kafka=True),
@@ -319,3 +320,14 @@ def test_an_acknowledged_record_reads_back_as_it_was_written(variant, seed, tmp_
         except Exception as error:
             error.add_note(f"Again: DLOG_SEED={seed} pytest -k '{variant}-'\n" + "\n".join(run.history))
             raise
+
+
+def test_assigning_null_removes_a_misfit_from_a_record_with_a_schema(tmp_path):
+    with contextlib.ExitStack() as stack:
+        run = Run(Variant("keyless", "avro", is_validated=False), 1, tmp_path, stack)
+        run.random_members = lambda row_id: {"id": row_id, "n": 2.5}
+        run.step_produce()
+        run.sql("UPDATE t SET n = NULL WHERE id = 1; UPDATE t SET s = 'z'")
+        run.model.rows = {row_id: Row({"id": row_id, "n": None if row_id == 1 else 2.5, "s": "z"})
+                          for row_id in run.model.rows}  # fmt: skip
+        run.check()

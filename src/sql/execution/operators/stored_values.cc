@@ -118,8 +118,13 @@ std::string StoredValues::merged(std::string_view stored, std::string_view row) 
             if (member && member.mapped() == old->second) continue;
             const duckdb::Value before = rows_.chunk().GetValue(i, 0);
             const duckdb::Value after = rows_.chunk().GetValue(i, 1);
+            // A misfit reads as NULL too, but `row` still has it unless the statement has assigned
+            // that column.
+            const bool clears_misfit = before.IsNull() && old->second != "null" &&
+                                       !field.is_generated() &&
+                                       (!member || member.mapped() == "null");
             // Equal values can still differ, as 0 and -0 do.
-            if (duckdb::Value::NotDistinctFrom(before, after) &&
+            if (!clears_misfit && duckdb::Value::NotDistinctFrom(before, after) &&
                 before.ToString() == after.ToString())
                 continue;
         }
