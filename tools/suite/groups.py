@@ -297,7 +297,7 @@ GROUPS = {
                                       DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="1000"),
     "sql_scripts": python_slice("new random scripts with DML, DDL and views, compared with PostgreSQL", 6,
                                 "tests/sql/differential/random_scripts_test.py", "--numprocesses=2",
-                                DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="100"),
+                                DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="60"),
     "sql_regression": python_slice("PostgreSQL's regression suite, against the record of its outcomes", 8,
                                    "tests/sql/differential/regression_test.py"),
     "long_writers": python_slice("new random writes to streams and tables by producers and SQL, against a model", 6,

@@ -4,7 +4,7 @@ A script does not track its schema. It takes names from small pools, and a state
 fail on both systems. So any statement can be removed, which keeps shrinking simple.
 
 Every statement has one correct result: each LIMIT has a total order, and an UPDATE with several join partners for a row
-assigns the same value for all of them.
+assigns the same value for all of them. PostgreSQL checks uniqueness row by row, so a new id exceeds all old ones.
 """
 
 import re
@@ -105,6 +105,9 @@ class Forms:
 
     def new_row(self) -> str:
         return f"(#{self.draw.below(ROW_COUNT + 6)}, {self.value()}, {self.value()})"
+
+    def new_id(self, table: str) -> str:
+        return f"id = x.id + (SELECT max(id) + 1 FROM {table})"
 
     def view(self) -> str:
         return self.pick(*VIEWS)
@@ -226,9 +229,10 @@ class Forms:
 
     @form
     def update(self) -> str:
-        assigned = self.pick(f"a = {self.value()}", "a = b, b = a", "id = id + 100",
+        table = self.table()
+        assigned = self.pick(f"a = {self.value()}", "a = b, b = a", self.new_id(table),
                              f"c = (SELECT max(y.b) {self.correlated()})")  # fmt: skip
-        return f"UPDATE {self.table()} x SET {assigned} WHERE {self.condition()}{self.returning()}"
+        return f"UPDATE {table} x SET {assigned} WHERE {self.condition()}{self.returning()}"
 
     @form
     def delete(self) -> str:
@@ -236,8 +240,9 @@ class Forms:
 
     @form
     def write_with_join(self) -> str:
-        start = self.pick("UPDATE {} x SET a = x.a + 1 FROM", "UPDATE {} x SET id = x.id + 100 FROM",
-                          "DELETE FROM {} x USING").format(self.table())  # fmt: skip
+        table = self.table()
+        start = self.pick(f"UPDATE {table} x SET a = x.a + 1 FROM", f"UPDATE {table} x SET {self.new_id(table)} FROM",
+                          f"DELETE FROM {table} x USING")  # fmt: skip
         return f"{start} {self.source()} y WHERE x.id % 2 = 0 AND ({self.link('y', 'x')}){self.returning()}"
 
     @form
@@ -250,12 +255,18 @@ class Forms:
 
     @form
     def change_column(self) -> str:
-        return f"ALTER TABLE {self.table()} " + self.pick(
-            f"ADD d INT{self.pick('', ' DEFAULT 7')}", "DROP d", "RENAME d TO e", "DROP e", "ALTER d TYPE BIGINT")
+        action = self.pick("ADD d INT", "ADD d INT DEFAULT 7", "DROP d", "RENAME d TO e", "DROP e")
+        return f"ALTER TABLE {self.table()} {action}"
+
+    @form
+    def widen_column(self) -> str:
+        """Unlike PostgreSQL, DLog would also do this under a view."""
+        return f"DROP VIEW IF EXISTS {', '.join(VIEWS)} CASCADE; ALTER TABLE {self.table()} ALTER d TYPE BIGINT"
 
     @form
     def create_index(self) -> str:
-        return f"CREATE {self.pick('', 'UNIQUE ')}INDEX ON {self.table()} ({self.name()}, {self.pick('id', 'c')})"
+        table = self.table()
+        return self.pick(f"CREATE INDEX ON {table} ({self.name()}, c)", f"CREATE UNIQUE INDEX ON {table} (id)")
 
     @form
     def create_view(self) -> str:
