@@ -1,6 +1,7 @@
 #include "base/time_text.h"
 
 #include <charconv>
+#include <cmath>
 #include <cstdint>
 
 #include "base/calendar.h"
@@ -163,6 +164,31 @@ std::expected<Timestamp, std::string> parse_time(std::string_view text, Timestam
     }
     DLOG_TRY_ASSIGN(const std::int64_t span_ms, parse_span(text.substr(1)));
     return Timestamp{span_ms > now.ms ? 0 : now.ms - span_ms};
+}
+
+std::int64_t rounded_microseconds(std::string_view digits) {
+    // With at most 15 digits both operands are exact, so the quotient is what strtod returns.
+    double units = 0;
+    double one = 1;
+    for (const char digit : digits.substr(0, 15)) {
+        units = units * 10 + (digit - '0');
+        one *= 10;
+    }
+    return std::llrint(units / one * 1e6);
+}
+
+std::string_view second_fraction(std::string_view time) {
+    const std::size_t point = time.rfind('.');
+    if (point == std::string_view::npos) return {};
+    time.remove_prefix(point + 1);
+    time = time.substr(0, time.find_first_not_of("0123456789"));
+    return time.substr(0, time.find_last_not_of('0') + 1);
+}
+
+bool rounds_up_to_microsecond(std::string_view time) {
+    const std::string_view digits = second_fraction(time);
+    return digits.size() > 6 &&
+           rounded_microseconds(digits) > rounded_microseconds(digits.substr(0, 6));
 }
 
 }  // namespace dlog

@@ -26,4 +26,14 @@ namespace dlog {
 [[nodiscard]] std::expected<Timestamp, std::string> parse_time(std::string_view text,
                                                                Timestamp now);
 
+/// Converts the digits after the point of a second to microseconds, from 0 to 1,000,000. Rounds as
+/// PostgreSQL does, through a double, so a tie may go either way.
+[[nodiscard]] std::int64_t rounded_microseconds(std::string_view digits);
+
+/// Returns the digits after the last point in a time, without trailing zeros.
+[[nodiscard]] std::string_view second_fraction(std::string_view time);
+
+/// Whether `rounded_microseconds` gives a time one microsecond more than truncation does.
+[[nodiscard]] bool rounds_up_to_microsecond(std::string_view time);
+
 }  // namespace dlog

@@ -185,6 +185,27 @@ def test_a_column_that_hides_a_system_column_does_not_merge_the_rows_of_a_view(s
         assert sorted(sql.execute(f"TABLE v{table}")) == sorted(sql.execute(f"SELECT n FROM {table}"))
 
 
+@pytest.mark.parametrize("kind", ["TIMESTAMP", "TIMESTAMPTZ", "TIME", "TIMETZ"])
+def test_a_produced_time_is_rounded_like_a_literal(node, sql, kind):
+    table = next(NAMES)
+    sql.execute(f"CREATE TABLE {table} (n INT, t {kind}, many {kind}[]) WITH (partitions = 1)")
+    day, zone = "1969-12-31 " * ("STAMP" in kind), "+02" * kind.endswith("TZ")
+    fractions = "1234564", "1234567", "0000005", "0000015", "9999995", "999999999", "12345650001"
+    for n, fraction in enumerate(fractions):
+        time = f"{day}23:59:59.{fraction}{zone}"
+        assert produce(node, table, "=" + json.dumps({"n": n, "t": time, "many": [time]})) == ""
+        literal = f"'{time}'::{kind}"
+        compared = f"SELECT t::text, many[1]::text, {literal}::text FROM {table} WHERE n = {n}"
+        assert len(set(sql.execute(compared).fetchone())) == 1, time
+
+
+def test_a_rule_sees_the_rounded_time_and_an_interval_is_never_rounded(node, sql):
+    sql.execute("CREATE TABLE early (t TIMESTAMP CHECK (t < '2027-01-01'), i INTERVAL)")
+    assert produce(node, "early", '={"t":"2026-12-31 23:59:59.9999994","i":"00:00:01.1234560"}') == ""
+    assert "early_t_check" in produce(node, "early", '={"t":"2026-12-31 23:59:59.9999996"}')
+    assert "INTERVAL" in produce(node, "early", '={"i":"00:00:01.1234567"}')
+
+
 def test_a_continuous_query_must_round_to_the_scale_of_its_target(sql):
     sql.execute("CREATE STREAM net (p NUMERIC(9,2)); CREATE STREAM gross (p NUMERIC(9,2))")
     create = "CREATE CONTINUOUS QUERY taxed INTO gross AS SELECT (p * 1.19){} AS p FROM net"

@@ -336,11 +336,8 @@ bool take_time(std::string_view& text) {
     }
     if (!text.starts_with('.')) return true;
     text.remove_prefix(1);
-    for (int i = 0; !text.empty() && is_digit(text.front()); ++i) {
-        // Digits beyond microseconds are truncated.
-        if (hour == 24 && i < 6 && text.front() != '0') return false;
-        text.remove_prefix(1);
-    }
+    for (; !text.empty() && is_digit(text.front()); text.remove_prefix(1))
+        if (hour == 24 && text.front() != '0') return false;
     return true;
 }
 

@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/json_cursor.h"
 #include "base/parse_number.h"
+#include "base/time_text.h"
 #include "base/trim.h"
 #include "base/utf8.h"
 #include "schema/text_cast.h"
@@ -52,10 +53,8 @@ bool is_in_float_range(std::string_view text, const ColumnType& type) {
 
 /// Whether the seconds have no more fractional digits than the n of a type such as TIMESTAMP(n).
 bool fits_precision(std::string_view time, const ValueType& type) {
-    if (!type.key_type.modifier || !time.contains('.')) return true;
-    std::string_view fraction = time.substr(time.rfind('.') + 1);
-    fraction = fraction.substr(0, fraction.find_first_not_of("0123456789"));
-    return std::cmp_less_equal(fraction.find_last_not_of('0') + 1, *type.key_type.modifier);
+    return !type.key_type.modifier ||
+           std::cmp_less_equal(second_fraction(time).size(), *type.key_type.modifier);
 }
 
 /// Whether SQL would round the text, which is a valid decimal.
@@ -290,6 +289,13 @@ std::string_view envelope_fault(const std::function<bool(std::string_view)>& has
     return {};
 }
 
+bool has_submicroseconds(std::string_view interval) {
+    // Several fields may have a fraction.
+    for (; interval.contains('.'); interval = interval.substr(0, interval.rfind('.')))
+        if (second_fraction(interval).size() > 6) return true;
+    return false;
+}
+
 bool looks_hexadecimal(std::string_view text) {
     return text.size() > 4 && text.size() % 2 == 0 && text.starts_with("\\x") &&
            std::ranges::all_of(text.substr(2), is_hex_digit);
@@ -315,7 +321,8 @@ Fit fit_of_text(std::string_view text, const ValueType& type) {
         case kTimeWithZone:
             return fit_if(is_time_with_zone(text) && fits_precision(text, type));
         case kInterval:
-            return fit_if(is_interval(text) && fits_precision(text, type));
+            return fit_if(is_interval(text) && fits_precision(text, type) &&
+                          !has_submicroseconds(text));
         case kBlob:
             return looks_hexadecimal(text) ? Fit::kAmbiguous : fit_if(is_blob(text));
         case kBits:

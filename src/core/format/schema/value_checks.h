@@ -23,6 +23,9 @@ enum class Fit : std::uint8_t {
     kMisfit,
 };
 
+/// Whether a number in an interval has more than six decimal places, which makes it a misfit.
+[[nodiscard]] bool has_submicroseconds(std::string_view interval);
+
 /// Whether this text of a BLOB is `Fit::kAmbiguous`.
 [[nodiscard]] bool looks_hexadecimal(std::string_view text);
 

@@ -37,6 +37,7 @@ Cell cell_of(const Step& step, const Scalar& value) {
             }
             const Moment at = moment_of(value.integer, form.scale);
             if (at.seconds < kFirstDay * kDaySeconds || at.seconds >= kEndDay * kDaySeconds) break;
+            if (at.nanos % 1'000 != 0) break;  // The column's type decides about rounding.
             return {.kind = Cell::Kind::kTimestamp,
                     .integer = at.seconds * 1'000'000 + at.nanos / 1'000};
         }

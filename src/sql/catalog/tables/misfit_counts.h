@@ -39,4 +39,16 @@ class MisfitCounts final : public duckdb::ClientContextState {
     std::atomic<bool> is_muted_ = false;
 };
 
+/// Counts for a reader that rarely finds any, so it starts no scan until then. Not thread-safe.
+class MisfitCounter {
+  public:
+    void add(duckdb::ClientContext& context, const std::string& topic) {
+        if (!count_) count_ = MisfitCounts::of(context).add_scan(topic);
+        ++*count_;
+    }
+
+  private:
+    MisfitCounts::Count count_;
+};
+
 }  // namespace dlog::duck

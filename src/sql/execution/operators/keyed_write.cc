@@ -127,7 +127,7 @@ struct WriteState : duckdb::GlobalSinkState, RowChanges {
     std::size_t inserted_bytes = 0;
     DataChunk rows;
     idx_t count = 0;
-    MisfitCounts::Count misfits;  ///< null until a changed row has an `_error`
+    MisfitCounter misfits;
     duckdb::ColumnDataCollection returned;
     duckdb::ColumnDataScanState returning;
     bool is_returning = false;
@@ -263,11 +263,8 @@ class RowWriter {
     /// The statement may have chosen the row, or computed a value, from a NULL that hides one.
     void count_misfits(ClientContext& context, DataChunk& chunk, WriteState& state) const {
         const Texts errors(chunk.data[layout_.row_ids[5]], chunk.size());
-        for (idx_t row = 0; row < chunk.size(); ++row) {
-            if (!errors.at(row)) continue;
-            if (!state.misfits) state.misfits = MisfitCounts::of(context).add_scan(table_.name);
-            ++*state.misfits;
-        }
+        for (idx_t row = 0; row < chunk.size(); ++row)
+            if (errors.at(row)) state.misfits.add(context, table_.name);
     }
 
     bool can_spill(ClientContext& context) const {

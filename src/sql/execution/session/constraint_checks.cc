@@ -136,6 +136,8 @@ void lock_referenced_rows(ClientContext& context, const Constraint& key, const K
     });
     if (!topic || topic->is_live() || !transaction.locks().has_capacity(*topic, keys.size()))
         return;
+    // If a column hides the key, FOR UPDATE is rejected, so there is nothing to wait for.
+    if (rows.empty() && topic->find_field(topic->key_column()) != nullptr) return;
     if (rows.empty()) {
         if (transaction.can_renew_snapshot()) transaction.read_latest();
         const std::string condition = is_among(context, all_quoted(key.table_columns), keys);

@@ -26,7 +26,7 @@ using duckdb::Value;
 
 /// Change this when the mapping from records to rows changes. The declared columns of older files
 /// are then ignored.
-constexpr std::string_view kColumnFormat = "2";
+constexpr std::string_view kColumnFormat = "3";
 /// Lower field ids belong to the system columns. Iceberg reserves the highest ids.
 constexpr std::uint32_t kHashedMin = 1 << 10;
 constexpr std::uint32_t kHashedCount = 1 << 30;

@@ -46,8 +46,7 @@ void MisfitRows::watch(const StoreState& view, std::vector<idx_t>& columns) {
 
 void MisfitRows::note(const duckdb::DataChunk& rows, idx_t row) {
     if (!error_place_ || duckdb::FlatVector::IsNull(rows.data[*error_place_], row)) return;
-    if (!count_) count_ = MisfitCounts::of(context_).add_scan(topic_.name);
-    ++*count_;
+    count_.add(context_, topic_.name);
 }
 
 void count_misfit_rows(duckdb::ClientContext& context, const contract::Topic& topic,

@@ -31,7 +31,7 @@ class MisfitRows {
     duckdb::ClientContext& context_;
     const contract::Topic& topic_;
     std::optional<std::size_t> error_place_;
-    MisfitCounts::Count count_;
+    MisfitCounter count_;
 };
 
 /// Counts all of them, for a scan of `columns`, whose filters would hide them. It reads only the

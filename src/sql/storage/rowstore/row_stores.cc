@@ -21,7 +21,7 @@ namespace {
 
 /// Change this when a row store's tables, or the mapping from records to rows, change. Older files
 /// are then rebuilt from the log.
-constexpr const char* kStoreFormat = "5";
+constexpr const char* kStoreFormat = "6";
 /// The tail record limit is divided among a table's partitions, but into at most this many shares.
 /// Smaller shares would cause many small merges.
 constexpr std::int32_t kTailSharesMax = 8;

@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/calendar.h"
 #include "base/result.h"
+#include "base/time_text.h"
 #include "pgtypes/fields.h"
 #include "pgtypes/zones.h"
 
@@ -30,15 +31,6 @@ std::int64_t value_of(std::string_view digits) {
     return number;
 }
 
-/// Converts fractional digits to rounded microseconds.
-std::int64_t fraction_us(std::string_view digits) {
-    std::int64_t tenths_of_us = 0;
-    for (std::size_t at = 0; at < 7; ++at) {
-        tenths_of_us = tenths_of_us * 10 + (at < digits.size() ? digits[at] - '0' : 0);
-    }
-    return (tenths_of_us + 5) / 10;
-}
-
 /// Whether `word` is a prefix of `name` with at least three letters.
 bool is_short_for(std::string_view word, std::string_view name) {
     return word.size() >= 3 && equal_ignoring_case(word, name.substr(0, word.size()));
@@ -57,7 +49,7 @@ std::expected<std::int64_t, TimeError> read_clock(Scanner& text, std::int64_t ho
     } else if (text.peek() == '.') {
         seconds = std::exchange(minutes, std::exchange(hours, 0));
     }
-    const std::int64_t us = text.take('.') ? fraction_us(text.take_digits()) : 0;
+    const std::int64_t us = text.take('.') ? rounded_microseconds(text.take_digits()) : 0;
     if (hours > kHoursMax || minutes > 59 || seconds > 60) return kRange;
     return hours * kHourUs + minutes * kMinuteUs + seconds * kSecondUs + us;
 }
@@ -116,7 +108,7 @@ class MomentParser {
             const auto seconds = parse_offset(digits);
             if (!seconds) return kRange;
             return set_time(*seconds * kSecondUs +
-                            (text_.take('.') ? fraction_us(text_.take_digits()) : 0));
+                            (text_.take('.') ? rounded_microseconds(text_.take_digits()) : 0));
         }
         if (count_ == 0 && month_ == 0 && digits.size() == 8) {
             numbers_ = {digits.substr(0, 4), digits.substr(4, 2), digits.substr(6)};

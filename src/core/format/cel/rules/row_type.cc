@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/parse_number.h"
+#include "base/time_text.h"
 #include "cel/json.h"
 #include "cel/times.h"
 
@@ -74,7 +75,9 @@ std::optional<Value> read_time(std::string_view text, const schema::ColumnType& 
     if (!time || (type.kind == TypeKind::kDate && time->has_time) ||
         (type.name == "TIMESTAMP" && time->offset_seconds.value_or(0) != 0))
         return std::nullopt;
-    return Value::timestamp(time->seconds, time->nanos / 1000 * 1000);
+    const std::int64_t us = rounded_microseconds(second_fraction(text));
+    return Value::timestamp(time->seconds + us / 1'000'000,
+                            static_cast<std::uint32_t>(us % 1'000'000 * 1000));
 }
 
 /// `text` is the content of a string, or a number or a boolean as it is written.

@@ -55,7 +55,7 @@ TEST_CASE("a rule sees the value that SQL reads from a column") {
          "'a7183823-2574-4bfd-b411-99ed177d3e43'"},
         {"DATE", R"("2026-01-31")", "timestamp('2026-01-31T00:00:00Z')"},
         {"TIMESTAMPTZ", R"("2026-01-31 10:00:00.1234569+01")",
-         "timestamp('2026-01-31T09:00:00.123456Z')"},
+         "timestamp('2026-01-31T09:00:00.123457Z')"},
         {"TIMESTAMP(3) WITH TIME ZONE", R"("2026-01-31 10:00:00.1234+00")",
          "timestamp('2026-01-31T10:00:00.1234Z')"},
         {"JSON", R"({"b":["5"]})", "{'b': ['5']}"},

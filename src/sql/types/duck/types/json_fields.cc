@@ -13,6 +13,7 @@
 
 #include "base/ascii.h"
 #include "base/json_text.h"
+#include "base/time_text.h"
 #include "ddl/column_types.h"
 #include "duck/scaled_integers.h"
 #include "duck/types/decimals.h"
@@ -138,8 +139,8 @@ bool exceeds_scale(std::string_view text, const LogicalType& type) {
 /// Casts a string as SQL does, but never rounds an exact number.
 bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::size_t row) {
     if (type.IsIntegral() && has_fraction(text)) return false;
-    if (type.id() == LogicalTypeId::DECIMAL) text = without_exponent(text);
     if (exceeds_scale(text, type)) return false;
+    if (type.id() == LogicalTypeId::DECIMAL) text = without_exponent(text);
     duckdb::Value value;
     std::string reason;
     if (!duckdb::Value(text).DefaultTryCastAs(type, value, &reason, false)) return false;
@@ -178,14 +179,39 @@ bool is_inexact_time(std::string_view text, const LogicalType& type) {
         case LogicalTypeId::TIME_NS:
         case LogicalTypeId::TIME_TZ:
             return !schema::is_time(text, type.id() == LogicalTypeId::TIME_TZ);
+        case LogicalTypeId::INTERVAL:
+            return schema::has_submicroseconds(text);
         default:
             return false;
     }
 }
 
+/// DuckDB's casts drop the digits beyond microseconds, which PostgreSQL rounds. Returns the text
+/// to cast instead, if the two differ.
+std::optional<std::string> rounded_time(std::string_view text, const LogicalType& type) {
+    using enum LogicalTypeId;
+    constexpr std::array kRounded{TIMESTAMP, TIMESTAMP_TZ, TIME, TIME_TZ};
+    if (!std::ranges::contains(kRounded, type.id()) || !rounds_up_to_microsecond(text))
+        return std::nullopt;
+    duckdb::Value time;
+    std::string reason;
+    if (!duckdb::Value(std::string(text)).DefaultTryCastAs(type, time, &reason, false))
+        return std::nullopt;
+    if (type.id() == TIME) return duckdb::Value::TIME(time.GetValue<duckdb::dtime_t>() + 1).ToString();
+    if (type.id() == TIME_TZ) {
+        const auto zoned = time.GetValueUnsafe<duckdb::dtime_tz_t>();
+        return duckdb::Value::TIMETZ({zoned.time() + 1, zoned.offset()}).ToString();
+    }
+    const duckdb::timestamp_t next(time.GetValueUnsafe<std::int64_t>() + 1);
+    return duckdb::Value::TIMESTAMP(next).ToString() + (type.id() == TIMESTAMP_TZ ? "+00" : "");
+}
+
 template <class T>
-bool store_time(duckdb::string_t text, Vector& vector, std::size_t row) {
-    return duckdb::TryCast::Operation(text, FlatVector::GetData<T>(vector)[row], false);
+bool store_timestamp(duckdb::string_t text, Vector& vector, std::size_t row) {
+    T& time = FlatVector::GetData<T>(vector)[row];
+    if (!duckdb::TryCast::Operation(text, time, false)) return false;
+    if (rounds_up_to_microsecond({text.GetData(), text.GetSize()})) ++time.value;
+    return true;
 }
 
 /// A fast path of `store_cast` for times and UUIDs. It avoids the two `duckdb::Value` objects,
@@ -195,11 +221,11 @@ bool store_directly(std::string_view text, const LogicalType& type, Vector& vect
     const duckdb::string_t view(text.data(), static_cast<std::uint32_t>(text.size()));
     switch (type.id()) {
         case LogicalTypeId::TIMESTAMP:
-            return store_time<duckdb::timestamp_t>(view, vector, row);
+            return store_timestamp<duckdb::timestamp_t>(view, vector, row);
         case LogicalTypeId::TIMESTAMP_TZ:
-            return store_time<duckdb::timestamp_tz_t>(view, vector, row);
+            return store_timestamp<duckdb::timestamp_tz_t>(view, vector, row);
         case LogicalTypeId::DATE:
-            return store_time<duckdb::date_t>(view, vector, row);
+            return duckdb::TryCast::Operation(view, FlatVector::GetData<duckdb::date_t>(vector)[row], false);
         case LogicalTypeId::UUID:
             return duckdb::UUID::FromString(std::string(text),
                                             FlatVector::GetData<duckdb::hugeint_t>(vector)[row]);
@@ -299,6 +325,8 @@ struct CastInput {
             json += "null";
         else if (is_padded && yyjson_is_str(value))
             append_json_string(json, without_padding(text_of(value)));
+        else if (const auto time = yyjson_is_str(value) ? rounded_time(text_of(value), type) : std::nullopt)
+            append_json_string(json, *time);
         else if (holds_json(type))
             append_json_string(json, nested_json_text(value, type));
         else if (yyjson_is_raw(value))
@@ -343,12 +371,14 @@ struct CastInput {
         json += '{';
         yyjson_obj_iter members = yyjson_obj_iter_with(object);
         while (yyjson_val* const name = yyjson_obj_iter_next(&members)) {
-            append_name(text_of(name));
+            std::optional<std::string> time;
             if (type.id() == LogicalTypeId::MAP) {
                 const LogicalType& key_type = duckdb::MapType::KeyType(type);
                 has_inexact_value |= is_inexact_time(text_of(name), key_type) ||
                                      exceeds_scale(text_of(name), key_type);
+                time = rounded_time(text_of(name), key_type);
             }
+            append_name(time ? *time : text_of(name));
             const LogicalType* const child = member_type(type, text_of(name));
             append(yyjson_obj_iter_get_val(name), child != nullptr ? *child : LogicalType::JSON());
         }
@@ -424,7 +454,7 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
     if (!yyjson_is_str(value)) return store_cast(written(value), to.type, vector, row);
     if (is_inexact_time(text_of(value), to.type)) return false;
     return store_directly(text_of(value), to.type, vector, row) ||
-           store_cast(std::string(text_of(value)), to.type, vector, row);
+           store_cast(rounded_time(text_of(value), to.type).value_or(std::string(text_of(value))), to.type, vector, row);
 }
 
 /// Some DuckDB casts throw even in try mode, such as those of a MAP's keys.
