@@ -206,6 +206,25 @@ def test_a_rule_sees_the_rounded_time_and_an_interval_is_never_rounded(node, sql
     assert "INTERVAL" in produce(node, "early", '={"i":"00:00:01.1234567"}')
 
 
+def test_an_update_loses_no_value_that_violates_its_domain(node, sql):
+    sql.execute("CREATE DOMAIN positive AS INT CHECK (VALUE > 0)")
+    sql.execute("CREATE TABLE signs (id INT PRIMARY KEY, a positive, b positive) WITH (schema.validation = false)")
+    assert produce(node, "signs", '1={"a":-1,"b":-2}') == ""
+    with pytest.raises(psycopg.errors.DataException, match="without losing a value"):
+        sql.execute("UPDATE signs SET a = 1")
+    assert sql.execute("UPDATE signs SET a = 1, b = 2").rowcount == 1
+
+
+@pytest.mark.parametrize("write", ["DELETE FROM {}", "UPDATE {} SET k = 0"])
+def test_a_write_warns_of_the_misfits_that_its_condition_skips(node, sql, write):
+    table, notices = next(NAMES), []
+    sql.execute(f"CREATE TABLE {table} (id INT PRIMARY KEY, k INT, n INT) WITH (schema.validation = false)")
+    assert produce(node, table, '1={"n":"many"}') == ""
+    sql.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+    assert sql.execute(write.format(table) + " WHERE n <> 5").rowcount == 0
+    assert len(notices) == 1 and "do not fit" in notices[0]
+
+
 def test_a_continuous_query_must_round_to_the_scale_of_its_target(sql):
     sql.execute("CREATE STREAM net (p NUMERIC(9,2)); CREATE STREAM gross (p NUMERIC(9,2))")
     create = "CREATE CONTINUOUS QUERY taxed INTO gross AS SELECT (p * 1.19){} AS p FROM net"

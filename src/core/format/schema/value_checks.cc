@@ -291,8 +291,11 @@ std::string_view envelope_fault(const std::function<bool(std::string_view)>& has
 
 bool has_submicroseconds(std::string_view interval) {
     // Several fields may have a fraction.
-    for (; interval.contains('.'); interval = interval.substr(0, interval.rfind('.')))
+    for (std::size_t point = interval.rfind('.'); point != interval.npos;
+         point = interval.rfind('.')) {
         if (second_fraction(interval).size() > 6) return true;
+        interval = interval.substr(0, point);
+    }
     return false;
 }
 

@@ -1,6 +1,7 @@
 #include "operators/keyed_scan.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <numeric>
 #include <span>
@@ -297,7 +298,13 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     if (!result) result = passes_of(input).replace_scan(input.context, get, above);
     if (result) return result;
     const auto stores = snapshot_stores(input.context, scan.table, scan.at, partitions);
-    count_misfit_rows(input.context, *scan.table.topic(), stores, places_of(scan.table, get));
+    auto shown = places_of(scan.table, get);
+    // A write reads `_error` as a part of the row id, and does not show it.
+    constexpr std::array kWrites{Operator::LOGICAL_UPDATE, Operator::LOGICAL_DELETE,
+                                 Operator::LOGICAL_MERGE_INTO};
+    if (std::ranges::find_first_of(above, kWrites, {}, &LogicalOperator::type) != above.end())
+        std::erase(shown, scan.table.sources().size() + std::to_underlying(RowPart::kError));
+    count_misfit_rows(input.context, *scan.table.topic(), stores, shown);
     duckdb::Parser parser;
     parser.ParseQuery(rows_for(input.context, scan, stores));
     auto& select = parser.statements.at(0)->Cast<duckdb::SelectStatement>();

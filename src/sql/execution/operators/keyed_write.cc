@@ -404,8 +404,10 @@ class RowWriter {
             const contract::Field& field = table_.topic()->fields[field_index(table_.sources()[i])];
             if (layout_.is_assigned[i] || field.is_key || field.is_generated()) continue;
             const bool violates_domain =
-                !field.domain.empty() && error.starts_with(field.member() + ": ") &&
-                !error.contains("the value has the member") &&
+                !field.domain.empty() &&
+                (error.contains("; " + field.member() + ": ") ||
+                 (error.starts_with(field.member() + ": ") &&
+                  !error.contains("the value has the member"))) &&
                 (rest.empty() || !builtins::member_of(rest, field.member()));
             if (!is_unreadable && !violates_domain) continue;
             raise(sqlstate::kDataException,

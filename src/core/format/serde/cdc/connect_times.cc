@@ -128,7 +128,7 @@ Result<std::string> text_of_interval(std::string_view json) {
     const auto nanos = parse_as<std::int32_t>(find_member(json, "nanos"));
     const auto interval =
         schema::parse_interval(text + std::to_string(nanos.value_or(0) / 1000) + "microseconds");
-    if (!nanos || !interval) return invalid_time(json);
+    if (!nanos || *nanos % 1000 != 0 || !interval) return invalid_time(json);
     return schema::interval_text(*interval);
 }
 

@@ -146,8 +146,11 @@ void discard_domain_misfits(duckdb::ClientContext& context, CompileColumn compil
         .run(values, rows, [&](sel_t row, const contract::Error& violation) {
             if (FlatVector::IsNull(values, row)) return;
             FlatVector::SetNull(values, row, true);
-            if (errors != nullptr && FlatVector::IsNull(*errors, row))
-                errors->SetValue(row, field.member() + ": " + violation.message);
+            if (errors == nullptr) return;
+            // `_rest` does not keep such a value, so an UPDATE must learn of each one from here.
+            const duckdb::Value earlier = errors->GetValue(row);
+            errors->SetValue(row, (earlier.IsNull() ? "" : earlier.ToString() + "; ") +
+                                      field.member() + ": " + violation.message);
         });
 }
 

@@ -167,9 +167,12 @@ bool is_inexact_time(std::string_view text, const LogicalType& type) {
                    !schema::is_date(text);
         case LogicalTypeId::TIMESTAMP_TZ:
             return !starts_with_iso_date(text) && !schema::is_timestamp(text, true);
-        case LogicalTypeId::TIMESTAMP:
         case LogicalTypeId::TIMESTAMP_SEC:
         case LogicalTypeId::TIMESTAMP_MS:
+            if (second_fraction(text).size() > (type.id() == LogicalTypeId::TIMESTAMP_MS ? 3 : 0))
+                return true;
+            [[fallthrough]];
+        case LogicalTypeId::TIMESTAMP:
         case LogicalTypeId::TIMESTAMP_NS:
             if (starts_with_iso_date(text) && !text.contains('+') &&
                 !text.substr(kDateBytes).contains('-'))
