@@ -49,6 +49,9 @@ missing_packages() { # LEVEL...
     for name in $(apt_packages "$@"); do
         dpkg-query -W -f='${db:Status-Status}\n' "$name" 2>/dev/null | grep -qx installed || echo "$name"
     done
+    # PostgreSQL's regression suite is that of the latest update, and crashes a server that lacks its fixes.
+    [[ $* != *full* ]] ||
+        apt-get --simulate install postgresql-15 2>/dev/null | awk '/^Inst postgresql-15 \[/ { print $2 }'
 }
 
 install_apt() { # LEVEL...

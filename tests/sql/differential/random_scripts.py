@@ -151,8 +151,28 @@ class Forms:
     @form
     def guarded_subquery(self) -> str:
         """The subquery would fail for the rows that the CASE excludes."""
-        inner = f"FROM {self.table()} y WHERE y.a = {self.column('x')}"
-        return f"SELECT x.id, CASE WHEN (SELECT count(*) {inner}) < 2 THEN (SELECT y.b {inner}) END FROM p x"
+        column = self.column("x")
+        inner = f"FROM {self.table()} y WHERE y.a = {column}"
+        few, quotient = f"(SELECT count(*) {inner}) < 2", f"(SELECT max(12 / ({column} - 1)) FROM {self.table()} y)"
+        guarded = self.pick(
+            f"CASE WHEN {few} THEN (SELECT y.b {inner}) END",
+            f"CASE WHEN NOT {few} THEN 0 WHEN x.id > #2 THEN (SELECT y.b {inner}) ELSE (SELECT y.c {inner}) END",
+            f"coalesce(nullif({column} = 1, false)::int, {quotient.replace('12 /', 'y.id /')})",
+            f"CASE WHEN {column} = 1 THEN NULL ELSE {self.condition()} END::int",
+            f"CASE WHEN x.id < 0 THEN (SELECT b FROM {self.table()}) ELSE x.b END",
+        )
+        return self.pick(f"SELECT x.id, {guarded} FROM p x", f"SELECT x.id FROM p x WHERE {guarded} > #1",
+                         f"SELECT sum({guarded}) FROM p x",
+                         f"SELECT z.id, (SELECT max({guarded}) FROM p x WHERE x.c = z.c) FROM q z")  # fmt: skip
+
+    @form
+    def outer_join_on_key(self) -> str:
+        extra = self.pick(f"{self.column('x')} > #1", f"{self.column('y')} > #1", "x.b + y.b > #4",
+                          "x.c = 1 OR y.c = 1",
+                          "x.b IS NULL AND y.c < #3")  # fmt: skip
+        return (f"SELECT x.id, y.id FROM {self.source()} x {self.pick('LEFT', 'RIGHT', 'FULL')} JOIN {self.source()} y "
+                f"ON {self.column('x')} = {self.column('y')} AND ({extra})"
+                f"{self.pick('', ' WHERE y.id IS NULL', ' LEFT JOIN q z ON z.a = x.a AND z.b + y.b > 3')}")  # fmt: skip
 
     # ---- Names
 
@@ -167,6 +187,10 @@ class Forms:
             f"SELECT x.{one} FROM {self.table()} x (c, id, a, b)",
             f"WITH p AS (SELECT * FROM {self.table()} WHERE a > #1) SELECT {one} FROM p",
             f"SELECT (SELECT max({one}) FROM (SELECT {other} FROM {self.table()}) y) IS NULL FROM p WHERE id = 1",
+            f"SELECT id, (SELECT z.v FROM (SELECT 9 AS {one}) y, {self.pick('', 'LATERAL')} "
+            f"(SELECT {other} AS v) z) FROM p",
+            f"SELECT id, (SELECT count(*) AS {one} FROM (SELECT a AS k FROM q) y WHERE k = {other}) FROM p",
+            f"SELECT id, (SELECT count(*) FROM q, (SELECT 1 AS k) y JOIN (SELECT 2 AS m) z ON k = {one}) FROM p",
         )
 
     @form
@@ -183,13 +207,24 @@ class Forms:
     @form
     def quoted_name(self) -> str:
         table, name = self.pick("p", "P"), self.pick("a", "A")
-        return self.pick(f'SELECT "{name}" FROM "{table}"', f'UPDATE "{table}" SET "{name}" = {self.value()}',
+        one, other = self.pick("a", "A", '"a"', '"A"'), self.pick("a", '"a"', '"A"')
+        return self.pick(f'SELECT {one} FROM (SELECT b AS a, c AS "A" FROM p) x',
+                         f'SELECT id, (SELECT {other} FROM (SELECT 9 AS "A") y) FROM p',
+                         f'WITH "P" AS (SELECT * FROM q) SELECT id, a FROM {self.pick("p", "P", f'"{table}"')}',
+                         f'ALTER TABLE r DROP IF EXISTS "{self.pick("B", "D", "d")}"',
+                         f'SELECT "{name}" FROM "{table}"', f'UPDATE "{table}" SET "{name}" = {self.value()}',
                          f'DROP VIEW IF EXISTS "{self.pick("v", "V")}"')  # fmt: skip
 
     @form
     def join_using(self) -> str:
-        columns = self.pick("a", "id", "b, a")
-        return f"SELECT * FROM {self.table()} x {self.pick('JOIN', 'FULL JOIN')} {self.table()} y USING ({columns})"
+        def join(alias: str) -> str:
+            kind, right = self.pick("JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL JOIN"), self.source()
+            if self.draw.chance(25):
+                outputs = self.pick("c, a", "b", "a AS k", "id, b AS k")
+                return f"NATURAL {kind} (SELECT {outputs} FROM {right} s) {alias}"
+            return f"{kind} {right} {alias} USING ({self.pick('a', 'id', 'b, a')})"
+
+        return f"SELECT {self.pick('*', '*', 'x.*', 'a')} FROM {self.table()} x {join('y')} {self.pick('', join('z'))}"
 
     # ---- Volatile functions: the number of distinct values is that of the calls.
 
@@ -271,7 +306,10 @@ class Forms:
     @form
     def create_view(self) -> str:
         query = self.pick(f"SELECT * FROM {self.source()} x WHERE {self.condition()}",
-                          f"SELECT x.a, count(*) AS n FROM {self.source()} x GROUP BY x.a", "SELECT * FROM v")
+                          f"SELECT x.a, count(*) AS n FROM {self.source()} x GROUP BY x.a", "SELECT * FROM v",
+                          f"SELECT a, d FROM {self.table()} x NATURAL JOIN (SELECT id, b AS d FROM q) y",
+                          f"SELECT a % 2 AS d, count(*) AS n FROM {self.table()} GROUP BY d",
+                          f"SELECT a, e FROM {self.table()} x JOIN (SELECT id AS k, b AS e FROM q) y ON k = id")
         return f"CREATE VIEW {self.view()} AS {query.replace('#', '')}"
 
     @form

@@ -14,15 +14,12 @@ import random_scripts
 from answers import Outcome, Server, Statement, empty_database, follow, outcome_of
 from draw import Draw, shrink
 
-pytestmark = pytest.mark.full
-
 FIRST = int(os.environ.get("DLOG_SEED", 1))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("DLOG_SEEDS", 5)))
 STATEMENTS = 200  # for each seed
 SHRINK_S = 10
 # The forms that still show a bug of docs/limitations.md. The list may only shrink.
-KNOWN_WRONG = ("cast_at_limit", "join_using", "quoted_name", "unresolvable_name", "view_with_outer_column",
-               "volatile_call", "write_with_join")  # fmt: skip
+KNOWN_WRONG = ("cast_at_limit",)
 CORRECT = random_scripts.FORMS.keys() - KNOWN_WRONG
 
 schemas = (f"script{number}" for number in itertools.count())
