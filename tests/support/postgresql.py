@@ -32,7 +32,7 @@ class PostgreSql:
                  programs: pathlib.Path | None = None):
         programs = programs or max(PROGRAMS, default=None)
         if not programs or not programs.exists():
-            pytest.skip("the PostgreSQL server is missing: run ./dev setup full")
+            pytest.skip("the PostgreSQL server is missing: run ./dev setup")
         self.port = free_port()
         folder.mkdir()
         # It refuses to run as root.

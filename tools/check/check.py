@@ -18,6 +18,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import lexer  # noqa: E402
 import manual  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
@@ -32,6 +33,7 @@ CHECKS = {
     "layers": layers.check,
     "ratchets": ratchets.check,
     "retries": retries.check,
+    "lexer": lexer.check,
     "modules": modules.check,
     "private_names": private_names.check,
     "paths": paths.check,

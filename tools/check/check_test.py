@@ -13,6 +13,7 @@ sys.path.insert(0, str(HERE))
 
 import form  # noqa: E402
 import layers  # noqa: E402
+import lexer  # noqa: E402
 import manual  # noqa: E402
 import page  # noqa: E402
 import paths  # noqa: E402
@@ -63,7 +64,7 @@ def only(problems, *words):
         assert word in problems[0]
 
 
-@pytest.mark.parametrize("check", [layers, ratchets, retries, modules, private_names, paths, form])
+@pytest.mark.parametrize("check", [layers, ratchets, retries, lexer, modules, private_names, paths, form])
 def test_a_clean_tree_has_no_problem(tree, check):
     assert check.check(tree) == []
 
@@ -183,6 +184,13 @@ def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):
 def test_a_second_backoff_is_found(tree, line):
     write(tree, "src/core/upper/log/again.cc", line + "\n")
     only(retries.check(tree), "again.cc:1", "base/backoff.h")
+
+
+def test_the_list_of_the_lexers_users_is_exact(tree):
+    write(tree, "src/core/upper/log/scan.cc", "SqlReader reader(text);\n")
+    only(lexer.check(tree), "src/core/upper/log/scan", "parse tree")
+    write(tree, lexer.USERS, "src/core/upper/log/scan\nsrc/core/upper/log/gone\n")
+    only(lexer.check(tree), "src/core/upper/log/gone", "no longer")
 
 
 def test_a_module_without_a_readme_is_found(tree):

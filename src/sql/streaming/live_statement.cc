@@ -181,6 +181,7 @@ class RefreshStatement final : public contract::Statement {
                 const std::int64_t end = refresh_in_round(session_, std::move(topic), *round_);
                 return std::make_unique<NoRows>(static_cast<std::uint64_t>(end));
             }
+            expect_committed_inputs(*topic);
             refresh_until_current(session_, topic);
             // Clear the stored error. If the user lacks the privilege, the node clears it at its
             // next attempt.
@@ -192,6 +193,18 @@ class RefreshStatement final : public contract::Statement {
     }
 
   private:
+    /// A refresh commits on its own, so it reads only committed rows.
+    void expect_committed_inputs(const contract::Topic& view) const {
+        if (session_.transaction() == contract::TransactionState::kNone) return;
+        LogTransaction* const transaction = LogTransaction::if_begun(session_.context());
+        for (const schema::LiveInput& input : view.live.inputs) {
+            const TopicPtr table = transaction ? transaction->find(input.topic) : nullptr;
+            if (table != nullptr && transaction->may_have_written(*table))
+                reject("cannot refresh " + ddl::quoted(name_) + " with this transaction's writes",
+                       "The view follows them after COMMIT. To wait for that, refresh it then.");
+        }
+    }
+
     DuckSession& session_;
     const std::string_view tag_;
     std::string name_;
@@ -278,7 +291,7 @@ class CreateStatement final : public contract::Statement {
                                             : "a view cannot have INTO",
                              "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
         if (is_changefeed) return definition;  // Its events follow the table's columns.
-        const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_stars_expanded;
+        const auto fix = is_continuous_ ? ddl::with_fixed_output : ddl::with_names_fixed;
         DLOG_TRY_ASSIGN(definition.query, fix(database, definition.query));
         return definition;
     }

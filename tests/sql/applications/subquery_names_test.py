@@ -56,32 +56,21 @@ RESULTS = {
     "CREATE TABLE c (id INT PRIMARY KEY, at TIMESTAMPTZ DEFAULT CURRENT_TIMESTAMP(0))": "",
     "INSERT INTO c (id) VALUES (1) RETURNING at = now()::TIMESTAMPTZ(0)": "t",
     "ALTER TABLE c ALTER at SET (n_distinct = -0.02), ALTER at RESET (n_distinct)": "",
-}
-
-# PostgreSQL reads the outer column, and DuckDB would read the alias.
-AMBIGUOUS = [
-    "SELECT s.* FROM a, LATERAL (SELECT k AS n, n + 1 FROM b) s",
-    "SELECT s.* FROM a, LATERAL (SELECT k AS n, (SELECT n + 1) FROM b) s",
-    "SELECT s.* FROM a, LATERAL (SELECT b.*, k AS n FROM b WHERE k = n) s",
-    "SELECT s.* FROM a, LATERAL (SELECT k AS n, rank() OVER (ORDER BY k * n) FROM b) s JOIN b ON true",
-    "SELECT id FROM a WHERE (1, 2) IN (SELECT k AS n, n + 1 FROM b)",
-    "SELECT (SELECT k AS n FROM b WHERE k = n ORDER BY n LIMIT 1) FROM a",
-    "SELECT (SELECT max(k) AS n FROM b HAVING max(k) = n) FROM a",
-    "SELECT (SELECT k AS n FROM b ORDER BY abs(k - n) LIMIT 1) FROM a",
-    "SELECT (SELECT k AS n FROM b WHERE k = n UNION SELECT 0 ORDER BY 1 LIMIT 1) FROM a",
-    "SELECT (SELECT count(*) FROM b c, (SELECT k AS n FROM b WHERE k = n) s) FROM a",
-    "SELECT (SELECT (WITH w AS (SELECT k AS n, n + 1 AS m FROM b) SELECT max(m) FROM w)) FROM a",
-    "UPDATE a SET n = (SELECT max(k) AS n FROM b HAVING max(k) = n)",
-    "DELETE FROM a WHERE EXISTS (SELECT max(k) AS n FROM b HAVING max(k) = n)",
-    "CREATE FUNCTION f(n INT) RETURNS INT LANGUAGE sql AS 'SELECT m FROM (SELECT 1 AS n, n + 1 AS m) s'",
-]
-
-# PostgreSQL rejects these references to aliases. They hide no column that the subquery may read.
-ALIAS_RESULTS = {
-    "SELECT s.* FROM a, LATERAL (SELECT k AS m, m + n FROM b WHERE k = 1) s WHERE id = 1": "1|11",
-    "SELECT (SELECT max(k) AS m FROM b HAVING m > n) FROM a ORDER BY id": "NULL;10;10",
-    "SELECT s.*, 0 AS collateral FROM a, (SELECT k AS n, n + 1 FROM b WHERE n = 1) s WHERE id = 1": "1|2|0",
-    "SELECT s.* FROM a, (SELECT k AS n FROM b WHERE n = 1) s, LATERAL (SELECT a.id AS i) l WHERE i = 1": "1",
+    # An output's alias neither hides a column of an outer query, nor is a column itself.
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, n + 1 FROM b) s WHERE id = 2 ORDER BY 1": "1|10;10|10",
+    "SELECT s.* FROM a, LATERAL (SELECT k AS n, (SELECT n + 1) FROM b) s WHERE id = 2 ORDER BY 1": "1|10;10|10",
+    "SELECT s.* FROM a, LATERAL (SELECT b.*, k AS n FROM b WHERE k = n) s ORDER BY 1": "1|10|10;7|1|1",
+    "SELECT (SELECT k AS n FROM b WHERE k = n ORDER BY n LIMIT 1) FROM a ORDER BY id": "10;NULL;1",
+    "SELECT (SELECT max(k) AS n FROM b HAVING max(k) = n) FROM a ORDER BY id": "10;NULL;NULL",
+    "SELECT (SELECT k AS n FROM b ORDER BY abs(k - n) LIMIT 1) FROM a ORDER BY id": "10;10;1",
+    "SELECT (SELECT k AS n FROM b WHERE k = n UNION SELECT 5 ORDER BY 1 LIMIT 1) FROM a ORDER BY id": "5;5;1",
+    "SELECT (SELECT count(*) FROM b c, (SELECT k AS n FROM b WHERE k = n) s) FROM a ORDER BY id": "2;0;2",
+    "SELECT (SELECT (WITH w AS (SELECT k AS n, n + 1 AS m FROM b) SELECT max(m) FROM w)) FROM a ORDER BY id": "11;10;2",
+    "SELECT s.* FROM a, LATERAL (SELECT k AS m, m + n FROM b) s": "error 42703",
+    "SELECT (SELECT max(k) AS m FROM b HAVING m > n) FROM a": "error 42703",
+    "SELECT s.* FROM a, (SELECT k AS n, n + 1 FROM b WHERE n = 1) s": "error 42703",
+    "UPDATE a SET n = (SELECT max(k) AS n FROM b HAVING max(k) = n) WHERE id = 1 RETURNING n": "10",
+    "DELETE FROM a WHERE EXISTS (SELECT max(k) AS n FROM b HAVING max(k) = n) RETURNING id": "1",
 }
 
 
@@ -95,11 +84,10 @@ def test_each_statement_has_the_result_that_it_has_on_postgresql():
         assert results_of(sql) == RESULTS
 
 
-def test_an_alias_that_would_hide_an_outer_column_is_rejected():
-    expected = dict.fromkeys(AMBIGUOUS, "error 42702") | ALIAS_RESULTS
+def test_an_alias_that_would_hide_a_parameter_is_rejected():
+    body = "SELECT m FROM (SELECT 1 AS n, n + 1 AS m) s"
     with Node() as node, connect(node) as sql:
-        sql.execute(TABLES)
-        assert {statement: answer(sql, statement) for statement in expected} == expected
+        assert answer(sql, f"CREATE FUNCTION f(n INT) RETURNS INT LANGUAGE sql AS '{body}'") == "error 42703"
 
 
 @pytest.mark.full

@@ -177,13 +177,27 @@ def test_a_prefix_acl_does_not_expose_the_groups_that_a_view_hides(users):
 def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals(users):
     with users.connect("eve") as eve, users.connect("root") as root:
         root.execute('CREATE TABLE "EVE_OUT" (n INT)')
-        root.execute("CREATE CONTINUOUS QUERY forward INTO eve_out AS FROM salaries")
+        assert error_of(root, "CREATE CONTINUOUS QUERY forward INTO eve_out AS FROM salaries")
+        root.execute('CREATE CONTINUOUS QUERY forward INTO "EVE_OUT" AS FROM salaries')
         root.execute("REFRESH CONTINUOUS QUERY forward")
         root.execute('DROP TABLE "EVE_OUT"')
         eve.execute("CREATE TABLE eve_out (n INT)")
         root.execute("INSERT INTO salaries VALUES (0)")
         eventually(lambda: described(users.node, "forward")["state"], equals="broken")
         assert eve.execute("FROM eve_out").fetchall() == []
+
+
+def test_only_its_owner_renames_a_materialized_view_and_its_state_stays_hidden(users):
+    users.rule("add", "eve", "--operation", "all", "--topic", "ann_rare*")
+    with users.connect("ann") as ann, users.connect("eve") as eve:
+        ann.execute("CREATE MATERIALIZED VIEW ann_rare AS SELECT n FROM salaries GROUP BY n HAVING count(*) > 9")
+        for statement in ["MATERIALIZED VIEW ann_rare", "TABLE ann_rare", 'TABLE "ann_rare.state"']:
+            assert error_of(eve, f"ALTER {statement} RENAME TO eve_rare"), statement
+        assert error_of(ann, "ALTER MATERIALIZED VIEW ann_rare RENAME TO eve_rare").startswith("42501")
+        ann.execute("ALTER MATERIALIZED VIEW ann_rare RENAME TO ann_rarer")
+        assert ann.execute('FROM "ann_rarer.state"').fetchall()
+        assert error_of(eve, 'FROM "ann_rarer.state"').startswith("42501")
+        ann.execute("DROP MATERIALIZED VIEW ann_rarer")
 
 
 def test_views_and_defaults_have_no_more_privileges_than_their_author(users):

@@ -454,6 +454,29 @@ def test_what_a_materialized_view_reads_keeps_its_name(sql):
     sql.execute("ALTER TABLE fixed RENAME COLUMN b TO c")
 
 
+@pytest.mark.parametrize(("query", "expected"), [
+    ("SELECT k, n FROM @ WHERE n > 1", [(1, 2), (1, 4), (2, 3)]),
+    ("SELECT k, avg(n)::INT FROM @ GROUP BY k HAVING count(*) > 1", [(1, 2)]),
+    ("SELECT k, n FROM @ ORDER BY n DESC LIMIT 2", [(1, 4), (2, 3)]),
+    ("SELECT k, 12 / (n - 1) FROM @", [(1, 4), (1, 12), (2, 6)]),
+])  # fmt: skip
+def test_materialized_views_are_swapped_while_they_refresh(node, sql, query, expected):
+    sql.execute("CREATE STREAM sold (k INT, n INT); INSERT INTO sold VALUES (1, 1), (1, 2)")
+    sql.execute("CREATE MATERIALIZED VIEW report AS SELECT k, 0 AS n FROM sold")
+    sql.execute(f"CREATE MATERIALIZED VIEW report_new AS {query.replace('@', 'sold')}")
+    swap = "ALTER MATERIALIZED VIEW report RENAME TO report_old; ALTER MATERIALIZED VIEW report_new RENAME TO report"
+    sql.execute(f"BEGIN; {swap}; ROLLBACK")
+    sql.execute("INSERT INTO sold VALUES (2, 3)")
+    sql.execute(f"BEGIN; {swap}; COMMIT")
+    sql.execute("INSERT INTO sold VALUES (1, 4)")
+    eventually(lambda: listed(sql, "FROM report"), equals=expected)
+    sql.execute("REFRESH MATERIALIZED VIEW report_old")
+    assert listed(sql, "FROM report_old") == [(1, 0), (1, 0), (1, 0), (2, 0)]
+    assert error_of(sql, "ALTER MATERIALIZED VIEW report_old RENAME TO report").startswith("42P07")
+    sql.execute("DROP TABLE sold CASCADE")
+    assert "report" not in dlog(node, "topic", "list").stdout
+
+
 def test_a_materialized_view_fixes_its_columns_and_their_types(sql):
     sql.execute("CREATE TABLE staff (id INT PRIMARY KEY, grade INT)")
     sql.execute("CREATE VIEW graded AS SELECT * FROM staff")

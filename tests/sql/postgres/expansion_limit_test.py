@@ -162,14 +162,18 @@ def with_chain(link: str, length: int = DEPTH, hint: str = "") -> str:
     return "WITH " + ", ".join(f"{name} AS {hint} ({link.replace('@', used)})" for used, name in zip(names, names[1:]))
 
 
+# A query can use its own aliases only over a table whose columns are unknown until it is bound.
+OPAQUE = "query('FROM t')"
+
+
 def aliases(length: int = DEPTH) -> list[str]:
     return ["n AS a0", *(f"coalesce(a{i}, a{i}) AS a{i + 1}" for i in range(length))]
 
 
 @pytest.mark.parametrize("statement", [
-    f"SELECT {', '.join(aliases())} FROM t",
-    f"SELECT {', '.join(reversed(aliases()))} FROM t WHERE a{DEPTH} = 1",
-    f"CREATE VIEW v AS SELECT {', '.join(aliases())} FROM t",
+    f"SELECT {', '.join(aliases())} FROM {OPAQUE}",
+    f"SELECT {', '.join(reversed(aliases()))} FROM {OPAQUE} WHERE a{DEPTH} = 1",
+    f"CREATE VIEW v AS SELECT {', '.join(aliases())} FROM {OPAQUE}",
     f"SELECT * FROM query('SELECT {', '.join(aliases())} FROM t')",
     f"SELECT * FROM query('SELECT {nested('nullif(@, 1)')} FROM t')",
     f"SELECT * FROM {nested('(SELECT *, s.* FROM @ s)', inner='t')}",
@@ -218,7 +222,7 @@ def test_realistic_chains_are_accepted(sql):
     months = [f"m{i}" for i in range(24)]
     shares = ", ".join(f"{month} / ({' + '.join(months)}) AS {month}" for month in months)
     assert sqlstate(sql, f"SELECT {shares} FROM (SELECT {', '.join(f'n AS {m}' for m in months)} FROM t) s") is None
-    assert sqlstate(sql, f"SELECT {', '.join(aliases(8))} FROM t") is None
+    assert sqlstate(sql, f"SELECT {', '.join(aliases(8))} FROM {OPAQUE}") is None
     widening = with_chain("SELECT a.*, b.n AS m FROM @ a JOIN @ b USING (n)", 40)
     assert sql.execute(f"{widening} SELECT n FROM last LIMIT 1").fetchall() == [(5,)]
     sql.execute(f"CREATE TEMP VIEW long AS SELECT * FROM (VALUES {', '.join(['(1, 2, 3)'] * 8000)}) v")

@@ -235,10 +235,9 @@ def test_a_cached_plan_reads_its_literals_in_the_current_style(sql, condition, s
 
 def test_a_plan_that_is_large_once_bound_is_not_cached(sql):
     def doubled(times: int) -> str:
-        outputs = "".join(f", n{i} + n{i} AS n{i + 1}" for i in range(times))
         # The size of each output is limited, but not their sum.
-        outputs += "".join(f", n{times} + {i}" for i in range(12))
-        return f"SELECT id AS n0{outputs} FROM picks ORDER BY id LIMIT 1"
+        output = "nullif(" * times + "id" + ", 0)" * times
+        return f"SELECT {', '.join(f'{output} + {i}' for i in range(12))} FROM picks ORDER BY id LIMIT 1"
 
     assert is_direct(sql, doubled(3))
     assert not is_direct(sql, doubled(8))

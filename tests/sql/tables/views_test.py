@@ -120,7 +120,7 @@ def test_a_view_may_read_another_and_be_read_in_a_transaction(node):
     views = {"inner_view": "SELECT id FROM people", "Outer-View": "SELECT max(id) AS id FROM inner_view"}
     for name, query in views.items():
         assert dlog(node, "topic", "create", name, "--config", f"view={query}").returncode == 0
-    asked = 'SELECT id FROM "outer-view"'
+    asked = 'SELECT id FROM "Outer-View"'
     assert sql(node, asked) == "id\n2\n"
     assert sql(node, "BEGIN", asked, "ROLLBACK", asked) == "id\n2\nid\n2\n"
 
@@ -139,7 +139,7 @@ def test_a_table_that_a_view_reads_is_dropped_by_cascade_only(node):
 def test_a_column_that_a_view_reads_is_dropped_by_cascade_only(node):
     sql(node, "CREATE TABLE hats (id BIGINT PRIMARY KEY, size BIGINT, colour VARCHAR)")
     assert dlog(node, "topic", "create", "sizes", "--config", 'view=SELECT t1."size" FROM hats AS t1').returncode == 0
-    for drop in ["hats DROP size", 'IF EXISTS public."hats" DROP COLUMN IF EXISTS "Size"']:
+    for drop in ["hats DROP size", 'IF EXISTS public."hats" DROP COLUMN IF EXISTS Size']:
         refused = dlog(node, "sql", "-c", f"ALTER TABLE {drop}")
         assert refused.returncode == 1
         assert 'of table "hats" because the view "sizes" reads it' in refused.stderr and "CASCADE" in refused.stderr

@@ -98,7 +98,7 @@ class Alteration {
         const bool is_optional = reader_.take({"if", "not", "exists"});
         DLOG_TRY_ASSIGN(ColumnDefinition column, read_column(database_, reader_));
         const std::string& name = column.field.name;
-        if (is_optional && table_.find_field(name) != nullptr) {
+        if (is_optional && table_.field(name)) {
             database_.notice("column " + quoted(name) + " already exists, skipping");
             return {};
         }
@@ -419,8 +419,9 @@ Done alter_table(Database& database, SqlReader& reader, const std::string& text)
     if (!topic->object.empty()) return check_is_table(*topic);
     // pg_dump and Rails write ALTER TABLE for sequences too.
     if (topic->sequence) return alter_sequence(database, sequence);
-    if (!topic->view.empty() && topic->fields.empty() && reader.peek().is("rename"))
-        return alter_view(database, sequence, text);
+    const bool is_view =
+        topic->is_materialized() || (!topic->view.empty() && topic->fields.empty());
+    if (is_view && reader.peek().is("rename")) return alter_view(database, sequence, text);
     return Alteration(database, reader, table_of(topic)).run();
 }
 

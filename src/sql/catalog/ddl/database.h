@@ -29,7 +29,7 @@ class Database {
     virtual ~Database() = default;
 
     [[nodiscard]] virtual Result<std::vector<contract::TopicPtr>> topics() = 0;
-    /// Returns null if the topic does not exist or is not visible to the user.
+    /// Returns null if no topic has exactly this name, or if it is not visible to the user.
     [[nodiscard]] virtual Result<contract::TopicPtr> find(const std::string& name) = 0;
     /// See `Log::find_at`.
     [[nodiscard]] virtual Result<contract::TopicPtr> find_at(const std::string& name,
@@ -88,6 +88,12 @@ class Database {
     /// False if the view's author may not read the table.
     [[nodiscard]] virtual bool view_refers_to(const contract::Topic& view, const std::string& table,
                                               const std::string& column) = 0;
+    /// Returns a SELECT with its names qualified, so that a later column cannot change its meaning.
+    [[nodiscard]] virtual Result<std::string> resolved_query(const std::string& query) = 0;
+    /// Returns the columns of the table that a SELECT may use if the table had `columns`.
+    [[nodiscard]] virtual std::set<std::string> used_columns(
+        const std::string& query, const std::string& table,
+        const std::vector<std::string>& columns) = 0;
     /// Fails unless the engine supports the index. Normalizes column names to the topic's spelling.
     [[nodiscard]] virtual Done check_index(const contract::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;

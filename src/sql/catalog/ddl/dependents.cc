@@ -114,52 +114,24 @@ std::string with_table_renamed(Database& database, std::string sql, const contra
     return sql;
 }
 
-/// Whether the query may use columns of the referenced table that it does not name.
-bool uses_whole_rows(std::string_view sql, const names::Reference& reference) {
-    SqlReader rest(sql.substr(reference.end));
-    std::string alias = reference.parts.back();
-    if (reference.form != ReferenceForm::kUnaliased) {
-        rest.take({"as"});
-        alias = schema::take_identifier(rest).value_or("");
-        if (rest.peek().is_sign('(')) return true;
-    }
-    SqlToken previous;
-    for (SqlReader reader(sql); !reader.is_at_end();) {
-        const SqlToken token = reader.peek();
-        reader.skip();
-        const SqlToken& next = reader.peek();
-        const auto at = static_cast<std::size_t>(token.text.data() - sql.data());
-        const bool is_star = token.is_sign('*') && !previous.is_sign('(') &&
-                             (next.is("from") || next.is_sign(',') || next.is_sign(')'));
-        const bool is_row = token.kind != SqlToken::Kind::kString && !next.is_sign('.') &&
-                            equal_ignoring_case(token.value(), alias) && !previous.is("as") &&
-                            !previous.is("from") && !previous.is("join") &&
-                            (at < reference.begin || at > reference.end + 1);
-        if (is_star || is_row || token.is("natural") || token.is("columns")) return true;
-        previous = token;
-    }
-    return false;
-}
-
-/// Lists only the columns that the query may use, because listed columns cannot be dropped.
+/// Replaces the table by a subquery in which the column has its old name. It lists only the columns
+/// that the query uses, because listed columns cannot be dropped.
 std::string with_column_renamed(Database& database, const std::string& query,
                                 const contract::Topic& table,
                                 const std::vector<std::string>& columns, const std::string& from,
                                 const std::string& to) {
+    auto used = database.used_columns(query, table.name, columns);
+    const bool is_affected = used.contains(from) || mentions(query, to);
+    std::vector<std::string> list;
+    for (const std::string& column : columns)
+        if (used.erase(column) > 0)
+            list.push_back((column == from ? schema::quoted_name(to) + " AS " : "") +
+                           schema::quoted_name(column));
+    list.append_range(used);  // the system columns
+    if (list.empty()) list.emplace_back("NULL AS unused");
     std::string sql = query;
+    if (!is_affected) return sql;
     for (const names::Reference& each : references_to(database, query, table)) {
-        const bool needs_all = uses_whole_rows(query, each);
-        std::vector<std::string> list;
-        for (const std::string& column : columns)
-            if (column == from)
-                list.push_back(schema::quoted_name(to) + " AS " + schema::quoted_name(from));
-            else if (needs_all || mentions(query, column))
-                list.push_back(schema::quoted_name(column));
-        for (const char* const column : {"_partition", "_offset", "_timestamp", table.key_column(),
-                                         "_value", "_headers", "_error"})
-            if (!needs_all && table.view.empty() && table.find_field(column) == nullptr &&
-                mentions(query, column))
-                list.emplace_back(column);
         const std::string old = schema::quoted_name(each.parts.back());
         const std::string rows = "(SELECT " + joined(list) + " FROM " +
                                  query.substr(each.begin, each.end - each.begin) + ')';

@@ -57,9 +57,11 @@ contract::Field* Table::find_field(std::string_view column) {
 }
 
 Result<contract::Field*> Table::field(std::string_view column) {
-    if (contract::Field* const found = find_field(column)) return found;
+    contract::Field* const found = find_field(column);
+    if (found != nullptr && found->name == column) return found;
     return fail(sqlstate::kUndefinedColumn,
-                "column " + quoted(column) + " of relation " + quoted(name) + " does not exist");
+                "column " + quoted(column) + " of relation " + quoted(name) + " does not exist",
+                found == nullptr ? "" : "Did you mean " + quoted(found->name) + '?');
 }
 
 Constraint* Table::find_constraint(std::string_view constraint) {

@@ -212,8 +212,6 @@ Result<bool> binds_with_stars(Database& database, std::string_view query) {
     return names.has_value();
 }
 
-}  // namespace
-
 Result<std::string> with_stars_expanded(Database& database, std::string_view query) {
     std::string expanded;
     const char* copied = query.data();
@@ -279,6 +277,13 @@ Result<std::string> with_stars_expanded(Database& database, std::string_view que
     return has_replacements ? with_stars_expanded(database, expanded) : expanded;
 }
 
+}  // namespace
+
+Result<std::string> with_names_fixed(Database& database, std::string_view query) {
+    DLOG_TRY_ASSIGN(const std::string expanded, with_stars_expanded(database, query));
+    return database.resolved_query(expanded);
+}
+
 Result<std::string> with_fixed_output(Database& database, std::string_view query) {
     SqlReader reader(query);
     if (reader.take({"select"}) && reader.take_sign('*') && reader.take({"from"})) {
@@ -292,7 +297,7 @@ Result<std::string> with_fixed_output(Database& database, std::string_view query
                 return "SELECT _key, _value, _timestamp, _headers FROM " + from;
         }
     }
-    return with_stars_expanded(database, query);
+    return with_names_fixed(database, query);
 }
 
 }  // namespace dlog::ddl

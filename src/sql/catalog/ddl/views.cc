@@ -52,6 +52,14 @@ bool reads(Database& database, const contract::Topic& view, const std::string& t
     return view.name != table && database.view_refers_to(view, table, column);
 }
 
+/// Unlike `reads`, it tells the table's column from another one of that name.
+bool resolves_to_column(Database& database, const contract::Topic& view, const std::string& table,
+                        const std::string& column) {
+    const auto columns = columns_of_relation(database, table);
+    return view.is_live() || !columns || !std::ranges::contains(*columns, column) ||
+           database.used_columns(view.view, table, *columns).contains(column);
+}
+
 /// In other sessions, the name of a temporary table would resolve to a different table or none.
 Done check_no_temporary(Database& database, std::string_view query) {
     for (SqlReader reader(query); !reader.is_at_end();) {
@@ -138,6 +146,52 @@ Done rename_view_column(Database& database, const contract::TopicPtr& view, SqlR
     return follow_column(database, *view, before, from, to);
 }
 
+/// The tables that a live query keeps beside its topic, as functions of its name.
+using PartName = std::string (*)(std::string_view view);
+constexpr std::array<PartName, 3> kViewParts = {schema::state_topic_of, schema::late_topic_of,
+                                                schema::errors_topic_of};
+
+/// Returns null unless the view has created the table of that name.
+Result<contract::TopicPtr> find_part(Database& database, const contract::Topic& view,
+                                     PartName name_part) {
+    const std::string name = name_part(view.name);
+    const bool is_state = name_part == schema::state_topic_of;
+    if (is_state && !schema::has_input(view.live.inputs, name)) return nullptr;
+    DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
+    const bool is_its_own = table != nullptr && has_owner_of(view, *table) &&
+                            table->find_field(is_state ? schema::kStateKeyColumn : "source_offset");
+    return is_its_own ? table : nullptr;
+}
+
+/// The view keeps its rows and its progress, which are in its topic.
+Done rename_materialized_view(Database& database, const contract::TopicPtr& view,
+                              const std::string& name) {
+    if (!view->live.is_own)
+        return fail(sqlstate::kInsufficientPrivilege, "must be owner of " + quoted(view->name));
+    if (view->live.is_copy)
+        return reject("cannot rename " + quoted(view->name) + " while it is a copy",
+                      "Rename the original, or fail over first.");
+    DLOG_TRY(check_free(database, name));
+    // The inputs change first, because nothing can be renamed that a live query reads.
+    std::vector<schema::LiveInput> inputs = view->live.inputs;
+    for (schema::LiveInput& input : inputs)
+        if (input.topic == schema::state_topic_of(view->name))
+            input.topic = schema::state_topic_of(name);
+    Table table = table_of(view);
+    if (inputs != view->live.inputs)
+        DLOG_TRY(
+            save_table(database, table,
+                       {{std::string(schema::kLiveInputsSetting), schema::inputs_text(inputs)}}));
+    for (const PartName name_part : kViewParts) {
+        DLOG_TRY_ASSIGN(const contract::TopicPtr found, find_part(database, *view, name_part));
+        DLOG_TRY(check_free(database, name_part(name)));
+        if (found == nullptr) continue;
+        DLOG_TRY(follow_table(database, *found, name_part(name)));
+        DLOG_TRY(database.rename(found, name_part(name)));
+    }
+    return rename_table(database, table, name);
+}
+
 }  // namespace
 
 std::string_view rest_of(SqlReader reader) {
@@ -167,7 +221,7 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         return is_no(*existing, ViewKind::kStored);
     if (existing == nullptr || !replaces) DLOG_TRY(check_free(database, name));
     DLOG_TRY(check_query(database, reader, with_view_columns(rest_of(reader), columns)));
-    DLOG_TRY_ASSIGN(const std::string expanded, with_stars_expanded(database, rest_of(reader)));
+    DLOG_TRY_ASSIGN(const std::string expanded, with_names_fixed(database, rest_of(reader)));
     DLOG_TRY_ASSIGN(const std::string query, with_regclass_qualified(database, expanded));
     const Settings settings = {{"view", with_view_columns(query, columns)}};
     if (existing != nullptr) {
@@ -202,24 +256,17 @@ bool has_owner_of(const contract::Topic& view, const contract::Topic& table) {
 }
 
 Done drop_view_state(Database& database, const contract::Topic& view) {
-    const std::string name = schema::state_topic_of(view.name);
-    if (!schema::has_input(view.live.inputs, name)) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
-    const bool is_its_own = table != nullptr && table->name == name && has_owner_of(view, *table) &&
-                            table->find_field(schema::kStateKeyColumn) != nullptr;
-    return is_its_own ? database.purge(table) : Done();
+    DLOG_TRY_ASSIGN(const contract::TopicPtr table,
+                    find_part(database, view, schema::state_topic_of));
+    return table ? database.purge(table) : Done();
 }
 
 Done drop_view(Database& database, const contract::TopicPtr& view) {
-    DLOG_TRY(view->is_live() ? database.purge(view) : database.drop(view));
-    if (!view->is_live()) return {};
-    DLOG_TRY(drop_view_state(database, *view));
-    for (const std::string& name :
-         {schema::late_topic_of(view->name), schema::errors_topic_of(view->name)}) {
-        DLOG_TRY_ASSIGN(const contract::TopicPtr table, database.find(name));
-        if (table != nullptr && table->name == name && has_owner_of(*view, *table) &&
-            table->find_field("source_offset") != nullptr)
-            DLOG_TRY(database.purge(table));
+    if (!view->is_live()) return database.drop(view);
+    DLOG_TRY(database.purge(view));
+    for (const PartName name_part : kViewParts) {
+        DLOG_TRY_ASSIGN(const contract::TopicPtr table, find_part(database, *view, name_part));
+        if (table != nullptr) DLOG_TRY(database.purge(table));
     }
     return {};
 }
@@ -275,6 +322,7 @@ Done check_no_view(Database& database, const std::string& table, const std::stri
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
         if (!reads(database, *topic, table, column)) continue;
+        if (!column.empty() && !resolves_to_column(database, *topic, table, column)) continue;
         const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
         return fail(
             sqlstate::kDependentObjectsStillExist,
@@ -332,12 +380,17 @@ Done alter_view(Database& database, SqlReader& reader, const std::string& text) 
         DLOG_TRY(set_owner(database, topic, reader));
         return expect_end(reader);
     }
-    if (topic->is_live() || !reader.take({"rename"}))
-        return reject("only the owner of a view, and the names of a stored view, can be altered",
-                      "Drop and recreate it.");
-    if (!reader.take({"to"})) return rename_view_column(database, topic, reader);
+    const bool is_renamed = reader.take({"rename", "to"});
+    if (!topic->is_live() && !is_renamed && reader.take({"rename"}))
+        return rename_view_column(database, topic, reader);
+    if (!is_renamed || view_kind_of(*topic) == ViewKind::kContinuous)
+        return reject(
+            "only the owner and name of a view, and the column names of a stored view, can be "
+            "altered",
+            "Drop and recreate it.");
     DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
     DLOG_TRY(expect_end(reader));
+    if (topic->is_live()) return rename_materialized_view(database, topic, to);
     Table view = table_of(topic);
     return rename_table(database, view, to);
 }

@@ -394,6 +394,12 @@ void LogTransaction::expect_no_erasure() {
     }
 }
 
+bool LogTransaction::may_have_written(const contract::Topic& topic) {
+    if (!topic.is_keyed()) return topic.view.empty() && staged().has_changes();
+    const auto* const written = find_changes(topic.id);
+    return spilled().has(topic) || (written != nullptr && !written->second.all().empty());
+}
+
 bool LogTransaction::has_read() const {
     return staged().has_any_snapshot() || state_->has_pinned;
 }

@@ -204,6 +204,8 @@ class LogTransaction : public duckdb::Transaction {
     void expect_no_erasure();
     /// Whether any statement has read a topic.
     bool has_read() const;
+    /// Whether the transaction may have written to the topic.
+    bool may_have_written(const contract::Topic& topic);
     /// Drops the snapshot, so that the next read takes a new one. No query may be running.
     void renew_snapshot();
     /// Like `renew_snapshot`, for constraint checks. Until the next renewal, each table is read at

@@ -23,6 +23,7 @@
 #include "session/conflict_retries.h"
 #include "session/constraint_checks.h"
 #include "session/constraint_keys.h"
+#include "session/known_relations.h"
 #include "session/row_ids.h"
 #include "session/sequences.h"
 #include "session/session.h"
@@ -65,14 +66,15 @@ class SessionDatabase : public ddl::Database {
         return in_transaction([&] { return value_or_raise(transaction().log().topics()); });
     }
     Result<TopicPtr> find(const std::string& name) override {
-        return in_transaction([&] { return transaction().find(name); });
+        return in_transaction([&] { return if_named(transaction().find(name), name); });
     }
     Result<TopicPtr> find_at(const std::string& name, std::int64_t time_ns) override {
         return session_.state().log->find_at(name, time_ns);
     }
     Result<TopicPtr> lock(const std::string& name) override {
-        return in_transaction(
-            [&] { return transaction().locks().lock_definition(transaction(), name); });
+        return in_transaction([&] {
+            return if_named(transaction().locks().lock_definition(transaction(), name), name);
+        });
     }
     Result<std::vector<TopicPtr>> dropped_topics() override {
         return in_transaction([&] { return value_or_raise(staged().dropped_topics()); });
@@ -205,6 +207,18 @@ class SessionDatabase : public ddl::Database {
         return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false) &&
                caught([&] { return may_view_read(context_, view, table); }).value_or(true);
     }
+    Result<std::string> resolved_query(const std::string& query) override {
+        return caught([&] { return resolve_view_query(context_, query).text; });
+    }
+    std::set<std::string> used_columns(const std::string& query, const std::string& table,
+                                       const std::vector<std::string>& columns) override {
+        auto resolved = caught([&] { return resolve_view_query(context_, query, table, columns); });
+        if (!resolved) return {columns.begin(), columns.end()};
+        std::set<std::string>& used = resolved->columns[table];
+        for (const std::string& column : columns)
+            if (!resolved->is_complete && ddl::mentions(query, column)) used.insert(column);
+        return used;
+    }
     Done check_index(const contract::Topic& topic, schema::Index& index) override {
         DLOG_TRY(in_transaction([&] { duck::check_index(context_, topic, index); }));
         if (index.is_search()) search_index_ = {topic.name, index};
@@ -268,6 +282,10 @@ class SessionDatabase : public ddl::Database {
 
   private:
     LogTransaction& transaction() { return LogTransaction::of(context_); }
+    /// The log also finds a name in another case.
+    static TopicPtr if_named(TopicPtr topic, const std::string& name) {
+        return topic && topic->name == name ? std::move(topic) : nullptr;
+    }
     contract::StagedLog& staged() { return transaction().staged(); }
 
     void report_large_drop() {

@@ -540,7 +540,7 @@ duckdb::unique_ptr<duckdb::CopyInfo> parse_import_target(DuckSession& session,
         raise(sqlstate::kSyntaxError, "syntax error in COPY");
     session.expect_no_failure();
     if (!command.is_dry_run) session.expect_writable("COPY FROM");
-    check_table_case(session.context(), *parser.statements[0], head);
+    resolve_names(session.context(), *parser.statements[0], SqlOrigin::kClient);
     return std::move(parser.statements[0]->Cast<duckdb::CopyStatement>().info);
 }
 

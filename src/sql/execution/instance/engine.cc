@@ -47,6 +47,7 @@
 #include "instance/parquet_export.h"
 #include "operators/asof_joins.h"
 #include "operators/dynamic_filters.h"
+#include "operators/evaluation_counts.h"
 #include "operators/index_scan.h"
 #include "operators/keyed_scan.h"
 #include "operators/row_locks.h"
@@ -349,11 +350,6 @@ class DuckEngine : public contract::Engine {
         // Late materialization self-joins a table to read fewer columns, which is slower for a
         // single row.
         set("late_materialization_max_rows", duckdb::Value::UBIGINT(0));
-        // common_subplan merges subplans that differ, up to DuckDB 1.5.5 (duckdb #25819).
-        // sum_rewriter assumes that every sum of integers is a HUGEINT.
-        // deliminator changes the result of a subquery with two correlated inequalities (duckdb
-        // #22267).
-        set("disabled_optimizers", "common_subplan,deliminator,sum_rewriter");
         // Otherwise error messages could suggest catalog entries that the session may not see.
         set("catalog_error_max_schemas", duckdb::Value::UBIGINT(0));
         set("autoinstall_known_extensions", duckdb::Value::BOOLEAN(false));
@@ -367,6 +363,7 @@ class DuckEngine : public contract::Engine {
         register_asof_joins(config);
         register_nested_bounds(config);
         register_optimizer_limits(config);
+        register_case_guards(config);
         register_shortcuts(config);
         register_scan_orders(config);
         register_record_guards(config);

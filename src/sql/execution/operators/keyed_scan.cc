@@ -22,9 +22,11 @@
 #include "duck/plan_expressions.h"
 #include "duck/spilled_inserts.h"
 #include "operators/assigned_values.h"
+#include "operators/evaluation_counts.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
 #include "operators/join_conditions.h"
+#include "operators/outer_joins.h"
 #include "operators/plan_corrections.h"
 #include "operators/plan_privileges.h"
 #include "operators/row_locks.h"
@@ -401,8 +403,11 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
     // These come last, because they put operators between those that the passes above match.
+    plan_outer_joins(statement.plan);
+    correct_evaluation_counts(input.binder, *statement.plan);
     correct_subqueries(input.binder, *statement.plan);
-    keep_side_effects(statement.plan);
+    keep_side_effects(input.binder, statement.plan);
+    correct_operators(input.context, *statement.plan);
 }
 
 // ---- Single-row lookup without a plan

@@ -103,6 +103,8 @@ struct Layout {
     /// The position of each of `KeyedTable::kRowIds`.
     RowIds row_ids = {};
     bool is_returning = false;
+    /// A join may pass a row on once for each partner.
+    bool may_repeat_rows = false;
     /// Shared by all actions of a MERGE. Null for other statements.
     std::shared_ptr<MergedRows> merged = nullptr;
     /// The position of a JSON object whose undeclared members an inserted row keeps.
@@ -128,6 +130,7 @@ struct WriteState : duckdb::GlobalSinkState, RowChanges {
     DataChunk rows;
     idx_t count = 0;
     MisfitCounter misfits;
+    std::optional<CountedKeySet> taken_rows;  ///< see `Layout::may_repeat_rows`
     duckdb::ColumnDataCollection returned;
     duckdb::ColumnDataScanState returning;
     bool is_returning = false;
@@ -192,6 +195,30 @@ class RowWriter {
     /// Call this before the first chunk of any action, because a plan may run several times.
     void start() const {
         if (layout_.merged) layout_.merged->clear();
+    }
+
+    /// As in PostgreSQL, only the first partner of a row in a join counts.
+    void take_new_rows(ClientContext& context, DataChunk& chunk, WriteState& state) const {
+        if (!layout_.may_repeat_rows) return take(context, chunk, state);
+        if (!state.taken_rows) state.taken_rows.emplace(context);
+        const Texts keys(chunk.data[layout_.row_ids[1]], chunk.size());
+        duckdb::SelectionVector first_rows(chunk.size());
+        idx_t count = 0;
+        for (idx_t row = 0; row < chunk.size(); ++row) {
+            const auto number = [&](idx_t id) {
+                return chunk.GetValue(layout_.row_ids[id], row).GetValue<std::int64_t>();
+            };
+            // A row that this transaction has written has no offset yet.
+            const std::int64_t offset = number(0);
+            const std::string place =
+                offset >= 0 ? std::to_string(offset) : '/' + std::string(keys.at(row).value_or(""));
+            if (state.taken_rows->insert(std::to_string(number(3)) + ':' + place))
+                first_rows.set_index(count++, row);
+        }
+        DataChunk rows;
+        rows.InitializeEmpty(chunk.GetTypes());
+        rows.Slice(chunk, first_rows, count);
+        if (count > 0) take(context, rows, state);
     }
 
     void take(ClientContext& context, DataChunk& chunk, WriteState& state) const {
@@ -520,7 +547,7 @@ class WriteOperator : public duckdb::PhysicalOperator {
 
     duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& chunk,
                                 duckdb::OperatorSinkInput& input) const override {
-        writer_.take(context.client, chunk, input.global_state.Cast<WriteState>());
+        writer_.take_new_rows(context.client, chunk, input.global_state.Cast<WriteState>());
         return duckdb::SinkResultType::NEED_MORE_INPUT;
     }
 
@@ -576,6 +603,14 @@ class OrderedMerge : public duckdb::PhysicalMergeInto {
         return duckdb::SinkResultType::NEED_MORE_INPUT;
     }
 };
+
+bool has_join(const duckdb::PhysicalOperator& rows) {
+    using enum duckdb::PhysicalOperatorType;
+    constexpr std::array kRowByRow{PROJECTION, FILTER, TABLE_SCAN, COLUMN_DATA_SCAN, UNION};
+    for (const duckdb::PhysicalOperator& child : rows.children)
+        if (has_join(child)) return true;
+    return !std::ranges::contains(kRowByRow, rows.type);
+}
 
 std::vector<idx_t> columns_in_order(const KeyedTable& table) {
     std::vector<idx_t> columns(table.sources().size());
@@ -723,7 +758,8 @@ duckdb::PhysicalOperator& plan_keyed_update(duckdb::PhysicalPlanGenerator& plann
                .columns = updated_columns(table, op.columns, op.expressions),
                .is_assigned = assigned_columns(table, op.columns, op.expressions),
                .row_ids = row_ids_from(rows.types.size() - KeyedTable::kRowIds),
-               .is_returning = op.return_chunk});
+               .is_returning = op.return_chunk,
+               .may_repeat_rows = has_join(rows)});
     write.children.push_back(rows);
     return write;
 }
@@ -736,7 +772,9 @@ duckdb::PhysicalOperator& plan_keyed_delete(duckdb::PhysicalPlanGenerator& plann
     const auto position = [&](idx_t i) {
         return op.expressions.at(i)->Cast<duckdb::BoundReferenceExpression>().index;
     };
-    Layout layout{.action = Action::kDelete, .is_returning = op.return_chunk};
+    Layout layout{.action = Action::kDelete,
+                  .is_returning = op.return_chunk,
+                  .may_repeat_rows = has_join(rows)};
     // The row id columns need not be adjacent, because the WHERE condition may already have
     // selected one of them.
     for (idx_t i = 0; i < KeyedTable::kRowIds; ++i) layout.row_ids[i] = position(i);

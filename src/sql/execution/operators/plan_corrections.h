@@ -9,4 +9,7 @@ namespace dlog::duck {
 /// invalid literal or an unsupported aggregate.
 void correct_expressions(duckdb::Binder& binder, duckdb::LogicalOperator& plan);
 
+/// Works around wrong results of DuckDB 1.5's optimizer and operators. The scans must be final.
+void correct_operators(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
+
 }  // namespace dlog::duck

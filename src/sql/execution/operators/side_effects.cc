@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <duckdb/planner/operator/logical_order.hpp>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include <duckdb/planner/operator/logical_filter.hpp>
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_window.hpp>
+#include <vector>
 
 #include "duck/plan_expressions.h"
 
@@ -43,6 +45,60 @@ BoundPtr read_and_accept(BoundArguments columns) {
     for (const BoundPtr& column : columns) function.arguments.push_back(column->return_type);
     return duckdb::make_uniq<duckdb::BoundFunctionExpression>(
         duckdb::LogicalType::BOOLEAN, std::move(function), std::move(columns), nullptr);
+}
+
+bool calls_effect(BoundPtr& expression) {
+    bool is_found = false;
+    duckdb::ExpressionIterator::EnumerateExpression(
+        expression, [&](const duckdb::Expression& part) { is_found |= is_effect(part); });
+    return is_found;
+}
+
+/// Turns `sort(outputs)` into `outputs(sort(inputs))` for the outputs with side effects that are no
+/// sort keys (`make_sort_input_target` in PostgreSQL's planner.c).
+void postpone_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    if (plan->type == Operator::LOGICAL_EXECUTE) return;
+    for (auto& child : plan->children) postpone_effects(binder, child);
+    if (plan->type != Operator::LOGICAL_ORDER_BY ||
+        plan->children[0]->type != Operator::LOGICAL_PROJECTION)
+        return;
+    auto& inputs = plan->children[0]->Cast<duckdb::LogicalProjection>();
+    std::vector<bool> is_postponed;
+    for (BoundPtr& output : inputs.expressions) is_postponed.push_back(calls_effect(output));
+    std::vector<duckdb::ColumnBinding*> keys;
+    for (duckdb::BoundOrderByNode& order : plan->Cast<duckdb::LogicalOrder>().orders)
+        duckdb::ExpressionIterator::EnumerateExpression(
+            order.expression, [&](duckdb::Expression& part) {
+                if (part.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return;
+                auto& key = part.Cast<duckdb::BoundColumnRefExpression>().binding;
+                if (key.table_index != inputs.table_index) return;
+                is_postponed.at(key.column_index) = false;
+                keys.push_back(&key);
+            });
+    if (!std::ranges::contains(is_postponed, true)) return;
+    const duckdb::idx_t table = std::exchange(inputs.table_index, binder.GenerateTableIndex());
+    BoundArguments outputs = std::exchange(inputs.expressions, {});
+    const auto pass_through_sort = [&](BoundPtr& value) {
+        auto column = duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
+            value->GetName(), value->return_type,
+            duckdb::ColumnBinding(inputs.table_index, inputs.expressions.size()));
+        inputs.expressions.push_back(std::exchange(value, std::move(column)));
+    };
+    for (std::size_t i = 0; i < outputs.size(); ++i) {
+        if (!is_postponed[i]) {
+            pass_through_sort(outputs[i]);
+            continue;
+        }
+        duckdb::ExpressionIterator::VisitExpressionMutable<duckdb::BoundColumnRefExpression>(
+            outputs[i], [&](const duckdb::BoundColumnRefExpression& column, BoundPtr& part) {
+                if (column.depth == 0) pass_through_sort(part);
+            });
+    }
+    for (duckdb::ColumnBinding* const key : keys)
+        *key = outputs[key->column_index]->Cast<duckdb::BoundColumnRefExpression>().binding;
+    auto projection = duckdb::make_uniq<duckdb::LogicalProjection>(table, std::move(outputs));
+    projection->AddChild(std::move(plan));
+    plan = std::move(projection);
 }
 
 class EffectPass {
@@ -109,7 +165,15 @@ class EffectPass {
 
 }  // namespace
 
-void keep_side_effects(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+bool is_volatile_call(const duckdb::Expression& part) {
+    if (part.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return false;
+    const auto& function = part.Cast<duckdb::BoundFunctionExpression>().function;
+    return function.GetStability() == duckdb::FunctionStability::VOLATILE &&
+           function.name != "error";
+}
+
+void keep_side_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+    postpone_effects(binder, plan);
     EffectPass().visit(plan, true);
 }
 

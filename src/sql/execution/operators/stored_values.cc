@@ -60,7 +60,7 @@ std::string_view StoredValues::decode(std::int32_t partition, std::int64_t offse
 void StoredValues::complete(const std::vector<Update>& updates) {
     const contract::TopicPtr& topic = table_.topic();
     const Changes& changes = LogTransaction::of(context_, table_.ParentCatalog()).changes(topic);
-    // By partition and offset. A join can update a row several times.
+    // By partition and offset.
     std::map<std::int32_t, std::multimap<std::int64_t, std::string*>> wanted;
     for (const auto& [old, value] : updates) {
         if (const RowChange* const own = changes.find(old->key, old->misplaced); own && own->value)

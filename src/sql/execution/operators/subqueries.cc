@@ -29,25 +29,6 @@ using DependentJoins = std::vector<duckdb::LogicalDependentJoin*>;
 
 constexpr std::int64_t kBigintMax = std::numeric_limits<std::int64_t>::max();
 
-/// Appends a column with the text of `column` to `rows`, and returns its binding.
-duckdb::ColumnBinding append_text_column(duckdb::Binder& binder,
-                                         duckdb::unique_ptr<duckdb::LogicalOperator>& rows,
-                                         const duckdb::CorrelatedColumnInfo& column) {
-    BoundArguments text;
-    text.push_back(duckdb::BoundCastExpression::AddDefaultCastToType(
-        duckdb::make_uniq<duckdb::BoundColumnRefExpression>(column.type, column.binding),
-        LogicalType::VARCHAR));
-    // Unlike a projection, UNNEST keeps the bindings of its input.
-    auto element = duckdb::make_uniq<duckdb::BoundUnnestExpression>(LogicalType::VARCHAR);
-    element->child = bind_function(binder.context, "list_value", std::move(text));
-    const duckdb::idx_t table_index = binder.GenerateTableIndex();
-    auto unnest = duckdb::make_uniq<duckdb::LogicalUnnest>(table_index);
-    unnest->expressions.push_back(std::move(element));
-    unnest->AddChild(std::move(rows));
-    rows = std::move(unnest);
-    return {table_index, 0};
-}
-
 /// DuckDB evaluates a subquery once for all outer rows with equal correlated values, although a
 /// date plus `1 mon` differs from that date plus `30 days`. So the innermost of `joins` is also
 /// correlated with the text of such values, which the joins around it have to pass on.
@@ -60,7 +41,11 @@ void correlate_by_text(duckdb::Binder& binder, const DependentJoins& joins) {
             return std::ranges::count(each->children[0]->GetColumnBindings(), column.binding) > 0;
         });
         if (join == joins.end()) continue;
-        const auto text = append_text_column(binder, (*join)->children[0], column);
+        const auto text = append_column(
+            binder, (*join)->children[0],
+            duckdb::BoundCastExpression::AddDefaultCastToType(
+                duckdb::make_uniq<duckdb::BoundColumnRefExpression>(column.type, column.binding),
+                LogicalType::VARCHAR));
         for (; join != joins.end(); ++join)
             (*join)->correlated_columns.AddColumnToBack(
                 {text, LogicalType::VARCHAR, column.name, column.depth});
@@ -204,6 +189,22 @@ void visit_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
 }
 
 }  // namespace
+
+duckdb::ColumnBinding append_column(duckdb::Binder& binder,
+                                    duckdb::unique_ptr<duckdb::LogicalOperator>& rows,
+                                    BoundPtr value) {
+    // Unlike a projection, UNNEST keeps the bindings of its input.
+    auto element = duckdb::make_uniq<duckdb::BoundUnnestExpression>(value->return_type);
+    BoundArguments list;
+    list.push_back(std::move(value));
+    element->child = bind_function(binder.context, "list_value", std::move(list));
+    const duckdb::idx_t table_index = binder.GenerateTableIndex();
+    auto unnest = duckdb::make_uniq<duckdb::LogicalUnnest>(table_index);
+    unnest->expressions.push_back(std::move(element));
+    unnest->AddChild(std::move(rows));
+    rows = std::move(unnest);
+    return {table_index, 0};
+}
 
 void correct_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan) {
     DependentJoins joins;

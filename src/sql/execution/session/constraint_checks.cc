@@ -506,10 +506,16 @@ bool gives_value(const duckdb::SQLStatement& statement, const WrittenRows& rows,
 void check_identities(const duckdb::SQLStatement& statement, const std::string& text,
                       const WrittenRows& rows) {
     for (const Constraint& line : *rows.constraints) {
-        if (!line.is_always || !gives_value(statement, rows, line.columns.at(0))) continue;
-        // DuckDB's parser accepts OVERRIDING SYSTEM VALUE but does not record it.
-        for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
+        if (line.kind != schema::ConstraintKind::kIdentity ||
+            !gives_value(statement, rows, line.columns.at(0)))
+            continue;
+        // DuckDB's parser accepts OVERRIDING but does not record it.
+        for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
             if (reader.take({"overriding", "system", "value"})) return;
+            if (reader.take({"overriding", "user", "value"}))
+                reject("OVERRIDING USER VALUE is not supported", "Leave out the identity column.");
+        }
+        if (!line.is_always) continue;
         const std::string column = ddl::quoted(line.columns[0]);
         const bool is_insert = statement.type == StatementType::INSERT_STATEMENT;
         raise({.sqlstate = sqlstate::kGeneratedAlways,

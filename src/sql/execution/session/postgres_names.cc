@@ -10,20 +10,15 @@
 #include <duckdb/parser/parsed_data/create_macro_info.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
-#include <duckdb/parser/statement/copy_statement.hpp>
-#include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/explain_statement.hpp>
 #include <duckdb/parser/statement/insert_statement.hpp>
-#include <duckdb/parser/statement/merge_into_statement.hpp>
 #include <duckdb/parser/statement/prepare_statement.hpp>
-#include <duckdb/parser/statement/update_statement.hpp>
 #include <duckdb/parser/tableref/emptytableref.hpp>
 #include <duckdb/parser/tableref/joinref.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
 #include "base/ascii.h"
-#include "base/sql_lexer.h"
 #include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "duck/errors.h"
@@ -35,6 +30,7 @@
 #include "pgcatalog/engine/namespaces/session_scope.h"
 #include "pgcatalog/engine/pg_catalog.h"
 #include "pgcatalog/engine/session_catalog.h"
+#include "session/known_relations.h"
 #include "tables/transaction.h"
 #include "translate/column_names.h"
 #include "translate/operand_types.h"
@@ -223,44 +219,6 @@ void type_lists_of_names(duckdb::SQLStatement& statement,
     }
 }
 
-/// Returns the statement's target table, which `StatementWalk` does not visit, or "" if it has
-/// none.
-std::string target_table_name(const duckdb::SQLStatement& statement) {
-    const auto name_of = [](const TableTree& table) {
-        const bool is_base = table->type == TableReferenceType::BASE_TABLE;
-        return is_base ? table->Cast<duckdb::BaseTableRef>().table_name : "";
-    };
-    switch (statement.type) {
-        case duckdb::StatementType::INSERT_STATEMENT:
-            return statement.Cast<duckdb::InsertStatement>().table;
-        case duckdb::StatementType::UPDATE_STATEMENT:
-            return name_of(statement.Cast<duckdb::UpdateStatement>().table);
-        case duckdb::StatementType::DELETE_STATEMENT:
-            return name_of(statement.Cast<duckdb::DeleteStatement>().table);
-        case duckdb::StatementType::MERGE_INTO_STATEMENT:
-            return name_of(statement.Cast<duckdb::MergeIntoStatement>().target);
-        case duckdb::StatementType::COPY_STATEMENT:
-            return statement.Cast<duckdb::CopyStatement>().info->table;
-        case duckdb::StatementType::EXPLAIN_STATEMENT:
-            return target_table_name(*statement.Cast<duckdb::ExplainStatement>().stmt);
-        case duckdb::StatementType::PREPARE_STATEMENT:
-            return target_table_name(*statement.Cast<duckdb::PrepareStatement>().statement);
-        default:
-            return "";
-    }
-}
-
-/// The identifier in `query_table(Orders)` or `histogram(Orders, n)`. Empty for other functions.
-std::string table_identifier(const duckdb::TableFunctionRef& ref) {
-    if (ref.function->GetExpressionClass() != ExpressionClass::FUNCTION) return "";
-    const auto& call = ref.function->Cast<FunctionExpression>();
-    const std::string name = lower_ascii(call.function_name);
-    if ((name != "query_table" && !name.starts_with("histogram")) || call.children.empty() ||
-        call.children[0]->GetExpressionClass() != ExpressionClass::COLUMN_REF)
-        return "";
-    return call.children[0]->Cast<duckdb::ColumnRefExpression>().GetColumnName();
-}
-
 class Resolver {
   public:
     explicit Resolver(duckdb::ClientContext& context) : context_(context) {}
@@ -345,7 +303,8 @@ class Resolver {
         bool takes_alias = false;
         const duckdb::CatalogType kind = find_function(TABLE_FUNCTION_ENTRY, name, &takes_alias);
         if (takes_alias && ref.column_name_alias.empty()) ref.column_name_alias = {ref.alias};
-        if (is_of_lists ||
+        // DuckDB also has a table function `repeat`.
+        if (is_of_lists || name == "repeat" ||
             (kind == INVALID && find_function(SCALAR_FUNCTION_ENTRY, name) != INVALID)) {
             table = as_subquery(ref);
         } else {
@@ -399,34 +358,6 @@ class Resolver {
 
 }  // namespace
 
-void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
-                      std::string_view text) {
-    std::set<std::string, std::less<>> names = {target_table_name(statement)};
-    StatementWalk walk;
-    walk.at_table = [&](const TableTree& ref) {
-        if (ref->type == TableReferenceType::TABLE_FUNCTION)
-            names.insert(table_identifier(ref->Cast<duckdb::TableFunctionRef>()));
-        if (ref->type != TableReferenceType::BASE_TABLE) return;
-        const auto& table = ref->Cast<duckdb::BaseTableRef>();
-        if (!walk.is_cte_reference(table)) names.insert(table.table_name);
-    };
-    walk.visit(statement);
-    std::erase_if(names, [](const std::string& name) { return name == lower_ascii(name); });
-    const auto exists = [&](const std::string& name) {
-        const contract::TopicPtr topic = value_or_raise(log_of(context).find(name));
-        return topic != nullptr && topic->name == name;
-    };
-    SqlLexer lexer(text);
-    while (!names.empty()) {
-        const SqlToken token = lexer.next();
-        if (token.kind == SqlToken::Kind::kEnd) return;
-        const std::string name(token.text);
-        if (names.erase(name) == 0 || !exists(name) || !exists(lower_ascii(name))) continue;
-        raise(sqlstate::kAmbiguousAlias, "table reference " + name + " is ambiguous",
-              "Write \"" + name + "\" or " + lower_ascii(name) + ": both topics exist.");
-    }
-}
-
 void check_tables_bound(duckdb::ClientContext& context, std::string_view text) {
     const SessionScope scope(context);
     // In a created database, the catalog finds no table under a name that is not bound.
@@ -459,8 +390,11 @@ void check_tables_bound(duckdb::ClientContext& context, std::string_view text) {
     }
 }
 
-void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
+void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                   SqlOrigin origin) {
     restore_insert_alias(statement, statement.query);
+    if (origin != SqlOrigin::kEngine)
+        resolve_columns(statement, relations_of(context, origin == SqlOrigin::kStored));
     Resolver(context).resolve(statement);
     translate_domain_casts(context, log_of, statement);
 }

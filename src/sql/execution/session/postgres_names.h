@@ -1,6 +1,7 @@
 /// Resolves names as PostgreSQL does, where DuckDB differs.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "duck/duckdb.h"
@@ -10,19 +11,21 @@ namespace dlog::duck {
 /// The tag of a table macro whose only column is named by the alias of the call.
 inline constexpr const char* kColumnTakesAlias = "column_takes_alias";
 
-/// Rewrites a statement to support:
-///
-/// - Schema-qualified columns, functions and tables: `public.t.c`, `pg_temp.t`. - A scalar function
-///   in FROM, and `unnest` of several lists in FROM. - `= ANY (column)` in the condition of an
-///   outer join. - The system columns of catalog tables, and their vector types, whose subscripts
-///   start at 0. - `ctid` (`ctid.h`).
-void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+enum class SqlOrigin : std::uint8_t {
+    kClient,
+    kStored,  ///< a view or a function, which sees no temporary table
+    kEngine,  ///< generated for DuckDB's rules
+};
 
-/// Throws 42P09 if `text` has an unquoted table name with uppercase letters, and topics exist in
-/// both spellings. PostgreSQL and our DDL mean the lowercase one, but DuckDB's parser does not
-/// record quoting.
-void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
-                      std::string_view text);
+/// Resolves the columns of a fresh parse tree (translate/scopes), and rewrites it to support:
+///
+/// - Schema-qualified columns, functions and tables: `public.t.c`, `pg_temp.t`.
+/// - A scalar function in FROM, and `unnest` of several lists in FROM.
+/// - `= ANY (column)` in the condition of an outer join.
+/// - The system columns of catalog tables, and their vector types, whose subscripts start at 0.
+/// - `ctid` (`ctid.h`).
+void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
+                   SqlOrigin origin);
 
 /// Names are bound by a token scanner (statements/names/binding.h). Throws 0A000 if DuckDB's parser
 /// finds a table in the bound `text` that the scanner has missed, and that would be read from

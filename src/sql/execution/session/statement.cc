@@ -254,8 +254,8 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     std::unique_ptr<DuckStatement> statement(new DuckStatement(session));
     statement->text_ = text;
     statement->tag_ = tag_of(*parser.statements[0]);
-    check_table_case(context, *parser.statements[0], text);
-    resolve_names(context, *parser.statements[0]);
+    resolve_names(context, *parser.statements[0],
+                  author == Author::kUser ? SqlOrigin::kClient : SqlOrigin::kEngine);
     if (author == Author::kUser) sql.translate(*parser.statements[0]);
     if (!is_transaction) {
         check_temporary_objects(context, *parser.statements[0]);

@@ -46,8 +46,7 @@ TableTree bind_stored_view(duckdb::ClientContext& context, duckdb::TableFunction
     auto query =
         duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(view.query->Copy());
     check_tables_named(*query);
-    check_table_case(context, *query, view.sql.for_parser());
-    resolve_names(context, *query);
+    resolve_names(context, *query, SqlOrigin::kStored);
     pass_temporary_tables(context, *query);
     view.sql.translate(*query);
     infer_literal_types(*query);
@@ -60,7 +59,7 @@ TableTree bind_stored_view(duckdb::ClientContext& context, duckdb::TableFunction
 duckdb::unique_ptr<duckdb::SelectStatement> translated_query(duckdb::ClientContext& context,
                                                              const contract::Topic& view) {
     ParsedView parsed(view);
-    resolve_names(context, *parsed.query);
+    resolve_names(context, *parsed.query, SqlOrigin::kStored);
     parsed.sql.translate(*parsed.query);
     infer_literal_types(*parsed.query);
     return std::move(parsed.query);

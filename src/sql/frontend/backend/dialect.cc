@@ -10,6 +10,7 @@
 #include "base/quotes.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/types.h"
+#include "statements/parser/error_positions.h"
 
 namespace dlog::backend {
 
@@ -35,19 +36,18 @@ bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
     return words.replace(1, "CAST(" + std::string(name) + " AS " + sql_name(*type) + ")");
 }
 
-/// Rewrites x = ANY ('{a,b}'), with or without a ::text[] cast, to use a list. The list is untyped,
-/// so the engine gives its elements the type of x.
+/// Rewrites x = ANY ('{a,b}') to use a list. The list is untyped, so the engine gives its elements
+/// the type of x.
 bool read_list(Rewriter& words) {
     if (!words.at(0).is("any") && !words.at(0).is("all")) return false;
     if (!words.at(1).is_sign('(') || words.at(2).kind != SqlToken::Kind::kString) return false;
-    const std::size_t end = words.at(3).is_sign(':') && words.at(6).is_sign('[') ? 8 : 3;
-    if (!words.at(end).is_sign(')')) return false;
+    if (!words.at(3).is_sign(')')) return false;
     const auto array = pgtypes::parse_array(words.at(2).value());
     if (!array) return false;
     const std::string list = joined(array->elements, ", ", [](const auto& element) {
         return element ? in_quotes(*element, '\'') : "NULL";
     });
-    return words.replace(end + 1, std::string(words.at(0).text) + " ([" + list + "])");
+    return words.replace(4, std::string(words.at(0).text) + " ([" + list + "])");
 }
 
 // ---- Rewrite rules for operators
@@ -78,7 +78,9 @@ contract::Result<std::unique_ptr<contract::Statement>> prepare_client_sql(
     std::span<const std::int32_t> parameter_types) {
     const std::string translated = to_engine_dialect(text, parameter_types);
     auto statement = session.prepare(translated);
-    if (!statement && translated != text) statement.error().position = 0;
+    if (!statement)
+        statement.error().position =
+            parser::original_position(text, translated, statement.error().position);
     return statement;
 }
 

@@ -22,7 +22,7 @@ TEST_CASE("names of PostgreSQL's catalog are found where the engine has them") {
     CHECK(to_engine_dialect("a OPERATOR(pg_catalog.=) 'pg_class'::pg_catalog.regclass") ==
           "a  =  'pg_class'::regclass");
     CHECK(to_engine_dialect("x <> ALL ('{a,b}')") == "x <> ALL (['a', 'b'])");
-    CHECK(to_engine_dialect("x <> ALL ('{a,\"o''k\"}'::text[])") == "x <> ALL (['a', 'o''k'])");
+    CHECK(to_engine_dialect("x <> ALL ('{a,\"o''k\"}')") == "x <> ALL (['a', 'o''k'])");
     CHECK(to_engine_dialect("SELECT public.t.*, public.t.a") == "SELECT t.*, public.t.a");
 }
 

@@ -11,7 +11,6 @@
 #include <duckdb/planner/expression_binder.hpp>
 
 #include "base/ascii.h"
-#include "base/sql_reader.h"
 #include "base/sqlstate.h"
 #include "builtins/engine/builtin.h"
 #include "duck/errors.h"
@@ -118,46 +117,6 @@ void add_hidden_column_check(duckdb::ClientContext& context) {
     duckdb::CreateScalarFunctionInfo info(std::move(function));
     info.internal = true;
     duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
-}
-
-LateralTables::LateralTables(std::string_view text) {
-    if (!lower_ascii(text).contains("lateral")) return;
-    SqlReader reader(text);
-    const auto position = [&] {
-        return reader.is_at_end()
-                   ? text.size()
-                   : static_cast<std::size_t>(reader.peek().text.data() - text.data());
-    };
-    while (!reader.is_at_end()) {
-        if (!reader.take({"lateral"})) {
-            reader.skip();
-            continue;
-        }
-        const std::size_t start = position();
-        if (!reader.take_sign('(')) continue;
-        for (std::size_t depth = 1; depth > 0 && !reader.is_at_end(); reader.skip()) {
-            if (reader.peek().is_sign('(')) ++depth;
-            if (reader.peek().is_sign(')')) --depth;
-        }
-        ranges_.emplace_back(start, position());
-    }
-}
-
-bool LateralTables::contains(duckdb::SQLStatement& query) const {
-    if (ranges_.empty()) return false;
-    // One reference outside suffices: the query may merely have a lateral table of its own.
-    bool is_inside = true;
-    StatementWalk walk;
-    walk.at_expression = [&](const ExpressionTree& part) {
-        const duckdb::optional_idx at = part->GetQueryLocation();
-        if (part->GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF || !at.IsValid())
-            return;
-        const auto range = std::ranges::upper_bound(ranges_, at.GetIndex(), {},
-                                                    [](const auto& one) { return one.second; });
-        is_inside = is_inside && range != ranges_.end() && range->first <= at.GetIndex();
-    };
-    walk.visit(query);
-    return is_inside;
 }
 
 }  // namespace dlog::duck

@@ -1,12 +1,9 @@
 /// DuckDB prefers a subquery's output alias to a column of an outer query, whereas PostgreSQL does
-/// not see the alias at all. Only the binder knows whether a name has both meanings.
+/// not see the alias at all. If a table's columns are unknown to `scopes`, only the binder can tell
+/// whether a name has both meanings.
 #pragma once
 
-#include <cstddef>
 #include <string>
-#include <string_view>
-#include <utility>
-#include <vector>
 
 #include <duckdb/parser/query_node/select_node.hpp>
 
@@ -26,18 +23,5 @@ void add_hidden_column_check(duckdb::ClientContext& context);
 
 /// DuckDB's parser moves the sort keys of ARRAY(SELECT ...) to the outputs.
 bool is_array_sort_key(const duckdb::ParsedExpression& output);
-
-/// The derived tables that a statement declares LATERAL. DuckDB's parser drops the keyword.
-class LateralTables {
-  public:
-    explicit LateralTables(std::string_view text);
-
-    /// Returns whether there are such tables, and all column references of the query are in them.
-    [[nodiscard]] bool contains(duckdb::SQLStatement& query) const;
-
-  private:
-    /// The start and end of each outermost table, in ascending order.
-    std::vector<std::pair<std::size_t, std::size_t>> ranges_;
-};
 
 }  // namespace dlog::duck

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -195,6 +196,44 @@ class PushdownLimit {
 }  // namespace
 
 void register_optimizer_limits(duckdb::DBConfig& config) {
+    // A pass of a new DuckDB version is off until tests/sql/differential has passed with it. These
+    // are left out:
+    // - common_subplan merges subplans that differ (duckdb #25819).
+    // - deliminator changes the result of a subquery with two correlated inequalities (#22267).
+    // - join_elimination ignores an UNNEST above a DISTINCT (#25213).
+    // - sum_rewriter assumes that every sum of integers is a HUGEINT.
+    // - top_n_window_elimination loses and invents rows (#23588, #23675, #24363).
+    // - window_self_join evaluates a window's input twice, including volatile calls (#24302).
+    static const std::set<std::string_view> allowed = {"build_side_probe_side",
+                                                       "column_lifetime",
+                                                       "common_aggregate",
+                                                       "common_subexpressions",
+                                                       "compressed_materialization",
+                                                       "cte_filter_pusher",
+                                                       "cte_inlining",
+                                                       "duplicate_groups",
+                                                       "empty_result_pullup",
+                                                       "expression_rewriter",
+                                                       "extension",
+                                                       "filter_pullup",
+                                                       "filter_pushdown",
+                                                       "in_clause",
+                                                       "join_filter_pushdown",
+                                                       "join_order",
+                                                       "late_materialization",
+                                                       "limit_pushdown",
+                                                       "materialized_cte",
+                                                       "regex_range",
+                                                       "reorder_filter",
+                                                       "row_group_pruner",
+                                                       "sampling_pushdown",
+                                                       "statistics_propagation",
+                                                       "top_n",
+                                                       "unnest_rewriter",
+                                                       "unused_columns"};
+    for (const std::string& pass : duckdb::ListAllOptimizers())
+        if (!allowed.contains(pass))
+            config.options.disabled_optimizers.insert(duckdb::OptimizerTypeFromString(pass));
     duckdb::OptimizerExtension extension;
     extension.pre_optimize_function = [](duckdb::OptimizerExtensionInput& input,
                                          duckdb::unique_ptr<LogicalOperator>& plan) {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "base/sql_lexer.h"
 #include "base/sqlstate.h"
+#include "base/utf8.h"
 #include "duck/errors.h"
 #include "pgcatalog/facts.h"
 #include "schema/foreign_sql.h"
@@ -36,9 +36,11 @@ std::optional<SyntaxError> try_to_parse(duckdb::Parser& parser, const std::strin
         SyntaxError failure{.error = duckdb::ErrorData(thrown), .place = text.size()};
         const auto& details = failure.error.ExtraInfo();
         if (!failure.error.RawMessage().starts_with("syntax error")) throw;
-        if (const auto place = details.find("position"); place != details.end())
-            std::from_chars(place->second.data(), place->second.data() + place->second.size(),
-                            failure.place);
+        if (const auto place = details.find("position"); place != details.end()) {
+            // The grammar counts characters, whereas all other errors count bytes.
+            failure.place = character_position(text, std::stoul(place->second));
+            failure.error.AddQueryLocation(failure.place);
+        }
         return failure;
     }
 }

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <span>
 #include <utility>
 
@@ -93,18 +92,12 @@ class Translator {
             make_literal_exact(literal.value);
             return translate_bit_string(literal, text_);
         }
-        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) {
-            auto& column = expression->Cast<duckdb::ColumnRefExpression>();
-            name_value(column);
-            if (!column.IsQualified() && is_visible_alias(column.column_names[0]))
-                alias_uses_.insert(column.column_names[0]);
-            return;
-        }
+        if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF)
+            return name_value(expression->Cast<duckdb::ColumnRefExpression>());
         const std::size_t beside = std::exchange(growth_, 1);
         ++depth_;
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
-            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node,
-                             Outer::kVisible);
+            visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
         const Place inner = child_context(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
@@ -130,14 +123,6 @@ class Translator {
     /// The column aliases of a derived table, as in `(SELECT ...) AS t(a, b)`.
     using ColumnAliases = duckdb::vector<std::string>;
 
-    /// Whether PostgreSQL would let the visited query refer to an outer one.
-    enum class Outer : std::uint8_t {
-        kNone,
-        kVisible,
-        /// Yes, but not to the left side of its join, which DuckDB would search first.
-        kBehindJoin,
-    };
-
     void visit(ParsedArguments& expressions) {
         for (ParsedPtr& expression : expressions) visit(expression);
     }
@@ -155,13 +140,9 @@ class Translator {
             if (aliases != nullptr && is_named(output)) taken.insert(output->GetName());
         bool has_position = true;
         for (ParsedPtr& output : outputs) {
-            if (&output != outputs.data()) show_alias(**(&output - 1));
             const std::string name = is_named(output) ? "" : column_name(*output);
             const std::size_t before = change_count_;
-            if (is_array_sort_key(*output))
-                visit_key(output);
-            else
-                visit(output, Place::kOutput);
+            visit(output, is_array_sort_key(*output) ? Place::kElsewhere : Place::kOutput);
             has_position = has_position && aliases != nullptr && !may_expand(*output);
             const bool is_changed = change_count_ > before;
             if (name.empty() || name == "regexp_full_match") continue;
@@ -175,23 +156,6 @@ class Translator {
             else if (!may_hide || aliases != nullptr)
                 output->SetAlias(name);
         }
-        if (!outputs.empty()) show_alias(*outputs.back());
-    }
-
-    /// A key of ORDER BY, GROUP BY or DISTINCT ON that is only a name may refer to an output.
-    void visit_key(ParsedPtr& key) {
-        if (key->GetExpressionClass() != ExpressionClass::COLUMN_REF) return visit(key);
-        name_value(key->Cast<duckdb::ColumnRefExpression>());
-    }
-
-    void show_alias(const duckdb::ParsedExpression& output) {
-        if (outer_ != Outer::kNone && output.HasAlias())
-            visible_aliases_.back().insert(output.GetAlias());
-    }
-
-    [[nodiscard]] bool is_visible_alias(const std::string& name) const {
-        return std::ranges::any_of(visible_aliases_,
-                                   [&](const auto& aliases) { return aliases.contains(name); });
     }
 
     /// In ORDER BY and DISTINCT ON, the name of an output hides an input column (PostgreSQL 15
@@ -260,57 +224,10 @@ class Translator {
     }
 
     template <class Part>
-    void visit_correlated(Part& part, Outer outer) {
+    void visit_correlated(Part& part) {
         const bool was_correlated = std::exchange(may_be_correlated_, true);
-        std::swap(outer_, outer);
         visit(part);
         may_be_correlated_ = was_correlated;
-        outer_ = outer;
-    }
-
-    void visit_derived(duckdb::SubqueryRef& table) {
-        const Outer outer = outer_;
-        if (may_be_correlated_ && outer != Outer::kVisible) {
-            if (!lateral_tables_) lateral_tables_.emplace(text_);
-            if (lateral_tables_->contains(*table.subquery)) outer_ = Outer::kVisible;
-        }
-        visit(*table.subquery->node, &table.column_name_alias);
-        outer_ = outer;
-    }
-
-    /// In WHERE, DuckDB prefers an output's alias to a column of an outer query, which makes
-    /// `(SELECT u.id AS user_id FROM u WHERE u.id = user_id)` uncorrelated. Such an alias is
-    /// removed or made positional, unless another clause may need it.
-    void uncover_outer_columns(duckdb::SelectNode& select, ColumnAliases* aliases) {
-        if (outer_ != Outer::kVisible || !select.where_clause ||
-            std::ranges::none_of(select.select_list,
-                                 [](const auto& one) { return one->HasAlias(); }))
-            return;
-        duckdb::case_insensitive_set_t hiding;
-        bool is_in_where = true;
-        StatementWalk walk;
-        walk.at_expression = [&](const ParsedPtr& part) {
-            if (part->GetExpressionClass() != ExpressionClass::COLUMN_REF) return;
-            const auto& names = part->Cast<duckdb::ColumnRefExpression>().column_names;
-            if (names.size() == 1 && is_in_where) hiding.insert(names[0]);
-            if (names.size() == 1 && !is_in_where) hiding.erase(names[0]);
-        };
-        walk.visit(select.where_clause);
-        is_in_where = false;
-        for (ParsedPtr& key : select.groups.group_expressions) walk.visit(key);
-        walk.visit(select.having);
-        walk.visit(select.qualify);
-        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
-            select, [&](ParsedPtr& key) { walk.visit(key); });
-        for (ParsedPtr& output : select.select_list) {
-            if (aliases != nullptr && may_expand(*output)) return;
-            if (!hiding.contains(output->GetAlias())) continue;
-            if (aliases != nullptr)
-                name_last({select.select_list.data(), &output + 1}, output->GetAlias(), *aliases);
-            visible_aliases_.back().erase(output->GetAlias());
-            output->ClearAlias();
-            ++change_count_;
-        }
     }
 
     /// DuckDB names the columns of VALUES `col0`, `col1` and so on.
@@ -370,45 +287,33 @@ class Translator {
         }
     }
 
-    /// With `keeps_aliases`, an enclosing set operation refers to the aliases of the outputs.
-    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr,
-               bool keeps_aliases = false) {
+    void visit(duckdb::QueryNode& query, ColumnAliases* aliases = nullptr) {
         const std::size_t outer_count = value_tables_.size();
-        std::set<std::string> outer_uses = std::exchange(alias_uses_, {});
-        visible_aliases_.emplace_back();
         visit(query.cte_map);
         if (query.type == QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(select.from_table);
             name_sorted_outputs(select);
             visit_outputs(select.select_list, aliases);
-            for (ParsedPtr& key : select.groups.group_expressions) visit_key(key);
+            visit(select.groups.group_expressions);
             for (ParsedPtr* const condition :
                  {&select.where_clause, &select.having, &select.qualify})
                 visit(*condition, Place::kFilter);
             chains_.add_select(select);
-            if (!keeps_aliases) uncover_outer_columns(select, aliases);
             if (aliases != nullptr) name_values(select, *aliases);
         } else if (query.type == QueryNodeType::SET_OPERATION_NODE) {
             auto& operation = query.Cast<duckdb::SetOperationNode>();
             // BY NAME matches the names of all operands, so the first must not get other ones.
-            const bool is_by_name = operation.setop_type == duckdb::SetOperationType::UNION_BY_NAME;
-            if (is_by_name) aliases = nullptr;
+            if (operation.setop_type == duckdb::SetOperationType::UNION_BY_NAME) aliases = nullptr;
             for (const auto& part : operation.children)
-                visit(*part, std::exchange(aliases, nullptr),
-                      keeps_aliases || is_by_name || !query.modifiers.empty());
+                visit(*part, std::exchange(aliases, nullptr));
         } else if (query.type == QueryNodeType::RECURSIVE_CTE_NODE) {
             auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
             visit(*recursive.left, &recursive.aliases);
             visit(*recursive.right);
         }
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
-            query, [this](ParsedPtr& key) { visit_key(key); });
-        for (const std::string& name : alias_uses_)
-            if (query.type == QueryNodeType::SELECT_NODE && is_visible_alias(name))
-                expect_no_hidden_column(query.Cast<duckdb::SelectNode>(), name);
-        visible_aliases_.pop_back();
-        alias_uses_ = std::move(outer_uses);
+            query, [this](ParsedPtr& key) { visit(key); });
         value_tables_.resize(outer_count);
     }
 
@@ -419,11 +324,12 @@ class Translator {
                 auto& join = table->Cast<duckdb::JoinRef>();
                 visit(join.left);
                 // DuckDB makes the right side of every join lateral.
-                visit_correlated(join.right, outer_ == Outer::kNone ? outer_ : Outer::kBehindJoin);
+                visit_correlated(join.right);
                 return visit(join.condition, Place::kFilter);
             }
             case TableReferenceType::SUBQUERY:
-                return visit_derived(table->Cast<duckdb::SubqueryRef>());
+                return visit(*table->Cast<duckdb::SubqueryRef>().subquery->node,
+                             &table->column_name_alias);
             case TableReferenceType::EXPRESSION_LIST:
                 for (auto& row : table->Cast<duckdb::ExpressionListRef>().values) visit(row);
                 return;
@@ -540,12 +446,6 @@ class Translator {
     std::vector<std::string> value_tables_;
     std::size_t change_count_ = 0;
     bool may_be_correlated_ = false;
-    Outer outer_ = Outer::kNone;
-    std::optional<LateralTables> lateral_tables_;
-    /// For the visited query and each one around it, the aliases that could hide an outer column.
-    std::vector<duckdb::case_insensitive_set_t> visible_aliases_;
-    /// The names in the visited query that DuckDB may bind to one of these aliases.
-    std::set<std::string> alias_uses_;
     /// The largest factor by which rewriting has enlarged an expression visited so far at this
     /// level.
     std::size_t growth_ = 1;

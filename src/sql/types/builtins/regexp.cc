@@ -13,6 +13,7 @@ namespace dlog::builtins {
 namespace {
 
 constexpr std::size_t kRegexpBytesMax = std::size_t{1} << 20;
+constexpr const char* kWordEdges = "word boundaries in a text with letters outside ASCII";
 
 struct Flags {
     bool is_global = false;
@@ -21,6 +22,7 @@ struct Flags {
     bool has_lines = false;         ///< affects ^ and $
     bool is_expanded = false;
     bool is_literal = false;
+    bool is_unicode = false;  ///< see `Regexp::make`
 
     /// Returns false if there is no such flag.
     bool set(char flag) {
@@ -46,6 +48,25 @@ std::unexpected<contract::Error> unsupported(const std::string& what) {
         "They are executed by RE2, which guarantees time linear in the length of the input.");
 }
 
+/// RE2's own classes have only ASCII characters. Returns the members of a class for use within
+/// brackets, or an empty view if RE2's will do.
+std::string_view unicode_members(std::string_view name) {
+    constexpr std::pair<std::string_view, std::string_view> kClasses[] = {
+        {"[:alpha:]", R"(\pL)"},
+        {"[:alnum:]", R"(\pL\p{Nd})"},
+        {"[:upper:]", R"(\p{Lu})"},
+        {"[:lower:]", R"(\p{Ll})"},
+        {"[:word:]", R"(\pL\p{Nd}_)"},
+        {"[:punct:]", R"(\pP\pS)"},
+        {"[:graph:]", R"(\pL\pM\pN\pP\pS)"},
+        {"[:print:]", R"(\pL\pM\pN\pP\pS\p{Zs})"},
+        {"w", R"(\pL\p{Nd}_)"},
+        {"W", R"(\pM\p{Nl}\p{No}\pS\pZ\pC\p{Pd}\p{Ps}\p{Pe}\p{Pi}\p{Pf}\p{Po})"}};
+    const auto* const found =
+        std::ranges::find(kClasses, name, [](auto& one) { return one.first; });
+    return found == std::end(kClasses) ? std::string_view() : found->second;
+}
+
 /// Translates a pattern to RE2 syntax.
 class Translator {
   public:
@@ -64,6 +85,7 @@ class Translator {
                 write_literal(take_character(rest_).code);
             } else if (const bool is_start = take("[[:<:]]") || take("\\m");
                        is_start || take("[[:>:]]") || take("\\M")) {
+                if (flags_.is_unicode) return unsupported(kWordEdges);
                 result_ += "\\b";
                 tokens.emplace_back(is_start ? "\\m" : "\\M");
             } else {
@@ -132,7 +154,8 @@ class Translator {
             } else if (rest_.starts_with("[:")) {
                 const std::string_view name = rest_.substr(0, rest_.find(']') + 1);
                 if (!name.ends_with(":]")) return invalid("invalid character class");
-                result_ += name;
+                const std::string_view members = flags_.is_unicode ? unicode_members(name) : "";
+                result_ += members.empty() ? name : members;
                 rest_.remove_prefix(name.size());
             } else if (rest_.starts_with("[.") || rest_.starts_with("[=")) {
                 return unsupported("collating elements");
@@ -173,7 +196,12 @@ class Translator {
         if (c == 'u' || c == 'U') return read_code(c == 'u' ? 4 : 8, c == 'u' ? 4 : 8, 16);
         if (c == '0') return read_code(0, 2, 8);
         if (is_digit(c)) return unsupported("back references");
-        if (kLetters.contains(c))
+        if (flags_.is_unicode && (c == 'y' || c == 'Y')) return unsupported(kWordEdges);
+        if (flags_.is_unicode && (c == 'w' || c == 'W'))
+            result_.append(is_in_brackets ? "" : "[")
+                .append(unicode_members({&c, 1}))
+                .append(is_in_brackets ? "" : "]");
+        else if (kLetters.contains(c))
             write_literal(static_cast<char32_t>(kMeant[kLetters.find(c)]));
         else if (std::string_view("dDsSwW").contains(c))
             result_.append({'\\', c});
@@ -219,9 +247,15 @@ std::size_t offset_in(std::string_view text, std::string_view part) {
 
 }  // namespace
 
-Result<Regexp> Regexp::make(std::string_view pattern, std::string_view flags) {
+bool has_letter_outside_ascii(std::string_view text) {
+    if (std::ranges::all_of(text, [](char c) { return (c & 0x80) == 0; })) return false;
+    static const auto letter = pattern::Search::make(R"([^\x00-\x7f\PL])", false);
+    return letter->find(text, 0, {});
+}
+
+Result<Regexp> Regexp::make(std::string_view pattern, std::string_view flags, bool is_unicode) {
     if (pattern.size() > kRegexpBytesMax) return invalid("regular expression is too complex");
-    Flags given;
+    Flags given{.is_unicode = is_unicode};
     while (!flags.empty()) {
         const std::string_view flag = take_character(flags).bytes;
         if (!given.set(flag[0]))

@@ -14,13 +14,17 @@
 
 namespace dlog::builtins {
 
+[[nodiscard]] bool has_letter_outside_ascii(std::string_view text);
+
 class Regexp {
   public:
     /// The whole match, then each capture group. An unmatched group has null data.
     using Match = std::vector<std::string_view>;
 
-    /// `flags` accepts the letters of PostgreSQL's table 9.24, and `g`.
-    [[nodiscard]] static Result<Regexp> make(std::string_view pattern, std::string_view flags);
+    /// `flags` accepts the letters of PostgreSQL's table 9.24, and `g`. A text that
+    /// `has_letter_outside_ascii` needs `is_unicode`, which makes classes such as `\w` far larger.
+    [[nodiscard]] static Result<Regexp> make(std::string_view pattern, std::string_view flags,
+                                             bool is_unicode = false);
 
     [[nodiscard]] bool is_global() const { return is_global_; }
     [[nodiscard]] bool is_in(std::string_view text) const { return search_.find(text, 0, {}); }

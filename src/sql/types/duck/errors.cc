@@ -80,6 +80,9 @@ std::string_view state_of(const duckdb::ErrorData& thrown) {
         case ExceptionType::DIVIDE_BY_ZERO:
             return sqlstate::kDivisionByZero;
         case ExceptionType::INVALID_INPUT:
+            if (thrown.RawMessage().starts_with("More than one row returned by a subquery"))
+                return sqlstate::kCardinalityViolation;
+            [[fallthrough]];
         case ExceptionType::PARAMETER_NOT_ALLOWED:
             return sqlstate::kInvalidParameterValue;
         case ExceptionType::PARAMETER_NOT_RESOLVED:

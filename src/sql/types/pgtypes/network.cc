@@ -127,6 +127,16 @@ bool append_address(std::string& to, std::string_view text, bool is_network) {
     return true;
 }
 
+std::string address_sort_key(std::string_view text) {
+    constexpr std::size_t kHeaderBytes = 4;
+    std::string binary;
+    if (!append_address(binary, text, false)) return '\xFF' + std::string(text);
+    std::string network = binary.substr(kHeaderBytes);
+    for (std::size_t bit = static_cast<std::uint8_t>(binary[1]); bit < network.size() * 8; ++bit)
+        network[bit / 8] = static_cast<char>(network[bit / 8] & ~(0x80 >> bit % 8));
+    return binary[0] + network + binary[1] + binary.substr(kHeaderBytes);
+}
+
 std::optional<std::string> address_text(FieldReader& bytes, bool is_network) {
     const auto family = bytes.get<std::uint8_t>();
     const std::size_t prefix = bytes.get<std::uint8_t>();

@@ -173,8 +173,7 @@ duckdb::unique_ptr<duckdb::SelectStatement> translated_body(duckdb::ClientContex
     duckdb::SelectStatement& body = *parsed.query;
     number_parameters(context, body, name, routine.inputs());
     check_tables_named(body);
-    check_table_case(context, body, parsed.sql.for_parser());
-    resolve_names(context, body);
+    resolve_names(context, body, SqlOrigin::kStored);
     parsed.sql.translate(body);
     for (const routines::Parameter& input : routine.inputs())
         if (!input.name.empty()) expect_no_hidden_parameter(body, input.name);

@@ -24,6 +24,7 @@
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "operators/side_effects.h"
 #include "schema/pipeline.h"
 #include "session/postgres_names.h"
 #include "session/streamsession/pinned_log.h"
@@ -114,13 +115,6 @@ struct LoadedFunctions : duckdb::ClientContextState {
 };
 
 // ---- Arguments
-
-bool is_volatile_call(const duckdb::Expression& part) {
-    return part.GetExpressionClass() == ExpressionClass::BOUND_FUNCTION &&
-           part.Cast<duckdb::BoundFunctionExpression>().function.name != "error" &&
-           part.Cast<duckdb::BoundFunctionExpression>().function.GetStability() ==
-               duckdb::FunctionStability::VOLATILE;
-}
 
 /// `dlog_argument(value, function, is_moved)` is `value`, if evaluating it any number of times is
 /// right. `is_moved` says that it is evaluated in another SELECT than the call. If `is_moved` is

@@ -340,19 +340,20 @@ class Scanner {
     /// Reads `name [(columns)] AS [MATERIALIZED]`, up to the bracket of the body.
     bool read_cte() {
         SqlReader ahead = reader_;
-        const auto name = ahead.take_name();
+        const std::string name = ahead.peek().value();
+        if (!ahead.take_name()) return false;
         skip_flat_list(ahead);
         if (ahead.take({"using", "key"})) skip_flat_list(ahead);
-        if (!name || !ahead.take({"as"})) return false;
+        if (!ahead.take({"as"})) return false;
         ahead.take({"not"});
         ahead.take({"materialized"});
         if (!ahead.peek().is_sign('(')) return false;
         reader_ = ahead;
         previous_ = {};
         if (frame().is_recursive)
-            cte_order_.push_back(ctes_.insert(lower_ascii(*name)));
+            cte_order_.push_back(ctes_.insert(name));
         else
-            frame().pending_cte = lower_ascii(*name);
+            frame().pending_cte = name;
         return true;
     }
 
@@ -364,7 +365,7 @@ class Scanner {
     }
 
     void add_table(Reference name, bool may_have_alias) {
-        if (name.parts.size() == 1 && ctes_.contains(lower_ascii(name.parts[0]))) return;
+        if (name.parts.size() == 1 && ctes_.contains(name.parts[0])) return;
         if (may_have_alias && !starts_alias(reader_)) name.form = Form::kUnaliased;
         found_.push_back(std::move(name));
     }
@@ -667,7 +668,7 @@ class Scanner {
     SqlToken previous_;
     SqlToken before_previous_;
     std::vector<Frame> frames_ = {Frame()};
-    /// The lowercase names of the visible common table expressions, and their order of definition.
+    /// The names of the visible common table expressions, and their order of definition.
     std::multiset<std::string> ctes_;
     std::vector<std::multiset<std::string>::iterator> cte_order_;
     /// The kind of the objects that the statement lists with commas.

@@ -18,11 +18,11 @@ using Resolved = contract::Result<std::optional<Name>>;
 constexpr std::string_view kDefaultDatabase = "dlog";
 
 std::optional<std::string> existing_schema(const Scope& scope, const std::string& schema) {
-    if (equal_ignoring_case(schema, kPublic)) return std::string(kPublic);
+    if (schema == kPublic) return schema;
     if (!check_namespace_name("schema", schema)) return std::nullopt;
-    const auto topic = scope.directory.find_namespace(schema_topic(scope.database, schema));
-    if (!topic) return std::nullopt;
-    return topic->substr(database_topic(scope.database).size(), schema.size());
+    const std::string topic = schema_topic(scope.database, schema);
+    if (scope.directory.find_namespace(topic) != topic) return std::nullopt;
+    return schema;
 }
 
 /// A leading dot would turn the prefix of a schema into that of a database.

@@ -256,10 +256,9 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
     topic.cleanup_generation = view.topic->cleanup_generation;
     topic.is_copy = view.config.is_copy;
     topic.tenant_prefix = access::in_tenant(view.tenant);
-    if (const auto owner = access::parse_caller(view.descriptor().live.owner)) {
+    if (!view.descriptor().live.owner.empty()) {
         topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
-        topic.is_own = owner->principal == privileges_.caller().principal &&
-                       owner->is_owner == privileges_.caller().is_owner;
+        topic.is_own = owns_live_query(view);
     }
     describe_subjects(core_, view.topic->id, topic);
     if (view.config.encrypts_values) {
@@ -663,6 +662,12 @@ port::Task<void> NodeLog::close() {
     if (client_ != nullptr) ended_clients_.push_back(std::move(client_));
     for (auto& client : ended_clients_) co_await client->close();
     ended_clients_.clear();
+}
+
+bool NodeLog::owns_live_query(const node::TopicView& view) const {
+    const auto owner = access::parse_caller(view.descriptor().live.owner);
+    return owner && owner->principal == privileges_.caller().principal &&
+           owner->is_owner == privileges_.caller().is_owner;
 }
 
 }  // namespace dlog::supervisor

@@ -66,6 +66,8 @@ class NodeLog {
     [[nodiscard]] ipc::TopicList find_topic(std::string_view name) const;
     /// Returns whether the user may learn whether a topic with this name exists.
     [[nodiscard]] bool may_know(std::string_view name) const;
+    /// Whether the topic is a live query that runs as the session's user.
+    [[nodiscard]] bool owns_live_query(const node::TopicView& view) const;
     /// See `contract::Log::is_granted`. Returns false for topics hidden from the session.
     [[nodiscard]] bool is_granted(std::string_view user, contract::Privilege privilege,
                                   std::string_view topic) const;

@@ -1,5 +1,6 @@
 #include "builtins/engine/builtin.h"
 
+#include <array>
 #include <map>
 #include <utility>
 
@@ -72,7 +73,8 @@ struct ChosenOverload : duckdb::FunctionData, duckdb::ScalarFunctionInfo {
 struct LastRegexp : duckdb::FunctionLocalState {
     std::string pattern;
     std::string flags;
-    std::optional<builtins::Regexp> regexp;
+    /// For texts without and with letters outside ASCII.
+    std::array<std::optional<builtins::Regexp>, 2> compiled;
 };
 
 void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
@@ -234,12 +236,18 @@ const builtins::Regexp& Call::regexp(std::string_view pattern, std::string_view 
     auto& state = state_.Cast<duckdb::ExecuteFunctionState>().local_state;
     if (!state) state = duckdb::make_uniq<LastRegexp>();
     auto& last = state->Cast<LastRegexp>();
-    if (!last.regexp || last.pattern != pattern || last.flags != flags) {
-        last.regexp = value_or_raise(builtins::Regexp::make(pattern, flags));
+    if (last.pattern != pattern || last.flags != flags) {
+        last.compiled = {};
         last.pattern = pattern;
         last.flags = flags;
     }
-    return *last.regexp;
+    // Only a class or a word boundary depends on the alphabet. The text is always the first
+    // argument.
+    const bool is_unicode = (pattern.contains('\\') || pattern.contains("[:")) &&
+                            builtins::has_letter_outside_ascii(text(0));
+    auto& compiled = last.compiled.at(is_unicode ? 1 : 0);
+    if (!compiled) compiled = value_or_raise(builtins::Regexp::make(pattern, flags, is_unicode));
+    return *compiled;
 }
 
 ZoneLookup& Call::zones() {

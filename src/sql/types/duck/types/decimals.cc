@@ -4,6 +4,7 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <duckdb/common/operator/cast_operators.hpp>
 #include <limits>
 
 #include <duckdb/common/types/decimal.hpp>
@@ -179,6 +180,34 @@ bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
     return fits;
 }
 
+/// DuckDB checks the range before it rounds, so 32767.6 would wrap around.
+template <class Float, class Integer>
+bool cast_float_to_integer(Vector& source, Vector& result, idx_t count,
+                           duckdb::CastParameters& parameters) {
+    constexpr auto kLeast = static_cast<Float>(std::numeric_limits<Integer>::min());
+    bool fits = true;
+    duckdb::UnaryExecutor::ExecuteWithNulls<Float, Integer>(
+        source, result, count, [&](Float number, duckdb::ValidityMask& mask, idx_t row) {
+            const Float whole = std::nearbyint(number);
+            if (whole >= kLeast && whole < -kLeast) return static_cast<Integer>(whole);
+            const std::string reason = postgres_name(result.GetType()) + " out of range";
+            if (parameters.error_message == nullptr)
+                raise(sqlstate::kNumericValueOutOfRange, reason);
+            duckdb::HandleCastError::AssignError(reason, parameters);  // TRY_CAST
+            fits = false;
+            mask.SetInvalid(row);
+            return Integer();
+        });
+    return fits;
+}
+
+template <class Float>
+duckdb::cast_function_t float_to_integer(const LogicalType& to) {
+    if (to.id() == LogicalTypeId::SMALLINT) return cast_float_to_integer<Float, std::int16_t>;
+    if (to.id() == LogicalTypeId::INTEGER) return cast_float_to_integer<Float, std::int32_t>;
+    return cast_float_to_integer<Float, std::int64_t>;
+}
+
 /// Returns null where DuckDB's own cast is correct.
 duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const LogicalType& from,
                                        const LogicalType& to) {
@@ -187,6 +216,8 @@ duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const L
                                                : cast_text_to_float<double>;
     if (to.id() == LogicalTypeId::FLOAT) return decimal_to_float<float>(from);
     if (to.id() == LogicalTypeId::DOUBLE) return decimal_to_float<double>(from);
+    if (to.IsIntegral() && from.id() == LogicalTypeId::FLOAT) return float_to_integer<float>(to);
+    if (to.IsIntegral() && from.id() == LogicalTypeId::DOUBLE) return float_to_integer<double>(to);
     if (to.IsIntegral()) return cast_text_to_integer;
     return from.id() == LogicalTypeId::VARCHAR || is_inexact_cast(from, to) ? cast_to_decimal
                                                                             : nullptr;
@@ -272,6 +303,8 @@ void add_number_casts(duckdb::DatabaseInstance& database) {
     };
     for (const LogicalTypeId to : {FLOAT, DOUBLE}) add(DECIMAL, to);
     for (const LogicalTypeId to : {SMALLINT, INTEGER, BIGINT, FLOAT, DOUBLE}) add(VARCHAR, to);
+    for (const LogicalTypeId from : {FLOAT, DOUBLE})
+        for (const LogicalTypeId to : {SMALLINT, INTEGER, BIGINT}) add(from, to);
     for (const LogicalTypeId from : {VARCHAR, FLOAT, DOUBLE, DECIMAL}) add(from, DECIMAL);
     for (const LogicalType& from : {LogicalType::JSON(), jsonb_type()}) add(from, DECIMAL);
 }

@@ -14,6 +14,7 @@
 #include "duck/plan_expressions.h"
 #include "duck/types/jsonb_type.h"
 #include "duck/types/sort_key.h"
+#include "pgtypes/types.h"
 
 namespace dlog::duck {
 namespace {
@@ -64,7 +65,17 @@ bool depends_on_order(const duckdb::Expression& expression) {
            is_order_comparison(expression.GetExpressionType());
 }
 
+/// These are stored as text, whose order is not theirs.
+void expect_no_range_or_shape(const duckdb::LogicalType& type) {
+    const pgtypes::PgType* const kept =
+        type.HasAlias() ? pgtypes::find_type(type.GetAlias()) : nullptr;
+    if (kept != nullptr && kept->form >= pgtypes::Form::kShape)
+        reject("values of type " + std::string(kept->name) + " cannot be ordered",
+               "Cast them to text if any order will do.");
+}
+
 void expect_ordered_type(const duckdb::Expression& operand) {
+    expect_no_range_or_shape(operand.return_type);
     if (operand.return_type.IsJSONType())
         raise(sqlstate::kUndefinedFunction, "values of type json have no order", kJsonCastHint);
 }
@@ -73,6 +84,7 @@ void sort_json_by_value(duckdb::ClientContext& context,
                         duckdb::vector<duckdb::BoundOrderByNode>& orders) {
     const auto is_json = [](const duckdb::LogicalType& type) { return type.IsJSONType(); };
     for (duckdb::BoundOrderByNode& order : orders) {
+        expect_no_range_or_shape(order.expression->return_type);
         if (!duckdb::TypeVisitor::Contains(order.expression->return_type, is_json)) continue;
         const auto type = duckdb::TypeVisitor::VisitReplace(
             order.expression->return_type,

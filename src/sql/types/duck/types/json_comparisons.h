@@ -10,7 +10,8 @@ namespace dlog::duck {
 /// the number's type, so that `4.4 > 4` is false.
 void add_json_number_check(duckdb::ClientContext& context);
 
-/// Rejects `<`, BETWEEN, min(), max() and the like for JSON, which DuckDB would compare as text.
+/// Rejects `<`, BETWEEN, min(), max() and the like for JSON, which DuckDB would compare as text,
+/// and any order of ranges and geometric values.
 /// Makes every ORDER BY sort it by value, as JSONB.
 void correct_json_order(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 

@@ -200,10 +200,11 @@ std::optional<std::string> rounded_time(std::string_view text, const LogicalType
     std::string reason;
     if (!duckdb::Value(std::string(text)).DefaultTryCastAs(type, time, &reason, false))
         return std::nullopt;
-    if (type.id() == TIME) return duckdb::Value::TIME(time.GetValue<duckdb::dtime_t>() + 1).ToString();
+    if (type.id() == TIME)
+        return duckdb::Value::TIME(time.GetValue<duckdb::dtime_t>() + std::int64_t{1}).ToString();
     if (type.id() == TIME_TZ) {
         const auto zoned = time.GetValueUnsafe<duckdb::dtime_tz_t>();
-        return duckdb::Value::TIMETZ({zoned.time() + 1, zoned.offset()}).ToString();
+        return duckdb::Value::TIMETZ({zoned.time() + std::int64_t{1}, zoned.offset()}).ToString();
     }
     const duckdb::timestamp_t next(time.GetValueUnsafe<std::int64_t>() + 1);
     return duckdb::Value::TIMESTAMP(next).ToString() + (type.id() == TIMESTAMP_TZ ? "+00" : "");
@@ -228,7 +229,8 @@ bool store_directly(std::string_view text, const LogicalType& type, Vector& vect
         case LogicalTypeId::TIMESTAMP_TZ:
             return store_timestamp<duckdb::timestamp_tz_t>(view, vector, row);
         case LogicalTypeId::DATE:
-            return duckdb::TryCast::Operation(view, FlatVector::GetData<duckdb::date_t>(vector)[row], false);
+            return duckdb::TryCast::Operation(
+                view, FlatVector::GetData<duckdb::date_t>(vector)[row], false);
         case LogicalTypeId::UUID:
             return duckdb::UUID::FromString(std::string(text),
                                             FlatVector::GetData<duckdb::hugeint_t>(vector)[row]);
@@ -328,7 +330,8 @@ struct CastInput {
             json += "null";
         else if (is_padded && yyjson_is_str(value))
             append_json_string(json, without_padding(text_of(value)));
-        else if (const auto time = yyjson_is_str(value) ? rounded_time(text_of(value), type) : std::nullopt)
+        else if (const auto time =
+                     yyjson_is_str(value) ? rounded_time(text_of(value), type) : std::nullopt)
             append_json_string(json, *time);
         else if (holds_json(type))
             append_json_string(json, nested_json_text(value, type));
@@ -457,7 +460,8 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
     if (!yyjson_is_str(value)) return store_cast(written(value), to.type, vector, row);
     if (is_inexact_time(text_of(value), to.type)) return false;
     return store_directly(text_of(value), to.type, vector, row) ||
-           store_cast(rounded_time(text_of(value), to.type).value_or(std::string(text_of(value))), to.type, vector, row);
+           store_cast(rounded_time(text_of(value), to.type).value_or(std::string(text_of(value))),
+                      to.type, vector, row);
 }
 
 /// Some DuckDB casts throw even in try mode, such as those of a MAP's keys.

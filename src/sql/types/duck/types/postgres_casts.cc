@@ -121,11 +121,10 @@ class InputReader {
         if (const auto given = pgtypes::parse_bytes(text))
             return duckdb::StringVector::AddStringOrBlob(result_, *given);
         const duckdb::string_t escaped(text.data(), static_cast<std::uint32_t>(text.size()));
-        const bool is_odd_hex = text.starts_with("\\x") &&
-                                text.find_first_not_of("0123456789abcdefABCDEF", 2) == text.npos;
+        const bool is_bad_hex = text.starts_with("\\x") && !text.substr(2).contains('\\');
         std::string reason;
         duckdb::CastParameters lenient(false, &reason);
-        if (idx_t size = 0; is_odd_hex || !duckdb::Blob::TryGetBlobSize(escaped, size, lenient))
+        if (idx_t size = 0; is_bad_hex || !duckdb::Blob::TryGetBlobSize(escaped, size, lenient))
             return kInvalidInput;
         return duckdb::StringVector::AddStringOrBlob(result_, duckdb::Blob::ToBlob(escaped));
     }
@@ -152,7 +151,9 @@ contract::Error input_error(TimeError fault, const LogicalType& type, std::strin
     if (fault == TimeError::kRange)
         return {.sqlstate = sqlstate::kDatetimeFieldOverflow,
                 .message = "date/time field value out of range: " + builtins::cited(text)};
+    const bool is_hex = type.id() == LogicalTypeId::BLOB && text.starts_with("\\x");
     return {.sqlstate = is_time_type(type) ? sqlstate::kInvalidDatetimeFormat
+                        : is_hex           ? sqlstate::kInvalidParameterValue
                                            : sqlstate::kInvalidTextRepresentation,
             .message = "invalid input syntax for type " + postgres_name(type) + ": " +
                        builtins::cited(text)};

@@ -15,6 +15,7 @@
 #include "duck/types/json_fields.h"
 #include "duck/types/jsonb_type.h"
 #include "duck/vectors.h"
+#include "pgtypes/network.h"
 
 namespace dlog::duck {
 namespace {
@@ -22,6 +23,11 @@ namespace {
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Vector;
+
+bool is_network_address(const LogicalType& type) {
+    return type.id() == LogicalTypeId::VARCHAR && type.HasAlias() &&
+           (type.GetAlias() == "INET" || type.GetAlias() == "CIDR");
+}
 
 /// DuckDB calls this for each comparison operand, sort key and grouping key.
 bool compare_by_key(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::Expression>& operand,
@@ -47,6 +53,8 @@ void append_sort_key(std::string& key, const duckdb::Value& value) {
     // No DuckDB sort key is a prefix of another, so they can be concatenated.
     Vector scalar(is_jsonb(type)
                       ? Value::BLOB_RAW(builtins::sort_key(duckdb::StringValue::Get(value)))
+                  : is_network_address(type)
+                      ? Value::BLOB_RAW(pgtypes::address_sort_key(duckdb::StringValue::Get(value)))
                   : type == LogicalType::INTERVAL
                       ? Value::INTERVAL(normalized(duckdb::IntervalValue::Get(value)))
                       : value);
@@ -98,7 +106,9 @@ duckdb::interval_t normalized(duckdb::interval_t interval) {
 }
 
 bool needs_sort_key(const LogicalType& type) {
-    return contains_jsonb(type) || duckdb::TypeVisitor::Contains(type, LogicalTypeId::INTERVAL);
+    return duckdb::TypeVisitor::Contains(type, [](const LogicalType& part) {
+        return is_jsonb(part) || part.id() == LogicalTypeId::INTERVAL || is_network_address(part);
+    });
 }
 
 std::string sort_key_of(const duckdb::Value& value) {

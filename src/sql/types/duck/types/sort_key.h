@@ -14,7 +14,8 @@ const duckdb::vector<duckdb::Value>& parts_of(const duckdb::Value& nested);
 /// Returns the equal interval whose fields share one sign, with 30 days to a month and 24 hours to
 /// a day. DuckDB's `Normalize` keeps mixed signs, so `1 day -1 hour` would exceed `23:30`.
 duckdb::interval_t normalized(duckdb::interval_t interval);
-/// Whether DuckDB would compare values of this type incorrectly: it contains JSONB or intervals.
+/// Whether DuckDB would compare values of this type incorrectly: it contains JSONB, intervals or
+/// network addresses.
 bool needs_sort_key(const duckdb::LogicalType& type);
 
 /// Returns a byte-comparable sort key for values of one type. JSONB is ordered by value, not text.

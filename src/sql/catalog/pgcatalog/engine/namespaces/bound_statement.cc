@@ -13,6 +13,7 @@
 #include "duck/errors.h"
 #include "pgcatalog/engine/namespaces/session_scope.h"
 #include "statements/names/binding.h"
+#include "statements/parser/error_positions.h"
 
 namespace dlog::duck {
 namespace {
@@ -55,7 +56,9 @@ class BoundStatement final : public contract::Statement {
         }
         if (current_ && bound == bound_) return {};
         auto prepared = hooks_.prepare(bound);
-        if (!prepared && bound != text_) prepared.error().position = 0;
+        if (!prepared)
+            prepared.error().position =
+                parser::original_position(text_, bound, prepared.error().position);
         if (!prepared) return std::unexpected(std::move(prepared).error());
         const auto is_same = [](const contract::Column& one, const contract::Column& other) {
             return one.name == other.name && one.type == other.type && one.is_list == other.is_list;

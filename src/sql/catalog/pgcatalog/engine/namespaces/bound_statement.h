@@ -20,8 +20,7 @@ struct BindingHooks {
 };
 
 /// As in PostgreSQL, the statement is prepared again if its names have a different meaning at an
-/// execution, because the search path or the objects in it have changed. Errors have no position
-/// if binding has changed the text.
+/// execution, because the search path or the objects in it have changed.
 contract::Result<std::unique_ptr<contract::Statement>> prepare_bound(duckdb::ClientContext& context,
                                                                      std::string_view text,
                                                                      BindingHooks hooks);

@@ -1,0 +1,21 @@
+/// Tells the name resolver (translate/scopes) which columns a session's tables have.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "duck/duckdb.h"
+#include "translate/scopes/resolver.h"
+
+namespace dlog::duck {
+
+/// The context must outlive the result. The SQL of a stored object sees no temporary table.
+[[nodiscard]] FindRelation relations_of(duckdb::ClientContext& context, bool is_stored);
+
+/// Resolves the SELECT of a view. If `table` is not empty, that topic is taken to have `columns`.
+[[nodiscard]] ResolvedQuery resolve_view_query(duckdb::ClientContext& context,
+                                               const std::string& query,
+                                               const std::string& table = {},
+                                               const std::vector<std::string>& columns = {});
+
+}  // namespace dlog::duck
