@@ -253,4 +253,5 @@ nav:
           - decisions/0086-health-and-metadata-leases.md
           - decisions/0087-core-and-features.md
           - decisions/0088-toolchain.md
+          - decisions/0089-names-and-plans.md
   - FAQ: faq.md

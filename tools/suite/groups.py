@@ -294,7 +294,7 @@ GROUPS = {
     "long_differential": python_slice("new random statements on topics, DuckDB and PostgreSQL", 15,
                                       "tests/sql/differential", "--numprocesses=2",
                                       "-k", "not (catalog_test or regression_test or random_scripts_test or "
-                                      "examples_test)",
+                                      "paired_scripts_test)",
                                       DLOG_SEED=str(NEW_SEED), DLOG_SEEDS="1000"),
     "sql_scripts": python_slice("new random scripts with DML, DDL and views, compared with PostgreSQL", 6,
                                 "tests/sql/differential/random_scripts_test.py", "--numprocesses=2",

@@ -36,7 +36,7 @@ function statementFor(range: Range, fits: string, isFailed: boolean): string {
   return `WITH found AS (
   SELECT trace_id, epoch_us(max(timestamp) FILTER (${fits})) AS found_us FROM dlog_traces
   WHERE ${within(range)} AND (${fits}${isFailed ? " OR status = 'error'" : ''})
-  GROUP BY trace_id HAVING found_us IS NOT NULL${isFailed ? " AND bool_or(status = 'error')" : ''}
+  GROUP BY trace_id HAVING bool_or(${fits})${isFailed ? " AND bool_or(status = 'error')" : ''}
   ORDER BY found_us DESC LIMIT ${tracesMax})
 SELECT trace_id AS id, ${ofRoot('span_name')} AS name, ${ofRoot('service')} AS service,
   ${start} AS start_us, max(epoch_us(timestamp) + ${durationUs}) - ${start} AS duration_us, found_us,

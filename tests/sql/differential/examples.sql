@@ -1,5 +1,5 @@
 -- Statements that DLog must answer as PostgreSQL does, and not with an error of its own. A blank line starts a new
--- script. Each has the tables of examples_test.py.
+-- script. Each has the tables of paired_scripts_test.py.
 
 -- a write changes each row once
 UPDATE t SET a = t.a + 1 FROM u WHERE u.a = t.a RETURNING t.id;

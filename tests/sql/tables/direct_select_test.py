@@ -236,11 +236,11 @@ def test_a_cached_plan_reads_its_literals_in_the_current_style(sql, condition, s
 def test_a_plan_that_is_large_once_bound_is_not_cached(sql):
     def doubled(times: int) -> str:
         # The size of each output is limited, but not their sum.
-        output = "nullif(" * times + "id" + ", 0)" * times
+        output = "CASE " * times + "id" + " WHEN 0 THEN 0 WHEN 1 THEN 1 END" * times
         return f"SELECT {', '.join(f'{output} + {i}' for i in range(12))} FROM picks ORDER BY id LIMIT 1"
 
     assert is_direct(sql, doubled(3))
-    assert not is_direct(sql, doubled(8))
+    assert not is_direct(sql, doubled(7))
 
 
 def test_long_join_values_are_not_copied_into_a_condition(sql):

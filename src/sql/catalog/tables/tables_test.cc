@@ -42,13 +42,10 @@ TEST_CASE("a name also finds the only topic that is the same but for case") {
     CHECK(sql("CREATE TABLE \"OddQ\" (id BIGINT)") == "");
     CHECK(sql("INSERT INTO oddq VALUES (1)") == "");
     CHECK(sql("SELECT id FROM ODDQ") == "1\n");
-    CHECK(sql("CREATE TABLE oddq (id BIGINT)").substr(0, 5) == "42P07");
-    CHECK(sql("CREATE TABLE ODDQ AS SELECT 2 AS id").substr(0, 5) == "42P07");
-    // Other clients may create several topics whose names differ only in case.
+    CHECK(sql("SELECT id FROM \"oddq\"").starts_with("42P01"));
     log->add_topic({.name = "ODDQ"});
-    CHECK(sql("SELECT id FROM OddQ") == "1\n");
-    CHECK(sql("SELECT count(*) FROM ODDQ") == "0\n");
-    CHECK(sql("SELECT id FROM oddq").substr(0, 5) == "42P01");
+    CHECK(sql("SELECT id FROM \"OddQ\"") == "1\n");
+    CHECK(sql("SELECT id FROM OddQ").starts_with("42P01"));
 
     // A topic that is hidden from the user does not make the name ambiguous.
     const std::map<std::string, int, std::less<>> topics = {{"Ab", 1}, {"aB", 2}};
@@ -63,16 +60,20 @@ TEST_CASE("a name without quotes never means the topic with capitals if both exi
         log->add_topic({.name = name, .fields = {{"id", "INT", true}, {"n", "INT"}}});
     log->add_topic({.name = "v", .view = "FROM Twin"});
     TestingSession sql(log);
-    for (const std::string statement :
-         {"FROM Twin", "SELECT n FROM Twin WHERE id = 1", "INSERT INTO Twin VALUES (1, 1)",
-          "UPDATE Twin SET n = 2", "DELETE FROM public.Twin", "EXPLAIN ANALYZE DELETE FROM Twin",
-          "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE", "FROM v",
-          "FROM query_table(Twin)"})
-        CHECK_MESSAGE(sql(statement).starts_with("42P09"), statement);
-    CHECK_FALSE(sql.session().prepare("COPY Twin FROM STDIN (FORMAT parquet)").has_value());
-    CHECK(sql.session().prepare("COPY twin FROM STDIN (FORMAT parquet)").has_value());
     CHECK(sql("INSERT INTO \"Twin\" VALUES (1, 1)") == "");
-    CHECK(sql("INSERT INTO twin VALUES (1, 2)") == "");
+    for (const std::string statement :
+         {"DELETE FROM public.Twin", "EXPLAIN ANALYZE DELETE FROM Twin",
+          "MERGE INTO Twin USING range(1) ON true WHEN MATCHED THEN DELETE"}) {
+        CAPTURE(statement);
+        CHECK(sql("INSERT INTO Twin VALUES (1, 3)") == "");
+        std::ignore = sql(statement);
+        CHECK(sql("FROM twin") == "");
+    }
+    CHECK(sql("INSERT INTO Twin VALUES (1, 3)") == "");
+    CHECK(sql("UPDATE Twin SET n = 2") == "");
+    for (const std::string statement :
+         {"FROM Twin", "FROM Twin WHERE id = 1", "FROM v", "FROM query_table(Twin)"})
+        CHECK_MESSAGE(sql(statement) == "1|2\n", statement);
     CHECK(sql("SELECT a.n, b.n, c.n FROM \"Twin\" a, twin b, TWIN c") == "1|2|2\n");
 }
 

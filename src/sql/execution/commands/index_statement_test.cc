@@ -37,7 +37,7 @@ TEST_CASE("an index is a line in the topic's setting, named as in PostgreSQL") {
     CHECK(shop.sql.run("DROP INDEX IF EXISTS public.pair, nothing, \"Like\" CASCADE").tag ==
           "DROP INDEX");
     CHECK(shop.sql("DROP INDEX CONCURRENTLY sales_city_idx") == "");
-    CHECK(shop.sql("ALTER TABLE sales DROP COLUMN day") == "");
+    CHECK(shop.sql("ALTER TABLE sales DROP COLUMN \"Day\"") == "");
     CHECK(shop.setting() == "sales_city_idx1 btree (city)");
 
     const std::string table(40, 't');

@@ -603,7 +603,7 @@ TEST_CASE("an engine cannot truncate records that are not written yet") {
     CHECK(plan_ddl(cluster, change) == "40001");
 }
 
-TEST_CASE("an engine cannot rename a live view") {
+TEST_CASE("an engine cannot rename a live view that its user does not own") {
     DdlCluster cluster(1);
     cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
         return create_replicated(wire, "v", 1,
@@ -612,7 +612,7 @@ TEST_CASE("an engine cannot rename a live view") {
     for (const std::string table : {"t", "v"}) {
         EngineChange change = empty_change_of(cluster, table);
         change.new_name = "renamed";
-        CHECK(plan_ddl(cluster, change) == (table == "v" ? "0A000" : "done"));
+        CHECK(plan_ddl(cluster, change) == (table == "v" ? "42501" : "done"));
     }
 }
 

@@ -27,8 +27,9 @@ TEST_CASE("bytes are read in the form that PostgreSQL writes") {
     CHECK(sql(R"(INSERT INTO t VALUES (1, '\x616263'))") == "");
     CHECK(sql(R"(INSERT INTO t VALUES (2, '\x616263'::bytea), (3, '\x'::BYTEA), (4, '\x6a6B'))") ==
           "");
-    CHECK(sql(R"(INSERT INTO t VALUES (5, '\x61\x62'), (6, '\x61z'))") == "");
-    CHECK(sql("SELECT b FROM t ORDER BY id") == "abc\nabc\n\njk\nab\naz\n");
+    CHECK(sql(R"(INSERT INTO t VALUES (5, '\x61\x62'))") == "");
+    CHECK(sql(R"(INSERT INTO t VALUES (6, '\x61z'))").starts_with("22023"));
+    CHECK(sql("SELECT b FROM t ORDER BY id") == "abc\nabc\n\njk\nab\n");
     CHECK(sql(R"(SELECT id FROM t WHERE b = '\x6a6b')") == "4\n");
     CHECK(sql(R"(SELECT '\x6162', '\x6162'::bytea)") == "\\x6162|ab\n");
     // Because of its alias, the first statement looks like a CALL until it is parsed.
