@@ -45,7 +45,7 @@ TEST_CASE("a name also finds the only topic that is the same but for case") {
     CHECK(sql("SELECT id FROM \"oddq\"").starts_with("42P01"));
     log->add_topic({.name = "ODDQ"});
     CHECK(sql("SELECT id FROM \"OddQ\"") == "1\n");
-    CHECK(sql("SELECT id FROM OddQ").starts_with("42P01"));
+    CHECK(sql("SELECT id FROM oddq").starts_with("42P01"));
 
     // A topic that is hidden from the user does not make the name ambiguous.
     const std::map<std::string, int, std::less<>> topics = {{"Ab", 1}, {"aB", 2}};
@@ -71,9 +71,10 @@ TEST_CASE("a name without quotes never means the topic with capitals if both exi
     }
     CHECK(sql("INSERT INTO Twin VALUES (1, 3)") == "");
     CHECK(sql("UPDATE Twin SET n = 2") == "");
-    for (const std::string statement :
-         {"FROM Twin", "FROM Twin WHERE id = 1", "FROM v", "FROM query_table(Twin)"})
+    for (const std::string statement : {"FROM Twin", "FROM Twin WHERE id = 1", "FROM v"})
         CHECK_MESSAGE(sql(statement) == "1|2\n", statement);
+    // The argument is a string, and so keeps its case.
+    CHECK(sql("FROM query_table('Twin')") == "1|1\n");
     CHECK(sql("SELECT a.n, b.n, c.n FROM \"Twin\" a, twin b, TWIN c") == "1|2|2\n");
 }
 
