@@ -183,7 +183,7 @@ def test_only_cluster_administrators_can_use_the_topic_of_peers():
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "all", "--topic", "*", "--topic", TOPIC)
         dlog_at(owner, "acl", "add", "--allow", "*", "--operation", "create", "--operation", "describe", "--cluster")
         dlog(node, "sql", "-c", "CREATE TABLE t (v TEXT)")
-        for command in [("topic", "create", TOPIC), ("topic", "create", "_dlog.tunnel"), ("produce", TOPIC),
+        for command in [("topic", "create", TOPIC), ("produce", TOPIC),
                         ("sql", "-c", f"CREATE TABLE {TOPIC} (v TEXT)"),
                         ("sql", "-c", f"ALTER TABLE t RENAME TO {TOPIC}")]:
             dlog(node, *command, text="forged\n", code=1)

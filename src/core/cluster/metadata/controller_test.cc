@@ -99,7 +99,6 @@ TEST_CASE("each rule on a new topic has Kafka's error code") {
     apply_all(state, create(state, {{.name = "a.b"}}).records);
     CHECK(rejection_of(state, {.name = "fine"}) == ErrorCode::kNone);
     CHECK(rejection_of(state, {.name = "a.b"}) == ErrorCode::kTopicAlreadyExists);
-    CHECK(rejection_of(state, {.name = "a_b"}) == ErrorCode::kInvalidTopicException);
     CHECK(rejection_of(state, {.name = "no/slash"}) == ErrorCode::kInvalidTopicException);
     CHECK(rejection_of(state, {.name = "t", .partition_count = 0}) ==
           ErrorCode::kInvalidPartitions);
@@ -141,16 +140,16 @@ TEST_CASE("a manual assignment is taken when it is whole and names known nodes")
           ErrorCode::kInvalidRequest);
 }
 
-TEST_CASE("a request that names a topic twice, or two that collide, refuses them") {
+TEST_CASE("a request that names a topic twice is rejected") {
     State state;
     start_node(state);
     auto twice = create(state, {{.name = "t"}, {.name = "t"}, {.name = "u"}});
     CHECK(twice.reply[0].second.error().code == ErrorCode::kInvalidRequest);
     CHECK(twice.reply[1].second.error().code == ErrorCode::kInvalidRequest);
     CHECK(twice.reply[2].second.has_value());
-    auto collide = create(state, {{.name = "x.y"}, {.name = "x_y"}});
-    CHECK(collide.reply[0].second.has_value());
-    CHECK(collide.reply[1].second.error().code == ErrorCode::kInvalidTopicException);
+    auto similar = create(state, {{.name = "x.y"}, {.name = "x_y"}});
+    CHECK(similar.reply[0].second.has_value());
+    CHECK(similar.reply[1].second.has_value());
 }
 
 TEST_CASE("no table or view has the name of another topic in another case") {
@@ -200,7 +199,7 @@ TEST_CASE("a topic is deleted by name or id, and its name is free again") {
     apply_all(state, decision.records);
     CHECK(state.topics().empty());
     CHECK(state.partition_count() == 0);
-    CHECK(rejection_of(state, {.name = "a_b"}) == ErrorCode::kNone);
+    CHECK(rejection_of(state, {.name = "a.b"}) == ErrorCode::kNone);
 }
 
 TEST_CASE("deleting a topic twice in one request deletes nothing") {

@@ -71,7 +71,6 @@ class History {
     std::int32_t any(std::int32_t last) {
         return static_cast<std::int32_t>(random_.between(1, last));
     }
-    /// Some of these names collide.
     std::string topic() { return (random_.chance(1, 2) ? "a." : "a_") + std::to_string(any(3)); }
     void change_node() {
         const NodeId node(any(8));
@@ -241,7 +240,6 @@ void check_equal(const State& a, const State& b) {
         REQUIRE(other != nullptr);
         CHECK(*topic == *other);
         CHECK(b.topic(topic->id) == other);
-        CHECK(a.collision_of(name) == b.collision_of(name));
     }
 }
 

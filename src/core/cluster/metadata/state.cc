@@ -115,12 +115,6 @@ TopicPtr State::topic(TopicId id) const {
     return found == names_.end() ? nullptr : topic(found->second);
 }
 
-std::string_view State::collision_of(std::string_view name) const {
-    if (!may_collide(name)) return {};
-    const auto found = collisions_.find(collision_key(name));
-    return found == collisions_.end() ? std::string_view{} : found->second;
-}
-
 NodeLoad State::load_of(NodeId node) const {
     const auto found = loads_.find(node);
     return found == loads_.end() ? NodeLoad{} : found->second;
@@ -201,7 +195,6 @@ void State::fold(const TopicRecord& record) {
     topic->catalog = {.first_name = record.name, .current = {.name = record.name}};
     names_.set(record.topic_id, record.name);
     unshared_.insert(record.topic_id);
-    if (may_collide(record.name)) collisions_.set(collision_key(record.name), record.name);
     topics_.set(record.name, std::move(topic));
     DLOG_ASSERT(names_.size() == topics_.size(), names_.size(), topics_.size());
 }
@@ -264,7 +257,6 @@ void State::fold(const RemoveTopicRecord& record) {
     partition_count_ -= found->second->partitions.size();
     for (const PartitionState& partition : found->second->partitions) subtract_load(partition);
     const std::string topic_name = name->second;
-    if (may_collide(topic_name)) collisions_.erase(collision_key(topic_name));
     unshared_.erase(record.topic_id);
     topics_.erase(topic_name);
     names_.erase(record.topic_id);

@@ -135,8 +135,6 @@ class State {
     /// Returns null if there is no such topic.
     [[nodiscard]] TopicPtr topic(std::string_view name) const;
     [[nodiscard]] TopicPtr topic(TopicId id) const;
-    /// Returns the name of a topic that `name` collides with, or an empty string.
-    [[nodiscard]] std::string_view collision_of(std::string_view name) const;
     /// Returns kNoEpoch for a node that never registered.
     [[nodiscard]] LeaderEpoch epoch_of(NodeId node) const;
     /// Returns the dynamic settings of a node; kEveryNode gives the cluster-wide ones.
@@ -173,7 +171,7 @@ class State {
     }
     /// The most recently finished changes, oldest first.
     [[nodiscard]] std::span<const FinishedChange> finished_changes() const;
-    /// True if a pending change gives a topic this name, or one that collides with it.
+    /// True if a pending change gives a topic this name.
     [[nodiscard]] bool is_reserved(std::string_view name) const;
 
   private:
@@ -233,8 +231,6 @@ class State {
     std::int16_t feature_level_ = 0;
     TopicMap topics_;
     SharedMap<TopicId, std::string> names_;
-    /// The topic names that contain '.' or '_', keyed by the name with every '.' replaced by '_'.
-    SharedMap<std::string, std::string> collisions_;
     /// Nodes without dynamic settings have no entry.
     std::map<NodeId, ConfigMap> broker_configs_;
     SharedMap<std::string, ConfigMap> group_configs_;
@@ -255,7 +251,7 @@ class State {
     LogKeysPtr log_keys_;
     AdoptedKeys adopted_keys_;
     SharedMap<ChangeId, PendingChangePtr> pending_changes_;
-    /// Keyed by the collision key of the name.
+    /// Keyed by name.
     SharedMap<std::string, ChangeId> reserved_names_;
     std::shared_ptr<const std::vector<FinishedChange>> finished_changes_;
 };

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "access/tenant.h"
 #include "base/ascii.h"
-#include "base/assert.h"
 #include "base/system_topics.h"
 #include "metadata/catalog/hidden_names.h"
 
@@ -36,35 +34,12 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
         return std::unexpected("The name " + std::string(name) +
                                " is reserved for the controller.");
     }
-    // Such a topic would prevent the brokers from creating the internal one.
-    if (const std::string key = collision_key(name); key != name && is_system_topic(key)) {
-        return std::unexpected("The name " + std::string(name) + " collides with " + key +
-                               ", which is an internal topic.");
-    }
     return {};
 }
 
 std::expected<void, std::string> check_name_for_new_topic(std::string_view name) {
-    // Such a topic could prevent a mirror from creating its journal or inventory.
-    if ((!name.starts_with(kMirrorJournalPrefix) && collision_key(name).starts_with("__mirror_")) ||
-        name.starts_with("__mirror.users_")) {
-        return std::unexpected("The name " + std::string(name) + " is reserved for mirrors.");
-    }
     if (!is_hidden_name(name)) return check_topic_name(name);
     return std::unexpected("The name " + std::string(name) + " is reserved for a hidden topic.");
-}
-
-bool may_collide(std::string_view name) {
-    return name.find_first_of("._") != std::string_view::npos;
-}
-
-std::string collision_key(std::string_view name) {
-    std::string key(name);
-    // Otherwise a tenant could detect or take a name outside its namespace, such as `acme__x`.
-    const auto prefix_size = std::ssize(access::in_tenant(access::tenant_of(name)));
-    std::replace(key.begin() + prefix_size, key.end(), '.', '_');
-    DLOG_ASSERT(key.size() == name.size(), key.size());
-    return key;
 }
 
 }  // namespace dlog::metadata

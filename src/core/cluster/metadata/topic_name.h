@@ -16,11 +16,4 @@ inline constexpr std::size_t kTopicNameLengthMax = 249;
 /// Also rejects the names that are reserved for hidden topics.
 [[nodiscard]] std::expected<void, std::string> check_name_for_new_topic(std::string_view name);
 
-/// True when `name` has a '.' or a '_', which metric names cannot tell apart.
-[[nodiscard]] bool may_collide(std::string_view name);
-
-/// Returns the name with every '.' replaced by '_', except in a tenant's prefix. Two topics with
-/// the same collision key cannot coexist.
-[[nodiscard]] std::string collision_key(std::string_view name);
-
 }  // namespace dlog::metadata

@@ -204,17 +204,6 @@ void record_created_topic(std::vector<Record>& records, const CreatedTopic& crea
     metadata::record_topic(records, topic);
 }
 
-/// Tracks the topic names accepted so far in this request, to detect collisions between them.
-struct AcceptedNames {
-    std::set<std::string> keys;
-    [[nodiscard]] bool collides(const std::string& name) const {
-        return may_collide(name) && keys.contains(collision_key(name));
-    }
-    void add(const std::string& name) {
-        if (may_collide(name)) keys.insert(collision_key(name));
-    }
-};
-
 /// Each cluster allocates producer ids from its own range, one of 2^20. A topic mirrored from
 /// another cluster contains that cluster's ids, and a new producer with such an id would have its
 /// batches dropped as duplicates. Kafka counts from 0, below all ranges. The ids stay below 2^53,
@@ -274,13 +263,9 @@ CheckedTopic check_contents(const State& state, const NewTopic& topic, const Aut
 }
 
 CheckedTopic check_topic(const State& state, const NewTopic& topic, const Author& author,
-                         const AcceptedNames& names, const Defaults& defaults, Placer& placer) {
+                         const Defaults& defaults, Placer& placer) {
     DLOG_TRY(check_new_topic_name(topic.name));
     DLOG_TRY(check_name_is_free(state, topic.name));
-    if (names.collides(topic.name)) {
-        return reject(ErrorCode::kInvalidTopicException,
-                      "Topic '" + topic.name + "' collides with another topic of this request.");
-    }
     return check_contents(state, topic, author, defaults, placer);
 }
 
@@ -382,7 +367,6 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
     std::map<std::string_view, int> times_named;
     for (const NewTopic& topic : request.topics) ++times_named[topic.name];
     const auto fits = check_request_size(request.topics, defaults);
-    AcceptedNames accepted;
     RelationNames relation_names(state);
     Placer placer(state, defaults.scatter_width, defaults.down);
     for (std::size_t i = 0; i < request.topics.size(); ++i) {
@@ -398,7 +382,7 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
             add_rejection(fits.error().code, fits.error().message);
             continue;
         }
-        auto checked = check_topic(state, topic, request.author, accepted, defaults, placer);
+        auto checked = check_topic(state, topic, request.author, defaults, placer);
         if (!checked) {
             add_rejection(checked.error().code, std::move(checked.error().message));
             continue;
@@ -409,7 +393,6 @@ Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& reque
             continue;
         }
         relation_names.add(topic.name, *created.descriptor);
-        accepted.add(topic.name);
         if (!request.validate_only) {
             created.id = ids[i];
             record_created_topic(decision.records, created, entry_of_created(request, created),

@@ -63,7 +63,7 @@ std::span<const FinishedChange> State::finished_changes() const {
 }
 
 bool State::is_reserved(std::string_view name) const {
-    return !reserved_names_.empty() && reserved_names_.contains(collision_key(name));
+    return !reserved_names_.empty() && reserved_names_.contains(name);
 }
 
 void State::fold(const CatalogEntryRecord& record) {
@@ -85,7 +85,7 @@ void State::fold(const PrepareRecord& record) {
     auto pending = std::make_shared<const PendingChange>(pending_change_of(record));
     for (const auto& [id, next] : pending->topics) {
         if (next.definition.visibility == Visibility::kVisible) {
-            reserved_names_.set(collision_key(next.definition.name), pending->id);
+            reserved_names_.set(next.definition.name, pending->id);
         }
         if (TopicState* const topic = change(id)) topic->catalog.pending = pending->id;
     }
@@ -105,7 +105,7 @@ void State::fold(const FinishRecord& record) {
     pending_changes_.erase(record.change_id);
     for (const auto& [id, next] : pending->topics) {
         if (next.definition.visibility == Visibility::kVisible) {
-            reserved_names_.erase(collision_key(next.definition.name));
+            reserved_names_.erase(next.definition.name);
         }
         TopicState* const topic = change(id);
         if (topic == nullptr) continue;
@@ -123,12 +123,10 @@ void State::commit(const PendingChange& change, HybridTime time) {
         const TopicPtr before = topic(id);
         if (before == nullptr) continue;
         topics_.erase(before->name);
-        if (may_collide(before->name)) collisions_.erase(collision_key(before->name));
         install_definition(*changed.emplace_back(std::make_shared<TopicState>(*before)), next,
                            time);
     }
     for (const std::shared_ptr<TopicState>& after : changed) {
-        if (may_collide(after->name)) collisions_.set(collision_key(after->name), after->name);
         names_.set(after->id, after->name);
         topics_.set(after->name, after);
     }

@@ -171,13 +171,10 @@ TEST_CASE("topics swap names in one change, and keep their first names and their
           ErrorCode::kTopicAlreadyExists);
     CHECK(catalog.prepare(catalog.next_id(), {catalog.change(a, "c"), catalog.change(b, "c")}) ==
           ErrorCode::kTopicAlreadyExists);
-    for (const char* const twin : {"a_1", "A.1"}) {
-        CHECK(catalog.prepare(catalog.next_id(), {catalog.change(b, twin)}) ==
-              ErrorCode::kInvalidTopicException);
-    }
+    CHECK(catalog.prepare(catalog.next_id(), {catalog.change(b, "A.1")}) ==
+          ErrorCode::kInvalidTopicException);
     const HybridTime time = catalog.commit({catalog.change(a, "b"), catalog.change(b, "a_1")});
     CHECK(catalog.state.topic("b")->id == a);
-    CHECK(catalog.state.collision_of("a.1") == "a_1");
     CHECK(catalog.entry(a).first_name == "a.1");
     CHECK(catalog.named("b", time) == a);
     CHECK(catalog.named("b", time - 1) == b);
@@ -211,7 +208,6 @@ TEST_CASE("a pending change excludes other changes of its topics and names") {
     REQUIRE(catalog.prepare(change, {catalog.change(id, "u.v")}) == ErrorCode::kNone);
     CHECK(catalog.prepare(catalog.next_id(), {catalog.change(id)}) == kCatalogConflict);
     CHECK(catalog.prepare(catalog.next_id(), {catalog.change(other, "u.v")}) == kCatalogConflict);
-    CHECK(catalog.kafka_create("u_v") == kCatalogConflict);
     CHECK(catalog.kafka_create("U.V") == ErrorCode::kInvalidTopicException);
     CHECK(catalog.kafka_create("t") == ErrorCode::kTopicAlreadyExists);
     CHECK(catalog.kafka_alter("t", "retention.ms", "1") == kCatalogConflict);
@@ -403,12 +399,10 @@ TEST_CASE("a new mirror topic outlives the node that created it") {
     CHECK(catalog.state.topic(id) == nullptr);
 }
 
-TEST_CASE("only a mirror's journal can have or collide with the name of one") {
+TEST_CASE("only a mirror's journal can have the name of one") {
     TestCatalog catalog;
     const CatalogSettings journal = {{"mirror.source", "journal:east"}};
     CHECK(catalog.kafka_create("__mirror.east.1") == ErrorCode::kInvalidConfig);
-    CHECK(catalog.kafka_create("__mirror_east.1", journal) == ErrorCode::kInvalidTopicException);
-    CHECK(catalog.kafka_create("__mirror.users_a", journal) == ErrorCode::kInvalidTopicException);
     const TopicId other = catalog.table("t", journal);
     CHECK(catalog.prepare(catalog.next_id(), {catalog.change(other, "__mirror.east.1")}) ==
           ErrorCode::kInvalidTopicException);
@@ -438,7 +432,7 @@ struct RandomCatalog : TestCatalog {
         : TestCatalog(records), random(seed) {}
     std::size_t below(std::size_t count) { return random() % count; }
     std::string any_name() {
-        static const std::vector<std::string> kNames = {"a", "A", "b", "c.d", "c_d", "C.d", "e"};
+        static const std::vector<std::string> kNames = {"a", "A", "b", "c.d", "C.d", "e"};
         return kNames[below(kNames.size())];
     }
     CatalogSettings any_configs() {
@@ -486,13 +480,11 @@ struct RandomCatalog : TestCatalog {
 };
 
 void check_catalog_invariants(const State& state) {
-    std::set<std::string> keys;
     for (const auto& [name, topic] : state.topics()) {
         const CatalogEntry& entry = topic->catalog;
         REQUIRE(state.topic(topic->id) == topic);
         REQUIRE(name == (entry.is_hidden() ? hidden_name(topic->id) : entry.current.name));
         REQUIRE(entry.current.visibility != Visibility::kDeleted);
-        REQUIRE(keys.insert(collision_key(name)).second);
         REQUIRE(entry.is_pending() == state.pending_changes().contains(entry.pending));
         for (const auto& [other, unused] : state.topics()) {
             if (other != name && equal_ignoring_case(other, name)) {
@@ -525,7 +517,6 @@ void check_same_catalog(const State& state, const std::vector<Record>& records) 
     }
     for (const char* const name : {"a", "A", "b", "c.d", "e"}) {
         REQUIRE(copy.is_reserved(name) == state.is_reserved(name));
-        REQUIRE(copy.collision_of(name) == state.collision_of(name));
     }
 }
 

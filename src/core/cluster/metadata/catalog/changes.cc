@@ -123,10 +123,9 @@ std::expected<void, Rejection> check_next_names(const State& state, const Pendin
         const bool is_new_name = leaving.contains(id);
         if (is_new_name) {
             DLOG_TRY(check_name_is_free(state, name, leaving));
-            if (!taken.insert(collision_key(name)).second) {
+            if (!taken.insert(name).second) {
                 return reject(ErrorCode::kTopicAlreadyExists,
-                              "Two topics of this change would have the name '" + name +
-                                  "', or names that differ only in '.' and '_'.");
+                              "Two topics of this change would have the name '" + name + "'.");
             }
         }
         const schema::Descriptor& descriptor = *next.definition.descriptor;
@@ -339,20 +338,14 @@ std::expected<void, Rejection> check_alterable(const TopicState& topic) {
 
 std::expected<void, Rejection> check_name_is_free(const State& state, const std::string& name,
                                                   const std::set<TopicId>& leaving) {
-    TopicPtr holder = state.topic(name);
-    if (holder == nullptr) holder = state.topic(state.collision_of(name));
+    const TopicPtr holder = state.topic(name);
     if (holder != nullptr && leaving.contains(holder->id)) return {};
     if (holder == nullptr) {
         if (!state.is_reserved(name)) return {};
         return reject(kCatalogConflict,
                       "A transaction is creating a topic named '" + name + "'; retry shortly.");
     }
-    if (holder->name == name) {
-        return reject(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
-    }
-    return reject(ErrorCode::kInvalidTopicException,
-                  "Topic '" + name + "' collides with existing topic '" + holder->name +
-                      "': names that differ only in '.' and '_' cannot exist together.");
+    return reject(ErrorCode::kTopicAlreadyExists, "Topic '" + name + "' already exists.");
 }
 
 bool has_ended(const State& state, const NodeProcess& process) {

@@ -121,8 +121,7 @@ struct LowerStarts {
 [[nodiscard]] Rejection pending_conflict(const TopicState& topic);
 /// Rejects a Kafka request that would alter a pending or hidden topic.
 [[nodiscard]] std::expected<void, Rejection> check_alterable(const TopicState& topic);
-/// Rejects a name that is taken or reserved, or collides with one that is. The names of the topics
-/// in `leaving` count as free.
+/// Rejects a name that is taken or reserved. The names of the topics in `leaving` count as free.
 [[nodiscard]] std::expected<void, Rejection> check_name_is_free(
     const State& state, const std::string& name, const std::set<TopicId>& leaving = {});
 
