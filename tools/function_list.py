@@ -34,7 +34,6 @@ DIFFERENCES = {
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
         "A `numeric` result is [rounded to 18 decimal places](../guides/sql/sql.md#numeric-types-and-precision).",
     "generate_series": "Does not accept `numeric`.",
-    "date_trunc": "For a `date`, returns a `timestamp` without time zone.",
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",
     "lower upper": "Support all Unicode letters, although strings sort in byte order.",

@@ -229,6 +229,11 @@ bool has_query(const TopicPtr& view, const live::Definition& definition) {
            schema::split_live_query(view->live.query).query == live::query_text(definition);
 }
 
+/// A definition is planned on this log, because the transaction may have created its inputs.
+std::shared_ptr<contract::Log> transaction_log(DuckSession& session) {
+    return {&log_of(session.context()), [](contract::Log* /*borrowed*/) {}};
+}
+
 class CreateStatement final : public contract::Statement {
   public:
     /// `text` is the rest of the statement after VIEW or QUERY.
@@ -361,10 +366,8 @@ class CreateStatement final : public contract::Statement {
         if (definition.options.skips_snapshot && !(is_alone && is_filled_))
             return ddl::reject("a changefeed with snapshot = 'never' would miss its first changes",
                                "Create it outside of a transaction, and without WITH NO DATA.");
-        // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
-        LiveSession session(
-            session_, std::shared_ptr<contract::Log>(&log, [](contract::Log* /*borrowed*/) {}));
+        LiveSession session(session_, transaction_log(session_));
         const LivePlan plan = plan_of(session, std::move(definition), *replaced);
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
@@ -449,6 +452,18 @@ class CreateStatement final : public contract::Statement {
 };
 
 }  // namespace
+
+void replace_view_query(DuckSession& session, ddl::Database& database, const TopicPtr& view,
+                        const std::string& query) {
+    live::Definition definition = value_or_raise(live::read_definition(view->live.query));
+    definition.query = query;
+    const std::string state_table = schema::state_topic_of(view->name);
+    LiveSession live(session, transaction_log(session));
+    replace_live_query(
+        database, live, view,
+        plan_live(live, std::move(definition),
+                  schema::has_input(view->live.inputs, state_table) ? state_table : ""));
+}
 
 std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
                                                             const std::string& text) {

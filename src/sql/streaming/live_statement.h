@@ -10,6 +10,7 @@
 #include <string>
 
 #include "contract/engine.h"
+#include "ddl/database.h"
 
 namespace dlog::duck {
 
@@ -18,5 +19,9 @@ class DuckSession;
 /// Returns null for any other kind of statement. Throws on error.
 std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
                                                             const std::string& text);
+
+/// Implements `ddl::Database::replace_view_query`. Throws.
+void replace_view_query(DuckSession& session, ddl::Database& database,
+                        const contract::TopicPtr& view, const std::string& query);
 
 }  // namespace dlog::duck

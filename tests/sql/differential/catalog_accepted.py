@@ -59,7 +59,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
                  "The statistics and the formatting of values that are not finite are arbitrary."),
         Accepted("cot|atan2d|to_char|width_bucket", r"cot\('0'|'(-0|1e-307|1e308)'::float",
                  "Poles, negative zero, subnormal results, and an overflow in PostgreSQL 15."),
-        Accepted("::", "^accepts: '(1_0|0x10|0b1)'", "PostgreSQL 16 accepts these as integers too."),
         Accepted("::numeric", r"'1e-30?7'::float.*-> '0'", "A float is rounded to NUMERIC's 18 decimal places."),
         Accepted(r"\^|pow", "^rejects.*more than 20 digits", "NUMERIC has 38 digits."),
         Accepted(r"exp\(numeric", "^value", "The result is a float8, because 38 digits would end at exp(46)."),

@@ -113,3 +113,88 @@ SELECT date_trunc('day', at) = '2024-01-15 12:30' FROM times;
 -- a frame can begin or end far beyond the last row
 SELECT id, count(*) OVER (ORDER BY id ROWS BETWEEN 9223372036854775807 FOLLOWING AND UNBOUNDED FOLLOWING) FROM t;
 SELECT id, count(*) OVER (ORDER BY id ROWS BETWEEN 9223372036854775807 PRECEDING AND CURRENT ROW) FROM t;
+
+-- outer joins with conditions on both sides
+SELECT * FROM t FULL JOIN u ON t.a = u.a AND t.id + u.id > 2;
+SELECT * FROM u x FULL JOIN u y ON x.a = y.a AND x.b + y.b = 13 AND x.id < 3 FULL JOIN t ON t.id = x.id AND t.a + y.a > 1;
+SELECT t.id, u.id, (SELECT count(*) FROM u v WHERE v.a = t.a OR v.b = u.b) FROM t FULL JOIN u ON t.a = u.a AND t.a + u.b > 6;
+SELECT id, (SELECT count(u.id) + 10 * count(*) FROM t x LEFT JOIN u ON x.a = u.a AND x.id + u.id > 2 WHERE x.id <= t.id) FROM t;
+SELECT id, (SELECT count(x.id) + 10 * count(*) FROM t x RIGHT JOIN u ON x.a = u.a AND x.id + u.id > 2 WHERE u.id <= t.id) FROM t;
+UPDATE t SET a = 9 FROM t x FULL JOIN u ON x.a = u.a AND x.id + u.id > 4 WHERE x.id = t.id AND u.id IS NULL RETURNING t.id;
+
+-- a WITH query that refers to an outer query
+SELECT id, (WITH c AS (SELECT b FROM u WHERE u.a = t.a) SELECT (SELECT max(b) FROM c WHERE b > v.id) FROM u v WHERE v.id = 4) FROM t;
+SELECT id, (WITH c AS (SELECT id FROM u WHERE a = length(name) - 2) SELECT count(*) FROM u WHERE id IN (SELECT id FROM c)) FROM t;
+SELECT id, (WITH c AS (SELECT t.a AS n), d AS (SELECT n + 1 AS n FROM c)
+    SELECT count(*) FROM u, c WHERE EXISTS (SELECT 1 FROM d WHERE d.n = u.id) AND c.n > 0) FROM t;
+SELECT id, (WITH c(n) AS (SELECT name) SELECT (SELECT n || count(*) FROM c GROUP BY n) FROM (SELECT 'x' AS name) s) FROM t;
+SELECT id, (WITH RECURSIVE c(n) AS (SELECT t.id UNION ALL SELECT n + 1 FROM c WHERE n < 3)
+    SELECT count(*) FROM u WHERE u.id IN (SELECT n FROM c)) FROM t;
+SELECT id, (WITH a AS (SELECT random() + t.id AS r), b AS (SELECT r FROM a) SELECT floor(r) FROM u, (TABLE b) s LIMIT 1) FROM t;
+SELECT t.id, s.* FROM t, LATERAL (WITH c AS (SELECT b FROM u WHERE u.a = t.a)
+    SELECT u.id, m FROM u, LATERAL (SELECT min(b) AS m FROM c WHERE b > u.b) l) s;
+
+-- aggregates and times
+SELECT string_agg(name, NULL ORDER BY id), string_agg(name, NULL::text ORDER BY id), string_agg(name, '-' ORDER BY id) FROM t;
+SELECT sum(10 / (a - 1)) FILTER (WHERE a <> 1), count(*) FILTER (WHERE a = 1) FROM t;
+SELECT sum((SELECT t.a)), sum((SELECT count(*) FROM u)) FROM t;
+SELECT date_trunc('month', DATE '2020-02-20')::text, date_trunc('decade', DATE '2021-02-20' + id)::text FROM t;
+
+-- renames under a materialized view
+CREATE VIEW plain AS SELECT a, b FROM u;
+CREATE MATERIALIZED VIEW totals AS SELECT a, sum(b)::int AS b, max(id) AS id FROM u GROUP BY a;
+CREATE MATERIALIZED VIEW named AS SELECT name, b FROM t JOIN plain USING (a);
+CREATE MATERIALIZED VIEW above AS SELECT count(*) AS n FROM totals WHERE a > 1;
+ALTER TABLE u RENAME TO v;
+ALTER TABLE v RENAME COLUMN b TO name;
+ALTER TABLE t RENAME COLUMN name TO label;
+ALTER MATERIALIZED VIEW totals RENAME TO sums;
+INSERT INTO v VALUES (5, 2, 8), (6, 3, 9);
+REFRESH MATERIALIZED VIEW sums;
+REFRESH MATERIALIZED VIEW named;
+REFRESH MATERIALIZED VIEW above;
+TABLE sums;
+TABLE named;
+TABLE above;
+DROP TABLE v;
+
+-- any quoted name
+CREATE TABLE "order details" ("line no" serial PRIMARY KEY, t int REFERENCES t, note text UNIQUE CHECK (note <> ''));
+CREATE TABLE "заказы/2020 😀" AS SELECT * FROM t;
+CREATE TYPE "day of ""week""" AS ENUM ('mon');
+CREATE VIEW "who's there?" AS SELECT "order details".note, name, 'mon'::"day of ""week""" AS d FROM "order details" JOIN t ON t = id;
+CREATE INDEX "by note & t" ON "order details" (note, t);
+INSERT INTO "order details" (t, note) VALUES (1, 'a'), (2, 'b') RETURNING "order details"."line no";
+INSERT INTO "order details" (note) VALUES ('a') ON CONFLICT (note) DO UPDATE SET t = "order details".t + 2;
+UPDATE "order details" SET note = note || z.name FROM "заказы/2020 😀" z WHERE z.id = "order details".t;
+SELECT relname, relkind FROM pg_class WHERE relnamespace = current_schema::regnamespace AND relname NOT LIKE '%key';
+SELECT '"order details"'::regclass::text, currval('"order details_line no_seq"');
+ALTER TABLE "order details" RENAME TO "a+b";
+TABLE "who's there?";
+TABLE "order details";
+DROP INDEX "by note & t";
+DROP TABLE IF EXISTS "заказы/2020 😀", "no such";
+DROP TABLE "a+b" CASCADE;
+CREATE SCHEMA a;
+CREATE TABLE a.t (n int);
+CREATE TABLE public.a_t AS SELECT 1 AS n;
+CREATE TABLE public."x y" AS SELECT 2 AS n;
+SET search_path = public;
+CREATE TABLE "x,y" (n serial);
+INSERT INTO "x,y" DEFAULT VALUES;
+SELECT "x y".n FROM a_t, "x y" UNION ALL TABLE a.t UNION ALL TABLE "x,y";
+CREATE TEMP TABLE "x y" AS SELECT 3 AS n;
+TABLE "x y";
+DROP TABLE "x y";
+DROP TABLE a_t, "x y", "x,y";
+
+-- a schema with materialized views can be renamed
+CREATE SCHEMA before_rename;
+CREATE TABLE before_rename.m (n int);
+CREATE MATERIALIZED VIEW before_rename.a AS SELECT count(*) AS n FROM before_rename.m;
+CREATE MATERIALIZED VIEW before_rename.z AS SELECT max(n) AS n FROM before_rename.m;
+ALTER SCHEMA before_rename RENAME TO after_rename;
+INSERT INTO after_rename.m VALUES (4);
+REFRESH MATERIALIZED VIEW after_rename.a;
+REFRESH MATERIALIZED VIEW after_rename.z;
+TABLE after_rename.a UNION ALL TABLE after_rename.z;

@@ -34,11 +34,12 @@ def test_a_script_agrees_with_postgresql(servers, title):
     assert not differences, "\n".join(differences)
 
 
-@pytest.mark.parametrize(("join", "extra"), [*itertools.product(["LEFT", "RIGHT", "FULL"], ["x.a > 1", "y.a > 1"]),
-                                             ("LEFT", "x.a + y.a > 2"), ("RIGHT", "x.a + y.a > 2")])  # fmt: skip
-def test_an_outer_join_on_a_key_is_no_nested_loop(topics, join, extra):
+@pytest.mark.parametrize(("join", "extra"), itertools.product(["LEFT", "RIGHT", "FULL"],
+                                                              ["x.a > 1", "y.a > 1", "x.a + y.a > 2"]))  # fmt: skip
+@pytest.mark.parametrize("outer", ["{}", "SELECT (SELECT count(*) FROM ({}) j WHERE j.id = o.id) FROM joined o"])
+def test_an_outer_join_on_a_key_is_no_nested_loop(topics, join, extra, outer):
     topics.execute("CREATE TABLE IF NOT EXISTS joined AS SELECT i AS id, i % 3 AS a FROM generate_series(1, 99) i")
-    query = f"SELECT * FROM joined x {join} JOIN joined y ON x.id = y.id AND {extra}"
+    query = outer.format(f"SELECT x.id, y.a FROM joined x {join} JOIN joined y ON x.id = y.id AND {extra}")
     plan = str(topics.execute(f"EXPLAIN {query}").fetchall())
     assert "HASH_JOIN" in plan and "NL_JOIN" not in plan and "NESTED_LOOP" not in plan
 

@@ -18,9 +18,6 @@ FIRST = int(os.environ.get("DLOG_SEED", 1))
 SEEDS = range(FIRST, FIRST + int(os.environ.get("DLOG_SEEDS", 5)))
 STATEMENTS = 200  # for each seed
 SHRINK_S = 10
-# The forms that still show a bug of docs/limitations.md. The list may only shrink.
-KNOWN_WRONG = ("cast_at_limit",)
-CORRECT = random_scripts.FORMS.keys() - KNOWN_WRONG
 
 schemas = (f"script{number}" for number in itertools.count())
 
@@ -100,13 +97,7 @@ def report(servers: list[Server], seed: int, forms: Collection[str], found: Resu
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_script_gives_the_results_of_postgresql(servers, seed):
-    result = run(servers, *draw_script(seed, CORRECT)[:2])
+    result = run(servers, *draw_script(seed, random_scripts.FORMS)[:2])
     if result.difference:
-        pytest.fail(report(servers, seed, CORRECT, result), pytrace=False)
+        pytest.fail(report(servers, seed, random_scripts.FORMS, result), pytrace=False)
     assert result.counts[Outcome.REJECTED] < STATEMENTS / 4
-
-
-@pytest.mark.parametrize("form", KNOWN_WRONG)
-def test_a_known_bug_is_found(servers, form):
-    is_found = any(run(servers, *draw_script(seed, [form])[:2]).difference for seed in range(3))
-    assert is_found, "remove the form from KNOWN_WRONG, and its bug from docs/limitations.md"

@@ -99,11 +99,18 @@ def test_a_correlated_subquery_has_the_rows_of_the_same_query_with_a_constant(to
     "SELECT count(*) FROM t c WHERE c.c NOT IN (SELECT id FROM w)",
     "SELECT count(*) FROM t c WHERE c.id IN (SELECT id FROM w) OR c.b IN (SELECT id FROM w)",
     ", v AS (SELECT id FROM w) SELECT count(*) FROM t c, LATERAL (SELECT 1 FROM v WHERE v.id = c.id) l",
-    "SELECT count(*) FROM w GROUP BY GROUPING SETS ((), ())",
 ])
-def test_what_cannot_be_decorrelated_is_rejected(topics, rest):
+def test_a_correlated_with_query_has_the_rows_of_the_same_query_with_a_constant(topics, rest):
+    query = f"WITH w AS (SELECT id FROM t i WHERE i.a = o.id) {rest}"
+    for key, count in topics.execute(f"SELECT o.id, ({query}) FROM t o WHERE o.id IN (1, 2, 9)").fetchall():
+        assert topics.execute(query.replace("o.id", str(key))).fetchone() == (count,)
+
+
+@pytest.mark.usefixtures("sqlite")
+def test_what_cannot_be_decorrelated_is_rejected(topics):
     with pytest.raises(psycopg.errors.FeatureNotSupported):
-        topics.execute(f"SELECT EXISTS (WITH w AS (SELECT id FROM t i WHERE i.a = o.id) {rest}) FROM t o")
+        topics.execute("SELECT EXISTS (WITH w AS (SELECT id FROM t i WHERE i.a = o.id) "
+                       "SELECT count(*) FROM w GROUP BY GROUPING SETS ((), ())) FROM t o")
 
 
 def test_in_a_function_too_a_null_array_has_no_rows_but_makes_any_null(topics):

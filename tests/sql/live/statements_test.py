@@ -447,11 +447,12 @@ def test_tools_can_copy_all_settings_of_a_topic_and_write_those_of_a_view_back(n
     eventually(lambda: listed(sql, "FROM of_sample"), equals=[(1,)])
 
 
-def test_what_a_materialized_view_reads_keeps_its_name(sql):
+def test_a_materialized_view_follows_what_it_reads_to_another_name(sql):
     sql.execute("CREATE TABLE fixed (a INT, b INT); CREATE MATERIALIZED VIEW of_fixed AS SELECT a FROM fixed")
-    for change in ["RENAME TO moved", "RENAME COLUMN a TO c"]:
-        assert re.search("cannot rename .*of_fixed", error_of(sql, f"ALTER TABLE fixed {change}"))
-    sql.execute("ALTER TABLE fixed RENAME COLUMN b TO c")
+    sql.execute("ALTER TABLE fixed RENAME TO moved")
+    sql.execute("ALTER TABLE moved RENAME COLUMN a TO c")
+    sql.execute("INSERT INTO moved VALUES (1, 2)")
+    eventually(lambda: listed(sql, "SELECT a FROM of_fixed"), equals=[(1,)])
 
 
 @pytest.mark.parametrize(("query", "expected"), [

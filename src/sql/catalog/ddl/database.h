@@ -88,6 +88,9 @@ class Database {
     /// False if the view's author may not read the table.
     [[nodiscard]] virtual bool view_refers_to(const contract::Topic& view, const std::string& table,
                                               const std::string& column) = 0;
+    /// Gives a materialized view another SELECT, as CREATE OR REPLACE does, and keeps its options.
+    [[nodiscard]] virtual Done replace_view_query(const contract::TopicPtr& view,
+                                                  const std::string& query) = 0;
     /// Returns a SELECT with its names qualified, so that a later column cannot change its meaning.
     [[nodiscard]] virtual Result<std::string> resolved_query(const std::string& query) = 0;
     /// Returns the columns of the table that a SELECT may use if the table had `columns`.

@@ -20,6 +20,7 @@
 #include "schema/names.h"
 #include "schema/object.h"
 #include "schema/sql_parts.h"
+#include "statements/live/definition.h"
 #include "statements/names/binding.h"
 #include "statements/routines/routine.h"
 
@@ -121,7 +122,7 @@ std::string with_column_renamed(Database& database, const std::string& query,
                                 const std::vector<std::string>& columns, const std::string& from,
                                 const std::string& to) {
     auto used = database.used_columns(query, table.name, columns);
-    const bool is_affected = used.contains(from) || mentions(query, to);
+    if (!used.contains(from) && !mentions(query, to)) return query;
     std::vector<std::string> list;
     for (const std::string& column : columns)
         if (used.erase(column) > 0)
@@ -130,7 +131,6 @@ std::string with_column_renamed(Database& database, const std::string& query,
     list.append_range(used);  // the system columns
     if (list.empty()) list.emplace_back("NULL AS unused");
     std::string sql = query;
-    if (!is_affected) return sql;
     for (const names::Reference& each : references_to(database, query, table)) {
         const std::string old = schema::quoted_name(each.parts.back());
         const std::string rows = "(SELECT " + joined(list) + " FROM " +
@@ -191,15 +191,25 @@ Failure cannot_follow(const contract::Topic& dependent, const Renaming& renaming
                 "Drop it, and create it with the new name afterwards.");
 }
 
-Done follow(Database& database, const Renaming& renaming) {
+/// A new query is computed from the start, which windows and continuous queries cannot be.
+Done add_stale_view(const contract::Topic& view, const Renaming& renaming, StaleViews& stale) {
+    if (!view.is_materialized()) return cannot_follow(view, renaming, "is a continuous query");
+    if (!view.live.is_own) return cannot_follow(view, renaming, "belongs to another user");
+    DLOG_TRY_ASSIGN(const live::Definition definition, live::read_definition(view.live.query));
+    stale[view.name] = {view.live.query, renaming.rewrite(definition.query)};
+    return {};
+}
+
+Result<StaleViews> follow(Database& database, const Renaming& renaming) {
     std::set<std::string> done;
     std::vector<contract::Topic> views;
+    StaleViews stale;
     // While this waits for a lock, other transactions can rename and replace views.
     for (bool has_waited = true; std::exchange(has_waited, false);) {
         DLOG_TRY_ASSIGN(const auto topics, database.topics());
         for (const contract::TopicPtr& listed : topics) {
             if (listed->is_live() && renaming.concerns(*listed))
-                return cannot_follow(*listed, renaming, "is a live query");
+                DLOG_TRY(add_stale_view(*listed, renaming, stale));
             if (done.contains(listed->name) || followed_definition(*listed, renaming).empty())
                 continue;
             if (!database.may_alter(listed->name))
@@ -211,7 +221,7 @@ Done follow(Database& database, const Renaming& renaming) {
             if (definition.empty()) continue;
             for (const contract::TopicPtr& live : topics)
                 if (live->is_live() && database.view_refers_to(*live, topic->name, {}))
-                    return cannot_follow(*live, renaming, "is a live query");
+                    DLOG_TRY(add_stale_view(*live, renaming, stale));
             DLOG_TRY(redefine(database, topic, definition));
             if (!topic->view.empty()) views.push_back({.name = topic->name, .view = definition});
         }
@@ -220,12 +230,30 @@ Done follow(Database& database, const Renaming& renaming) {
     for (const contract::Topic& view : views)
         if (!renaming.accepts(view))
             return cannot_follow(view, renaming, "its query cannot be rewritten");
-    return {};
+    return stale;
 }
 
 }  // namespace
 
-Done follow_table(Database& database, const contract::Topic& table, const std::string& name) {
+Done replace_stale_views(Database& database, const StaleViews& views) {
+    for (const auto& [name, view] : views) {
+        DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.lock(name));
+        if (topic == nullptr || topic->live.query != view.old_definition)
+            return fail(sqlstate::kSerializationFailure,
+                        "another session has changed " + quoted(name) + " concurrently");
+        const Done replaced = database.replace_view_query(topic, view.query);
+        if (!replaced && replaced.error().sqlstate == sqlstate::kInvalidTableDefinition)
+            return fail(sqlstate::kDependentObjectsStillExist,
+                        "the materialized view " + quoted(name) +
+                            " cannot follow this rename: " + replaced.error().message,
+                        "Drop it, and create it with the new name afterwards.");
+        DLOG_TRY(replaced);
+    }
+    return {};
+}
+
+Result<StaleViews> follow_table(Database& database, const contract::Topic& table,
+                                const std::string& name) {
     const auto reads_table = [&](const contract::Topic& view) {
         return database.view_refers_to(view, table.name, {});
     };
@@ -260,7 +288,7 @@ Done follow_column(Database& database, const contract::Topic& table,
     const auto concerns = [&](const contract::Topic& view) {
         if (database.view_refers_to(view, table.name, from)) return true;
         // The new name must neither hide a column of another table, nor change a NATURAL JOIN.
-        return !view.is_live() &&
+        return (!view.is_live() || view.is_materialized()) &&
                (database.view_refers_to(view, table.name, to) ||
                 (mentions(view.view, "natural") && database.view_refers_to(view, table.name, {})));
     };
@@ -270,7 +298,9 @@ Done follow_column(Database& database, const contract::Topic& table,
     const auto binds = [&](const contract::Topic& view) {
         return columns_of_relation(database, view.name).has_value();
     };
-    return follow(database, {table, concerns, rewrite, binds, table.name});
+    DLOG_TRY_ASSIGN(const StaleViews stale,
+                    follow(database, {table, concerns, rewrite, binds, table.name}));
+    return replace_stale_views(database, stale);
 }
 
 Result<std::string> with_regclass_qualified(Database& database, std::string sql) {
@@ -313,8 +343,10 @@ Done rename_function(Database& database, const contract::TopicPtr& function,
     };
     // A view's columns and aliases may be named after the function.
     const auto keeps_names = [&](auto&) { return local_name(database, name) == own_name; };
-    DLOG_TRY(follow(database, {*function, calls_it, rewrite, keeps_names, topic}));
-    return database.rename(function, topic);
+    DLOG_TRY_ASSIGN(const StaleViews stale,
+                    follow(database, {*function, calls_it, rewrite, keeps_names, topic}));
+    DLOG_TRY(database.rename(function, topic));
+    return replace_stale_views(database, stale);
 }
 
 Done redefine(Database& database, const contract::TopicPtr& topic, const std::string& definition) {

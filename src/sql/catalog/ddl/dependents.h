@@ -5,6 +5,7 @@
 ///     FROM orders    becomes    FROM (SELECT id, total AS amount FROM orders) AS orders
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,11 +13,21 @@
 
 namespace dlog::ddl {
 
-/// Call it before the rename. Fails with 2BP01 if a view cannot follow: a live view, or one that
-/// the user may not alter. A view that the user cannot see keeps the old name.
-[[nodiscard]] Done follow_table(Database& database, const contract::Topic& table,
-                                const std::string& name);
-/// Like `follow_table`, but call it after the rename. `columns` are all names before it.
+/// A materialized view that needs another query after a rename.
+struct StaleView {
+    std::string old_definition;
+    std::string query;
+};
+/// By name.
+using StaleViews = std::map<std::string, StaleView>;
+
+/// Call it before the rename, and `replace_stale_views` afterwards. Each fails with 2BP01 if a view
+/// cannot follow: a continuous query, a materialized view with windows, or one that the user may
+/// not alter. A view that the user cannot see keeps the old name.
+[[nodiscard]] Result<StaleViews> follow_table(Database& database, const contract::Topic& table,
+                                              const std::string& name);
+[[nodiscard]] Done replace_stale_views(Database& database, const StaleViews& views);
+/// Like these two, but call it only after the rename. `columns` are all names before it.
 [[nodiscard]] Done follow_column(Database& database, const contract::Topic& table,
                                  const std::vector<std::string>& columns, const std::string& from,
                                  const std::string& to);

@@ -150,8 +150,8 @@ Done rename_schema(Database& database, const TopicPtr& schema, const std::string
         // A table takes its sequences and its conflict table along.
         DLOG_TRY_ASSIGN(const TopicPtr topic, database.find(member->name));
         if (topic == nullptr) continue;
-        if (topic->is_live())
-            return reject("the live query " + quoted(topic->name) + " cannot be renamed",
+        if (topic->is_live() && !topic->is_materialized())
+            return reject("the continuous query " + quoted(topic->name) + " cannot be renamed",
                           "Drop it, and create it again in the renamed schema.");
         std::string to = prefix + topic->name.substr(schema->name.size());
         if (topic->object_kind() == "function" && to.ends_with(names::kFunctionEnding)) {

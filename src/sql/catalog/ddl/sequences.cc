@@ -15,6 +15,7 @@
 #include "ddl/syntax.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
+#include "statements/names/names.h"
 
 namespace dlog::ddl {
 
@@ -217,8 +218,8 @@ Result<std::string> add_column_sequence(Database& database, const Table& table,
         DLOG_TRY_ASSIGN(const auto taken, relation_names(database, &table));
         const std::string stem = is_temporary ? as_topic_name(table.name) : table.name;
         DLOG_TRY_ASSIGN(const std::string prefix, prefix_of(database, stem));
-        name = prefix + choose_name(stem.substr(prefix.size()), {as_topic_name(column.name)}, "seq",
-                                    [&](const std::string& one) {
+        name = prefix + choose_name(stem.substr(prefix.size()), {names::escaped_name(column.name)},
+                                    "seq", [&](const std::string& one) {
                                         return taken.contains(lower_ascii(prefix + one));
                                     });
     }

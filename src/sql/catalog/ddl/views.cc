@@ -172,7 +172,7 @@ Done rename_materialized_view(Database& database, const contract::TopicPtr& view
         return reject("cannot rename " + quoted(view->name) + " while it is a copy",
                       "Rename the original, or fail over first.");
     DLOG_TRY(check_free(database, name));
-    // The inputs change first, because nothing can be renamed that a live query reads.
+    // The inputs change first, so that the view is no dependent of its own state table.
     std::vector<schema::LiveInput> inputs = view->live.inputs;
     for (schema::LiveInput& input : inputs)
         if (input.topic == schema::state_topic_of(view->name))
@@ -186,8 +186,9 @@ Done rename_materialized_view(Database& database, const contract::TopicPtr& view
         DLOG_TRY_ASSIGN(const contract::TopicPtr found, find_part(database, *view, name_part));
         DLOG_TRY(check_free(database, name_part(name)));
         if (found == nullptr) continue;
-        DLOG_TRY(follow_table(database, *found, name_part(name)));
+        DLOG_TRY_ASSIGN(const StaleViews stale, follow_table(database, *found, name_part(name)));
         DLOG_TRY(database.rename(found, name_part(name)));
+        DLOG_TRY(replace_stale_views(database, stale));
     }
     return rename_table(database, table, name);
 }

@@ -236,7 +236,7 @@ class CatalogMaker {
         Object object{topic};
         object.owner = topic->owner.empty() ? kOwner : topic->owner;
         if (!topic->comments.empty()) object.comment = topic->comments.front().text;
-        const auto [database, schema, name] = catalog_.split(topic->name);
+        const auto [database, schema, name, _] = catalog_.split(topic->name);
         const std::string_view kind = topic->object_kind();
         if (name.empty() && schema == names::kPublic) {
             object.name = database;

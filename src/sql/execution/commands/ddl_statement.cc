@@ -207,6 +207,10 @@ class SessionDatabase : public ddl::Database {
         return caught([&] { return duck::view_refers_to(view, table, column); }).value_or(false) &&
                caught([&] { return may_view_read(context_, view, table); }).value_or(true);
     }
+    Done replace_view_query(const TopicPtr& view, const std::string& query) override {
+        return caught(
+            [&] { session_.handlers().replace_view_query(session_, *this, view, query); });
+    }
     Result<std::string> resolved_query(const std::string& query) override {
         return caught([&] { return resolve_view_query(context_, query).text; });
     }

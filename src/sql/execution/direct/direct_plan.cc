@@ -34,8 +34,8 @@ using duckdb::LogicalType;
 using OperatorPtr = duckdb::unique_ptr<LogicalOperator>;
 using ColumnBindings = duckdb::vector<duckdb::ColumnBinding>;
 
-/// Limits the memory of a cached plan. A short statement can be large once bound, because calls
-/// such as NULLIF copy their operand.
+/// Limits the memory of a cached plan. A short statement can be large once bound, because
+/// `CASE x WHEN` copies its operand.
 constexpr std::size_t kDirectExpressionsMax = 5000;
 
 /// Replaces each parameter by `COALESCE($n::type, NULL)`, because DuckDB would change the type of

@@ -101,7 +101,8 @@ StatementHandlers statement_handlers(std::span<const contract::EngineFeature> fe
                 prepare_import,              // COPY FROM STDIN of a file
                 prepare_url_copy,            // COPY to and from an object store
             },
-        .syntax_hint = hint_for_streams};
+        .syntax_hint = hint_for_streams,
+        .replace_view_query = replace_view_query};
     for (const auto& feature : features)
         if (feature.add_statements != nullptr) feature.add_statements(handlers);
     return handlers;

@@ -25,8 +25,8 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 
 #include "duck/plan_expressions.h"
+#include "operators/added_columns.h"
 #include "operators/side_effects.h"
-#include "operators/subqueries.h"
 
 namespace dlog::duck {
 namespace {
@@ -80,12 +80,6 @@ void filter_by_guard(duckdb::ClientContext& context, PlanPtr& rows, duckdb::Colu
         bind_function(context, "struct_extract", std::move(field)));
     filter->AddChild(std::move(rows));
     rows = std::move(filter);
-}
-
-bool has_volatile_call(LogicalOperator& plan) {
-    bool is_found = false;
-    for_each_expression(plan, [&](const BoundPtr& part) { is_found |= is_volatile_call(*part); });
-    return is_found;
 }
 
 /// One step from an expression down to a part of it, which is evaluated only for some rows.
@@ -292,14 +286,12 @@ class CaseGuards {
     static bool can_repeat(BoundPtr& condition, LogicalOperator& rows) {
         const auto bindings = rows.GetColumnBindings();
         const duckdb::column_binding_set_t available(bindings.begin(), bindings.end());
-        bool is_possible = true;
-        duckdb::ExpressionIterator::EnumerateExpression(condition, [&](duckdb::Expression& part) {
-            is_possible &= !is_volatile_call(part);
-            if (part.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF) return;
+        return !has_bound_part(*condition, [&](const duckdb::Expression& part) {
+            if (part.GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
+                return is_volatile_call(part);
             const auto& column = part.Cast<duckdb::BoundColumnRefExpression>();
-            is_possible &= column.depth > 0 || available.contains(column.binding);
+            return column.depth == 0 && !available.contains(column.binding);
         });
-        return is_possible;
     }
 
     duckdb::Binder& binder_;
@@ -325,11 +317,7 @@ bool returns_groups(const LogicalOperator& plan) {
 /// filter, push a condition below DISTINCT, and share or repeat the arguments of window functions.
 void isolate_volatile_operands(duckdb::Binder& binder, LogicalOperator& plan) {
     const auto isolate = [&](BoundPtr& operand) {
-        bool is_volatile = false;
-        duckdb::ExpressionIterator::EnumerateExpression(
-            operand,
-            [&](const duckdb::Expression& part) { is_volatile |= is_volatile_call(part); });
-        if (!is_volatile) return;
+        if (!has_bound_part(*operand, is_volatile_call)) return;
         const LogicalType type = operand->return_type;
         const auto column = append_column(binder, plan.children[0], std::move(operand));
         operand = duckdb::make_uniq<duckdb::BoundColumnRefExpression>(type, column);

@@ -403,7 +403,7 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     std::vector<LogicalOperator*> above;
     put_rows(input, statement.plan, above);
     // These come last, because they put operators between those that the passes above match.
-    plan_outer_joins(statement.plan);
+    plan_outer_joins(input.binder, statement.plan);
     correct_evaluation_counts(input.binder, *statement.plan);
     correct_subqueries(input.binder, *statement.plan);
     keep_side_effects(input.binder, statement.plan);

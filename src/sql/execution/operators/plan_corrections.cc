@@ -16,6 +16,8 @@
 #include "duck/types/literals.h"
 #include "duck/types/postgres_casts.h"
 #include "duck/types/sort_key.h"
+#include "duck/types/type_names.h"
+#include "operators/added_columns.h"
 #include "translate/nested_nulls.h"
 #include "translate/row_comparisons.h"
 
@@ -52,6 +54,20 @@ void check_array_dimensions(const duckdb::BoundCastExpression& cast) {
                "Name each dimension in the type, as in text[][].");
 }
 
+/// Of the numbers, PostgreSQL converts only `integer` to and from `boolean`.
+void check_boolean_cast(const duckdb::BoundCastExpression& cast) {
+    const duckdb::LogicalType& from = cast.child->return_type;
+    const duckdb::LogicalType& to = cast.return_type;
+    const duckdb::LogicalType& other = from == duckdb::LogicalType::BOOLEAN ? to : from;
+    if (is_written_cast(cast) && !cast.try_cast && other.IsNumeric() &&
+        other.id() != LogicalTypeId::INTEGER &&
+        (from == duckdb::LogicalType::BOOLEAN || to == duckdb::LogicalType::BOOLEAN))
+        raise({.sqlstate = "42846",
+               .message = "cannot cast type " + postgres_name(from) + " to " + postgres_name(to),
+               .hint = "Cast to integer first."},
+              cast.GetQueryLocation());
+}
+
 /// Returns the value of `expression` if it is a constant, and NULL otherwise.
 duckdb::Value value_if_constant(duckdb::ClientContext& context,
                                 const duckdb::Expression& expression) {
@@ -79,8 +95,11 @@ void protect_date_trunc(duckdb::ClientContext& context, BoundPtr& expression, bo
     if (call_arguments(*call, "date_trunc") == nullptr) return;
     const duckdb::Value other =
         value_if_constant(context, is_left ? *compared.right : *compared.left);
+    const bool is_infinite = !other.IsNull() && other.type().IsTemporal() &&
+                             (other == duckdb::Value::Infinity(other.type()) ||
+                              other == duckdb::Value::NegativeInfinity(other.type()));
     if (is_filter && expression->GetExpressionType() != ExpressionType::COMPARE_NOTEQUAL &&
-        !other.ToString().ends_with("infinity"))
+        !is_infinite)
         return;
     auto hidden = duckdb::make_uniq<duckdb::BoundOperatorExpression>(
         ExpressionType::OPERATOR_COALESCE, call->return_type);
@@ -100,6 +119,25 @@ void limit_frame_offsets(duckdb::ClientContext& context, duckdb::BoundWindowExpr
     };
     limit(call.start, call.start_expr);
     limit(call.end, call.end_expr);
+}
+
+/// With an offset, DuckDB finds the bounds of a RANGE frame by a binary search that compares
+/// intervals in another order than its sort.
+void check_range_frame(const duckdb::BoundWindowExpression& call) {
+    using enum duckdb::WindowBoundary;
+    for (const duckdb::WindowBoundary bound : {call.start, call.end})
+        if ((bound == EXPR_PRECEDING_RANGE || bound == EXPR_FOLLOWING_RANGE) &&
+            call.orders.at(0).expression->return_type.id() == LogicalTypeId::INTERVAL)
+            reject("RANGE with an offset is not supported for an interval column",
+                   "Order by extract(epoch FROM ...), and give the offset in seconds.");
+}
+
+/// DuckDB evaluates an aggregate's arguments also for the rows that its FILTER rejects.
+void guard_filtered_arguments(duckdb::BoundAggregateExpression& call) {
+    if (!call.filter || call.filter->IsVolatile()) return;
+    for (BoundPtr& argument : call.children)
+        if (!argument->IsFoldable() && (argument->CanThrow() || argument->IsVolatile()))
+            argument = value_if(call.filter->Copy(), std::move(argument));
 }
 
 bool has_union(const duckdb::LogicalOperator& plan) {
@@ -140,6 +178,9 @@ void correct_operators(duckdb::ClientContext& context, duckdb::LogicalOperator& 
     duckdb::LogicalOperatorVisitor::EnumerateExpressions(plan, [&](BoundPtr* expression) {
         protect_date_trunc(context, *expression, plan.type == Operator::LOGICAL_FILTER);
     });
+    if (plan.type == Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
+        for (const BoundPtr& call : plan.expressions)
+            guard_filtered_arguments(call->Cast<duckdb::BoundAggregateExpression>());
     if (plan.type == Operator::LOGICAL_WINDOW) buffer_lead(plan);
     if (plan.type == Operator::LOGICAL_UPDATE) update_rows_once(plan.Cast<duckdb::LogicalUpdate>());
 }
@@ -152,10 +193,14 @@ void correct_expressions(duckdb::Binder& binder, duckdb::LogicalOperator& plan) 
     for_each_expression(plan, [&](const BoundPtr& part) {
         if (part->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE)
             sort_distinct_input(binder.context, part->Cast<duckdb::BoundAggregateExpression>());
-        if (part->GetExpressionClass() == ExpressionClass::BOUND_WINDOW)
+        if (part->GetExpressionClass() == ExpressionClass::BOUND_WINDOW) {
+            check_range_frame(part->Cast<duckdb::BoundWindowExpression>());
             limit_frame_offsets(binder.context, part->Cast<duckdb::BoundWindowExpression>());
-        if (part->GetExpressionClass() == ExpressionClass::BOUND_CAST)
+        }
+        if (part->GetExpressionClass() == ExpressionClass::BOUND_CAST) {
             check_array_dimensions(part->Cast<duckdb::BoundCastExpression>());
+            check_boolean_cast(part->Cast<duckdb::BoundCastExpression>());
+        }
     });
     correct_json_order(binder.context, plan);
     correct_sort_key_aggregates(binder.context, plan);

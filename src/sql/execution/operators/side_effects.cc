@@ -47,13 +47,6 @@ BoundPtr read_and_accept(BoundArguments columns) {
         duckdb::LogicalType::BOOLEAN, std::move(function), std::move(columns), nullptr);
 }
 
-bool calls_effect(BoundPtr& expression) {
-    bool is_found = false;
-    duckdb::ExpressionIterator::EnumerateExpression(
-        expression, [&](const duckdb::Expression& part) { is_found |= is_effect(part); });
-    return is_found;
-}
-
 /// Turns `sort(outputs)` into `outputs(sort(inputs))` for the outputs with side effects that are no
 /// sort keys (`make_sort_input_target` in PostgreSQL's planner.c).
 void postpone_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
@@ -64,7 +57,8 @@ void postpone_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::Logical
         return;
     auto& inputs = plan->children[0]->Cast<duckdb::LogicalProjection>();
     std::vector<bool> is_postponed;
-    for (BoundPtr& output : inputs.expressions) is_postponed.push_back(calls_effect(output));
+    for (const BoundPtr& output : inputs.expressions)
+        is_postponed.push_back(has_bound_part(*output, is_effect));
     std::vector<duckdb::ColumnBinding*> keys;
     for (duckdb::BoundOrderByNode& order : plan->Cast<duckdb::LogicalOrder>().orders)
         duckdb::ExpressionIterator::EnumerateExpression(
@@ -127,14 +121,12 @@ class EffectPass {
     }
 
   private:
-    bool has_effect(BoundPtr& expression) const {
-        bool found = false;
-        duckdb::ExpressionIterator::EnumerateExpression(expression, [&](duckdb::Expression& part) {
-            found |= is_effect(part) ||
-                     (part.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
-                      computed_.contains(part.Cast<duckdb::BoundColumnRefExpression>().binding));
+    bool has_effect(const BoundPtr& expression) const {
+        return has_bound_part(*expression, [&](const duckdb::Expression& part) {
+            return is_effect(part) ||
+                   (part.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
+                    computed_.contains(part.Cast<duckdb::BoundColumnRefExpression>().binding));
         });
-        return found;
     }
 
     void note(duckdb::LogicalOperator& plan, duckdb::idx_t table) {
@@ -170,6 +162,12 @@ bool is_volatile_call(const duckdb::Expression& part) {
     const auto& function = part.Cast<duckdb::BoundFunctionExpression>().function;
     return function.GetStability() == duckdb::FunctionStability::VOLATILE &&
            function.name != "error";
+}
+
+bool has_volatile_call(duckdb::LogicalOperator& plan) {
+    bool is_found = false;
+    for_each_expression(plan, [&](const BoundPtr& part) { is_found |= is_volatile_call(*part); });
+    return is_found;
 }
 
 void keep_side_effects(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {

@@ -8,6 +8,7 @@ namespace dlog::duck {
 /// Whether it is a call whose result may differ each time, such as `random()`. DuckDB also marks
 /// `error()` as volatile.
 [[nodiscard]] bool is_volatile_call(const duckdb::Expression& part);
+[[nodiscard]] bool has_volatile_call(duckdb::LogicalOperator& plan);
 
 /// PostgreSQL evaluates a volatile output column of a subquery even if no outer query uses it, as
 /// in `SELECT count(*) FROM (SELECT nextval('s') FROM t) AS x`. DuckDB's optimizer removes it.

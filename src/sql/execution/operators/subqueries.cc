@@ -13,12 +13,13 @@
 #include <duckdb/planner/operator/logical_cteref.hpp>
 #include <duckdb/planner/operator/logical_dependent_join.hpp>
 #include <duckdb/planner/operator/logical_limit.hpp>
-#include <duckdb/planner/operator/logical_unnest.hpp>
 
 #include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/types/sort_key.h"
+#include "operators/added_columns.h"
+#include "operators/side_effects.h"
 
 namespace dlog::duck {
 namespace {
@@ -131,8 +132,8 @@ bool reads_outer_row(duckdb::LogicalOperator& plan, const DependentJoins& joins)
 }
 
 /// DuckDB mixes the rows that a correlated WITH query has for different outer rows if a further
-/// subquery reads it, so that is rejected. Returns true if `plan` reads one of the `correlated`
-/// WITH queries, and adds those that do to them.
+/// subquery reads it, so that is rejected unless the reader has got a copy. Returns true if `plan`
+/// reads one of the `correlated` WITH queries, and adds those that do to them.
 bool reject_nested_readers(const duckdb::LogicalOperator& plan, std::set<duckdb::idx_t>& correlated,
                            bool is_nested) {
     if (plan.type == Operator::LOGICAL_CTE_REF) {
@@ -141,7 +142,8 @@ bool reject_nested_readers(const duckdb::LogicalOperator& plan, std::set<duckdb:
             raise({.sqlstate = sqlstate::kFeatureNotSupported,
                    .message = "a nested subquery cannot read a WITH query that refers to an outer "
                               "query",
-                   .hint = "Use a join, or move the WITH clause into that subquery."});
+                   .hint = "Give its tables other aliases than the tables between it and that "
+                           "subquery have, or move the WITH clause there."});
         return reads;
     }
     const bool has_subquery =
@@ -166,6 +168,12 @@ void correct_correlated(duckdb::LogicalOperator& plan, const DependentJoins& joi
         remove_endless_limit(plan.Cast<duckdb::LogicalLimit>());
     } else if (plan.type == Operator::LOGICAL_MATERIALIZED_CTE &&
                reads_outer_row(*plan.children[0], joins)) {
+        if (plan.Cast<duckdb::LogicalCTE>().ctename.starts_with(kCopiedCtePrefix) &&
+            has_volatile_call(*plan.children[0]))
+            reject(
+                "a subquery cannot read a WITH query that has both a volatile call and a "
+                "reference to an outer query",
+                "Move the WITH clause into that subquery.");
         std::set correlated{plan.Cast<duckdb::LogicalCTE>().table_index};
         reject_nested_readers(*plan.children[1], correlated, false);
     }
@@ -189,22 +197,6 @@ void visit_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan,
 }
 
 }  // namespace
-
-duckdb::ColumnBinding append_column(duckdb::Binder& binder,
-                                    duckdb::unique_ptr<duckdb::LogicalOperator>& rows,
-                                    BoundPtr value) {
-    // Unlike a projection, UNNEST keeps the bindings of its input.
-    auto element = duckdb::make_uniq<duckdb::BoundUnnestExpression>(value->return_type);
-    BoundArguments list;
-    list.push_back(std::move(value));
-    element->child = bind_function(binder.context, "list_value", std::move(list));
-    const duckdb::idx_t table_index = binder.GenerateTableIndex();
-    auto unnest = duckdb::make_uniq<duckdb::LogicalUnnest>(table_index);
-    unnest->expressions.push_back(std::move(element));
-    unnest->AddChild(std::move(rows));
-    rows = std::move(unnest);
-    return {table_index, 0};
-}
 
 void correct_subqueries(duckdb::Binder& binder, duckdb::LogicalOperator& plan) {
     DependentJoins joins;

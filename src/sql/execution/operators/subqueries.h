@@ -5,11 +5,6 @@
 
 namespace dlog::duck {
 
-/// Appends a computed column to `rows`, and returns its binding. The others keep theirs.
-duckdb::ColumnBinding append_column(duckdb::Binder& binder,
-                                    duckdb::unique_ptr<duckdb::LogicalOperator>& rows,
-                                    duckdb::unique_ptr<duckdb::Expression> value);
-
 /// Keeps a correlated subquery from reusing its result for an equal but different outer value, and
 /// from losing the aggregate of an empty input. Also makes inequalities with ANY and ALL work on
 /// intervals. Runs before decorrelation, and raises 0A000 for what that would get wrong.

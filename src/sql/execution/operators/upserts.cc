@@ -13,11 +13,9 @@
 #include <duckdb/planner/expression/bound_case_expression.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
-#include <duckdb/planner/expression/bound_window_expression.hpp>
 #include <duckdb/planner/expression_binder.hpp>
 #include <duckdb/planner/operator/logical_distinct.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
-#include <duckdb/planner/operator/logical_window.hpp>
 
 #include "base/sqlstate.h"
 #include "ddl/column_types.h"
@@ -25,6 +23,7 @@
 #include "duck/key_set.h"
 #include "duck/plan_expressions.h"
 #include "duck/vectors.h"
+#include "operators/added_columns.h"
 #include "operators/keyed_write.h"
 #include "tables/char_padding.h"
 #include "tables/keyed_table.h"
@@ -58,23 +57,10 @@ duckdb::unique_ptr<duckdb::LogicalOperator>* remove_distinct(
 /// Numbers the rows of `source`, an input of `join`, and restores their order after the join.
 void keep_source_order(duckdb::Binder& binder, duckdb::unique_ptr<duckdb::LogicalOperator>& source,
                        duckdb::unique_ptr<duckdb::LogicalOperator>& join) {
-    const LogicalType type = LogicalType::BIGINT;
-    auto number = duckdb::make_uniq<duckdb::BoundWindowExpression>(
-        duckdb::ExpressionType::WINDOW_ROW_NUMBER, type, nullptr, nullptr);
-    number->start = duckdb::WindowBoundary::UNBOUNDED_PRECEDING;
-    number->end = duckdb::WindowBoundary::CURRENT_ROW_ROWS;
-    const duckdb::ColumnBinding binding(binder.GenerateTableIndex(), 0);
-    auto numbered = duckdb::make_uniq<duckdb::LogicalWindow>(binding.table_index);
-    numbered->expressions.push_back(std::move(number));
-    numbered->AddChild(std::move(source));
-    source = std::move(numbered);
-
     duckdb::vector<duckdb::BoundOrderByNode> order;
     order.emplace_back(duckdb::OrderType::ASCENDING, duckdb::OrderByNullType::NULLS_LAST,
-                       duckdb::make_uniq<duckdb::BoundColumnRefExpression>(type, binding));
-    auto sorted = duckdb::make_uniq<duckdb::LogicalOrder>(std::move(order));
-    sorted->AddChild(std::move(join));
-    join = std::move(sorted);
+                       number_rows(binder, source));
+    put_above(join, duckdb::make_uniq<duckdb::LogicalOrder>(std::move(order)));
 }
 
 /// Computes the generated columns of `excluded`, whose first expressions are the proposed row.

@@ -55,10 +55,9 @@ constexpr std::array kModels{
     // Each term is an IRI, blank node or literal in N-Triples syntax. The default graph's name is
     // empty.
     Model{.word = "facts",
-          .columns =
-              "subject VARCHAR, predicate VARCHAR, object VARCHAR, graph VARCHAR, "
-              "valid_from TIMESTAMPTZ, valid_to TIMESTAMPTZ, author VARCHAR, source VARCHAR, "
-              "PRIMARY KEY (subject, predicate, object, graph)",
+          .columns = "subject VARCHAR, predicate VARCHAR, object VARCHAR, graph VARCHAR, "
+                     "periods JSON, author VARCHAR, source VARCHAR, "
+                     "PRIMARY KEY (subject, predicate, object, graph)",
           .settings = "model = 'facts', \"min.compaction.lag.ms\" = '9223372036854775807'"},
     // A node has labels. A relationship has a type and the ids of its start and end nodes.
     Model{.word = "graph",

@@ -44,6 +44,9 @@ duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& cont
         std::move(parser.statements[0]));
     // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
     if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
+    // With another schema, it is a stored function, and its arguments have not been bound as names.
+    const std::string& schema = call->function->Cast<duckdb::FunctionExpression>().schema;
+    if (!schema.empty() && schema != DEFAULT_SCHEMA && schema != "pg_catalog") return nullptr;
     ExpansionMeter().add(*call->function);
     return call;
 }

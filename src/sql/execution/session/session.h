@@ -34,6 +34,9 @@ struct StatementHandlers {
         for_call = {};
     /// Returns a hint for a statement with a syntax error, or an empty string.
     std::string (*syntax_hint)(std::string_view sql);
+    /// Implements `ddl::Database::replace_view_query`. Throws.
+    void (*replace_view_query)(DuckSession&, ddl::Database&, const contract::TopicPtr& view,
+                               const std::string& query);
     /// These two are null in a build without the graphs feature.
     RewritePropertyGraph rewrite_property_graph = nullptr;
     ReadTriplePattern read_triple_pattern = nullptr;

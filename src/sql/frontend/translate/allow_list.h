@@ -52,6 +52,20 @@ inline constexpr std::string_view kTableFunctions[] = {
     "seq_scan",
 };
 
+/// Aggregate and window functions.
+inline constexpr std::string_view kAggregates =
+    "any_value approx_count_distinct approx_quantile approx_top_k arbitrary arg_max "
+    "arg_max_null arg_max_nulls_last arg_min arg_min_null arg_min_nulls_last argmax argmin "
+    "avg bit_and bit_or bit_xor bitstring_agg bool_and bool_or corr count count_if count_star "
+    "countif covar_pop covar_samp cume_dist dense_rank entropy favg fill first first_value "
+    "fsum geomean geometric_mean group_concat histogram histogram_exact kahan_sum kurtosis "
+    "kurtosis_pop lag last last_value lead listagg mad max max_by mean median min min_by mode "
+    "nth_value ntile percent_rank product quantile quantile_cont quantile_disc rank "
+    "rank_dense regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx "
+    "regr_sxy regr_syy reservoir_quantile row_number sem skewness stddev stddev_pop "
+    "stddev_samp string_agg sum sum_no_overflow sumkahan var_pop var_samp variance wavg "
+    "weighted_avg";
+
 /// Scalar, aggregate and window functions. The per-collation functions are not listed.
 inline constexpr std::string_view kFunctions[] = {
     // Operators
@@ -131,18 +145,7 @@ inline constexpr std::string_view kFunctions[] = {
     // Geometry
     "st_asbinary st_astext st_aswkb st_aswkt st_crs st_geomfromwkb st_intersects_extent "
     "st_setcrs",
-    // Aggregates and windows
-    "any_value approx_count_distinct approx_quantile approx_top_k arbitrary arg_max "
-    "arg_max_null arg_max_nulls_last arg_min arg_min_null arg_min_nulls_last argmax argmin "
-    "avg bit_and bit_or bit_xor bitstring_agg bool_and bool_or corr count count_if count_star "
-    "countif covar_pop covar_samp cume_dist dense_rank entropy favg fill first first_value "
-    "fsum geomean geometric_mean group_concat histogram histogram_exact kahan_sum kurtosis "
-    "kurtosis_pop lag last last_value lead listagg mad max max_by mean median min min_by mode "
-    "nth_value ntile percent_rank product quantile quantile_cont quantile_disc rank "
-    "rank_dense regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx "
-    "regr_sxy regr_syy reservoir_quantile row_number sem skewness stddev stddev_pop "
-    "stddev_samp string_agg sum sum_no_overflow sumkahan var_pop var_samp variance wavg "
-    "weighted_avg",
+    kAggregates,
     // Functions that PostgreSQL's clients call
     "col_description current_catalog current_connection_id current_database current_query "
     "current_query_id current_role current_schema current_schemas current_transaction_id "

@@ -342,6 +342,11 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
         wrap_in_formula(expression, "nullif($1, 'NaN')");
         return 2;
     }
+    // DuckDB's result is NULL if the delimiter is.
+    if (name == "string_agg" && call.children.size() == 2 && !constant_in(*call.children[1])) {
+        wrap_in_formula(call.children[1], "coalesce($1::VARCHAR, '')");
+        return 1;
+    }
     if (const std::size_t growth = widen_arguments(call)) return growth;
     const bool is_distinct = call.distinct;
     const auto pass_to = [&](std::string_view builtin) {

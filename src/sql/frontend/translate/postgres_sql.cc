@@ -314,6 +314,8 @@ class Translator {
         }
         duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(
             query, [this](ParsedPtr& key) { visit(key); });
+        if (query.type == QueryNodeType::SELECT_NODE)
+            check_distinct_sets(query.Cast<duckdb::SelectNode>());
         value_tables_.resize(outer_count);
     }
 

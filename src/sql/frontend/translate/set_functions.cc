@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
+#include <span>
 #include <string>
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/table_function_catalog_entry.hpp>
 #include <duckdb/parser/expression/cast_expression.hpp>
 #include <duckdb/parser/expression/columnref_expression.hpp>
+#include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
@@ -19,6 +22,7 @@
 #include "builtins/operator_syntax.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
+#include "translate/column_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -98,32 +102,73 @@ void select_from_list(TableTree& table, ParsedPtr output) {
     select_from_list(table, std::move(outputs));
 }
 
+/// Returns the types in the column list of a function in FROM, or none if it has only names.
+std::vector<std::string_view> declared_types(const duckdb::TableRef& table, std::string_view text) {
+    const auto at = table.Cast<TableFunctionRef>().function->GetQueryLocation();
+    auto types =
+        builtins::column_definitions_at(text, at.IsValid() ? at.GetIndex() : text.size()).types;
+    if (std::ranges::all_of(types, &std::string_view::empty)) return {};
+    if (types.size() != table.column_name_alias.size() ||
+        std::ranges::any_of(types, &std::string_view::empty))
+        raise({.sqlstate = sqlstate::kSyntaxError,
+               .message = "each column of a column definition list needs a type"},
+              at);
+    return types;
+}
+
+/// Returns the cast of `value` to a type as the user has written it.
+ParsedPtr cast_to_declared(ParsedPtr value, std::string_view type) {
+    const std::string sql = "NULL::" + std::string(type);
+    auto parsed = duckdb::Parser::ParseExpressionList(sql);
+    if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
+        raise(sqlstate::kSyntaxError, std::string(type) + " is not a valid type");
+    if (value) {
+        parsed[0]->Cast<duckdb::CastExpression>().child = std::move(value);
+        // The parser has put SELECT before the text.
+        translate_expression(parsed[0], "SELECT " + sql);
+    }
+    parsed[0]->SetQueryLocation({});
+    return std::move(parsed[0]);
+}
+
+/// Translates cypher(...) AS t(a int, b text). The option `declared` tells the function the types,
+/// so that it returns each value in a form that the cast takes.
+void select_declared(TableTree& table, std::span<const std::string_view> types) {
+    auto rows = duckdb::make_uniq<TableFunctionRef>();
+    rows->function = std::move(table->Cast<TableFunctionRef>().function);
+    rows->alias = "dlog_rows";
+    rows->column_name_alias = numbered_names("c", types.size());
+    ParsedArguments models;
+    ParsedArguments outputs;
+    for (std::size_t i = 0; i < types.size(); ++i) {
+        models.push_back(cast_to_declared(nullptr, types[i]));
+        outputs.push_back(
+            cast_to_declared(column_named(rows->alias, rows->column_name_alias[i]), types[i]));
+    }
+    rows->function->Cast<FunctionExpression>().children.push_back(
+        with_alias(duckdb::make_uniq<FunctionExpression>("row", std::move(models)),
+                   builtins::kDeclaredOption));
+    replace_by_select(table, std::move(outputs), std::move(rows));
+}
+
 /// Translates jsonb_to_record(x) AS t(a int, b text) and similar functions.
 void select_records(TableTree& table, std::string_view text) {
-    ParsedPtr& function = table->Cast<TableFunctionRef>().function;
-    auto& call = function->Cast<FunctionExpression>();
-    const auto at = call.GetQueryLocation();
-    const auto types =
-        builtins::declared_types_at(text, at.IsValid() ? at.GetIndex() : text.size());
-    if (types.empty() || types.size() != table->column_name_alias.size() ||
-        std::ranges::any_of(types, &std::string_view::empty))
+    auto& call = table->Cast<TableFunctionRef>().function->Cast<FunctionExpression>();
+    const auto types = declared_types(*table, text);
+    if (types.empty())
         raise({.sqlstate = sqlstate::kSyntaxError,
                .message = "a column definition list is required for functions returning \"record\"",
                .hint = "Write " + call.function_name + "(...) AS t(a int, b text)."},
-              at);
+              call.GetQueryLocation());
     ParsedArguments outputs;
     for (std::size_t i = 0; i < types.size(); ++i) {
-        auto parsed = duckdb::Parser::ParseExpressionList("NULL::" + std::string(types[i]));
-        if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
-            raise({.sqlstate = sqlstate::kSyntaxError,
-                   .message = std::string(types[i]) + " is not a valid type"},
-                  at);
-        ParsedPtr model = parsed[0]->Copy();
-        parsed[0]->Cast<duckdb::CastExpression>().child = make_call(
+        ParsedPtr cast = cast_to_declared(nullptr, types[i]);
+        ParsedPtr model = cast->Copy();
+        cast->Cast<duckdb::CastExpression>().child = make_call(
             builtin_name("json_record_field"), column_reference(kRow),
             ParsedPtr(duckdb::make_uniq<duckdb::ConstantExpression>(table->column_name_alias[i])),
             std::move(model));
-        outputs.push_back(std::move(parsed[0]));
+        outputs.push_back(std::move(cast));
     }
     const std::string type = call.function_name.substr(0, call.function_name.find('_'));
     rename(call, call.function_name.ends_with("set") ? builtin_name(type + "_array_elements")
@@ -216,8 +261,41 @@ bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view te
     return true;
 }
 
+void check_distinct_sets(duckdb::SelectNode& select) {
+    const auto is_distinct_on = [](const auto& modifier) {
+        return modifier->type == duckdb::ResultModifierType::DISTINCT_MODIFIER &&
+               !modifier->template Cast<duckdb::DistinctModifier>().distinct_on_targets.empty();
+    };
+    if (std::ranges::none_of(select.modifiers, is_distinct_on)) return;
+    const auto is_unnest = [](const duckdb::ParsedExpression& part) {
+        return part.GetExpressionClass() == ExpressionClass::FUNCTION &&
+               part.Cast<FunctionExpression>().function_name == "unnest";
+    };
+    bool has_set = false;
+    bool is_sorted = false;
+    for (const auto [place, output] : std::views::enumerate(select.select_list)) {
+        if (!has_part(*output, is_unnest)) continue;
+        has_set = true;
+        const duckdb::ColumnRefExpression name(column_name(*output));
+        const duckdb::ConstantExpression position(
+            duckdb::Value::INTEGER(static_cast<std::int32_t>(place + 1)));
+        duckdb::ParsedExpressionIterator::EnumerateQueryNodeModifiers(select, [&](ParsedPtr& key) {
+            is_sorted |= key->Equals(name) || key->Equals(position) || key->Equals(*output);
+        });
+    }
+    if (has_set && !is_sorted)
+        reject("DISTINCT ON cannot be combined with a set-returning function in the outputs",
+               "Put DISTINCT ON in a subquery, and call the function outside it.");
+}
+
 bool translate_table_function(TableTree& table, std::string_view text) {
     ParsedPtr& function = table->Cast<TableFunctionRef>().function;
+    if (function->GetExpressionClass() == ExpressionClass::FUNCTION &&
+        builtins::queries_graph(function->Cast<FunctionExpression>().function_name)) {
+        if (const auto types = declared_types(*table, text); !types.empty())
+            select_declared(table, types);
+        return false;
+    }
     FunctionExpression* const call = as_postgres_call(*function, text);
     if (call == nullptr) return false;
     const std::string name = call->function_name;

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include <duckdb/parser/query_node/select_node.hpp>
+
 #include "translate/postgres_calls.h"
 
 namespace dlog::duck {
@@ -23,6 +25,10 @@ Place child_context(const duckdb::ParsedExpression& expression, Place place);
 /// Wraps a call of a set-returning function in `unnest`. Returns false for any other expression.
 /// `text` is the user's statement.
 bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view text);
+
+/// PostgreSQL expands the sets in the outputs after DISTINCT ON, unless one is a sort key. DuckDB
+/// expands them first, so this throws 0A000. Call it after `unnest_set_function`.
+void check_distinct_sets(duckdb::SelectNode& select);
 
 /// Translates a function in FROM. In `FROM generate_series(1, 3) AS i`, the column is also named
 /// `i`. Returns true if the column is named `value` and the table alias should refer to it.

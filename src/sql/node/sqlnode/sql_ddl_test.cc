@@ -606,13 +606,19 @@ TEST_CASE("an engine cannot truncate records that are not written yet") {
 TEST_CASE("an engine cannot rename a live view that its user does not own") {
     DdlCluster cluster(1);
     cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
-        return create_replicated(wire, "v", 1,
+        return create_replicated(
+            wire, "v", 1,
+            {{"live.query", "SELECT 1"}, {"model", "table"}, {"cleanup.policy", "compact"}});
+    });
+    cluster.nodes.run(1, [](ddl_nodes::Wire& wire) {
+        return create_replicated(wire, "continuous", 1,
                                  {{"live.query", "SELECT 1"}, {"cleanup.policy", "compact"}});
     });
-    for (const std::string table : {"t", "v"}) {
+    for (const auto& [table, outcome] :
+         {std::pair("t", "done"), {"v", "42501"}, {"continuous", "0A000"}}) {
         EngineChange change = empty_change_of(cluster, table);
         change.new_name = "renamed";
-        CHECK(plan_ddl(cluster, change) == (table == "v" ? "42501" : "done"));
+        CHECK(plan_ddl(cluster, change) == outcome);
     }
 }
 

@@ -52,8 +52,9 @@ bool may_need_stand_ins(std::string_view text) {
         const char c = lower_ascii(text[at]);
         if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
             (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
-            (c == 'v' && is_here("variadic")) || (c == 'c' && is_here("constraint")) ||
-            (c == 's' && (is_here("similar") || is_here("symmetric"))))
+            (c == 'v' && is_here("variadic")) ||
+            (c == 'c' && (is_here("constraint") || is_here("cypher"))) ||
+            (c == 's' && (is_here("similar") || is_here("symmetric") || is_here("sparql"))))
             return true;
     }
     return false;
@@ -126,12 +127,20 @@ class Speller {
         } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {
             replace(word.text, kQuantifierPlaceholder);
         } else if (next.is_sign('(') && offset_of(word.text) >= declared_until_ &&
-                   makes_records(word.text)) {
-            const auto types = declared_types_at(text_, offset_of(word.text));
-            for (const std::string_view type : types) replace(type, "");
+                   (makes_records(word.text) ||
+                    (queries_graph(word.text) && opens_with_string()))) {
+            const ColumnDefinitions columns = column_definitions_at(text_, offset_of(word.text));
+            for (const std::string_view type : columns.types) replace(type, "");
+            if (!columns.lone_as.empty()) replace(columns.lone_as, "_t");
             // Ensures that each byte is scanned once, even for nested calls.
-            declared_until_ = types.empty() ? text_.size() : offset_of(types.back());
+            declared_until_ = columns.end;
         }
+    }
+
+    /// Tells `cypher('g', ...)` from a table of that name with a column list.
+    [[nodiscard]] bool opens_with_string() const {
+        SqlReader ahead = reader_;
+        return ahead.take_sign('(') && ahead.peek().kind == Kind::kString;
     }
 
     void read_sign(const SqlToken& token) {
@@ -211,21 +220,42 @@ bool makes_records(std::string_view function) {
         kNames, [&](const char* name) { return equal_ignoring_case(function, name); });
 }
 
-std::vector<std::string_view> declared_types_at(std::string_view text, std::size_t at) {
+bool queries_graph(std::string_view function) {
+    return equal_ignoring_case(function, "cypher") || equal_ignoring_case(function, "sparql");
+}
+
+ColumnDefinitions column_definitions_at(std::string_view text, std::size_t at) {
     SqlReader reader = reader_at(text, at);
-    while (reader.take_name() && reader.take_sign('.')) {
-    }
-    if (!reader.take_sign('(')) return {};
-    take_part(reader);
-    if (!reader.take_sign(')')) return {};
-    reader.take({"as"});
-    if (!reader.take_name() || !reader.take_sign('(')) return {};
-    std::vector<std::string_view> types;
-    do {
-        if (!reader.take_name()) return {};
-        types.push_back(take_part(reader));
-    } while (reader.take_sign(','));
-    return types;
+    ColumnDefinitions found;
+    const auto read = [&] {
+        while (reader.take_name() && reader.take_sign('.')) {
+        }
+        if (!reader.take_sign('(')) return;
+        do {
+            take_part(reader);
+        } while (reader.take_sign(','));
+        if (!reader.take_sign(')')) return;
+        const SqlToken word = reader.peek();
+        const bool has_as = reader.take({"as"});
+        // Without AS, a keyword may follow, as in `f(x) WHERE (a)`.
+        if (!has_as && is_any(word, {"where", "on", "using", "join", "having", "limit", "offset",
+                                     "union", "intersect", "except", "qualify", "returning"}))
+            return;
+        if (has_as && reader.peek().is_sign('('))
+            found.lone_as = word.text;
+        else if (!reader.take_name())
+            return;
+        if (!reader.take_sign('(')) return;
+        while (reader.take_name()) {
+            found.types.push_back(take_part(reader));
+            if (!reader.take_sign(',')) break;
+        }
+    };
+    read();
+    found.end = reader.is_at_end()
+                    ? text.size()
+                    : static_cast<std::size_t>(reader.peek().text.data() - text.data());
+    return found;
 }
 
 }  // namespace dlog::builtins

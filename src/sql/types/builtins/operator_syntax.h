@@ -22,6 +22,7 @@ inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 ///
 /// - LIKE replaces SIMILAR TO.
 /// - Spaces replace SYMMETRIC, and the types in `jsonb_to_record(x) AS t(a int)`.
+/// - A table alias replaces the AS of `AS (a int)`.
 ///
 /// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
 [[nodiscard]] std::optional<std::string> with_placeholders(std::string_view text);
@@ -39,8 +40,23 @@ inline constexpr std::string_view kConstraintPlaceholder = "_on_name_";
 /// Whether this is `json_to_record` or a variant, whose columns are declared in the query.
 [[nodiscard]] bool makes_records(std::string_view function);
 
-/// The types in `jsonb_to_record(x) AS t(a int, b text)`, which begins at this byte.
-[[nodiscard]] std::vector<std::string_view> declared_types_at(std::string_view text,
-                                                              std::size_t at);
+/// Whether this is `cypher` or `sparql`, whose columns may be declared in the query.
+[[nodiscard]] bool queries_graph(std::string_view function);
+
+/// The option through which these get a row of NULLs of the declared types.
+inline constexpr const char* kDeclaredOption = "declared";
+
+/// What follows a call in `f(x) AS t(a int, b text)`.
+struct ColumnDefinitions {
+    /// Empty if the call has no column list. A column without a type has an empty one.
+    std::vector<std::string_view> types = {};
+    /// The word AS, if no table alias follows it.
+    std::string_view lone_as = {};
+    /// The byte after all that was read.
+    std::size_t end = 0;
+};
+
+/// The call begins at byte `at`.
+[[nodiscard]] ColumnDefinitions column_definitions_at(std::string_view text, std::size_t at);
 
 }  // namespace dlog::builtins

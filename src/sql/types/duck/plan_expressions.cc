@@ -30,6 +30,14 @@ BoundPtr bind_function(duckdb::ClientContext& context, const std::string& name,
     return bound;
 }
 
+bool is_written_cast(const duckdb::Expression& expression) {
+    // A cast of the binder has the position of its operand, or none.
+    return expression.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CAST &&
+           expression.GetQueryLocation().IsValid() &&
+           expression.GetQueryLocation() !=
+               expression.Cast<duckdb::BoundCastExpression>().child->GetQueryLocation();
+}
+
 void cast_argument(BoundPtr& argument, const duckdb::LogicalType& type) {
     argument = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(argument), type);
 }

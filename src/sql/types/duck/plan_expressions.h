@@ -23,6 +23,19 @@ void for_each_expression(duckdb::LogicalOperator& plan, const Each& each) {
     for (const auto& child : plan.children) for_each_expression(*child, each);
 }
 
+/// Whether `is_it` holds for the expression or a subexpression.
+template <class IsIt>
+bool has_bound_part(const duckdb::Expression& expression, const IsIt& is_it) {
+    bool is_found = is_it(expression);
+    duckdb::ExpressionIterator::EnumerateChildren(expression, [&](const duckdb::Expression& child) {
+        is_found = is_found || has_bound_part(child, is_it);
+    });
+    return is_found;
+}
+
+/// Begins the name of a copy of a WITH query (translate/scopes/with_queries.h).
+inline constexpr std::string_view kCopiedCtePrefix = "dlog_copied_with_";
+
 /// Convert between the name of a `Builtin` and its name in DuckDB's catalog. `plain_name` returns
 /// other names unchanged.
 std::string builtin_name(std::string_view name);
@@ -36,6 +49,8 @@ inline constexpr std::string_view kJsonTextFunction = "json_texts";
 /// Binds a call of a scalar function in the system catalog. Throws if no overload matches.
 BoundPtr bind_function(duckdb::ClientContext& context, const std::string& name,
                        BoundArguments arguments);
+/// Whether the expression is a cast that the statement has, and not one that the binder has added.
+[[nodiscard]] bool is_written_cast(const duckdb::Expression& expression);
 void cast_argument(BoundPtr& argument, const duckdb::LogicalType& type);
 /// Makes each column reference read the chunk's column of the same index, for an executor.
 void refer_to_chunk(BoundPtr& expression);

@@ -11,6 +11,7 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sql_reader.h"
+#include "base/utf8.h"
 #include "schema/names.h"
 
 namespace dlog::names {
@@ -65,10 +66,9 @@ class Binder {
     using Resolved = Result<std::optional<Name>>;
 
     contract::Error located(contract::Error error, const Reference& reference) const {
-        const auto starts_character = [](char c) { return (c & 0xC0) != 0x80; };
         if (depth_ == 0 && reference.end > 0)
-            error.position = 1 + static_cast<std::uint32_t>(std::ranges::count_if(
-                                     sql_.substr(0, reference.begin), starts_character));
+            error.position =
+                static_cast<std::uint32_t>(1 + count_characters(sql_.substr(0, reference.begin)));
         return error;
     }
 
@@ -98,7 +98,8 @@ class Binder {
             reference.role == Role::kTentative ||
             scope_.directory.is_implicit(reference.kind, parts.back()))
             return std::nullopt;
-        if (reference.role == Role::kOptional) return Name{.object = "pg_temp/" + parts.back()};
+        if (reference.role == Role::kOptional)
+            return Name{.object = "pg_temp/" + parts.back(), .is_verbatim = true};
         return contract::fail(
             reference.kind == Kind::kRelation ? sqlstate::kUndefinedTable
                                               : sqlstate::kUndefinedObject,
@@ -128,13 +129,23 @@ class Binder {
         // No topic has a slash in its name, so IF EXISTS skips this object.
         if (role == Role::kOptional &&
             (lacks_schema || name.error().sqlstate == sqlstate::kUndefinedTable))
-            return Name{.object = (lacks_schema ? schema : "") + '/' + parts.back()};
+            return Name{.object = (lacks_schema ? schema : "") + '/' + parts.back(),
+                        .is_verbatim = true};
         if (role != Role::kUse || !lacks_schema) return name;
         return contract::fail(
             sqlstate::kUndefinedTable,
             "relation " + sql_identifier(schema + '.' + parts.back()) + " does not exist",
             "There is no schema " + sql_identifier(schema) +
                 ". A topic name with a dot needs double quotes.");
+    }
+
+    /// An index is no topic. Nor is an object that does not exist, whose name stays readable.
+    bool is_verbatim(const Reference& reference, const Name& name) const {
+        if (escaped_name(name.object) == name.object) return false;
+        const bool may_be_missing =
+            reference.role == Role::kUse || reference.role == Role::kOptional;
+        return reference.kind == Kind::kIndex ||
+               (may_be_missing && !scope_.directory.has(reference.kind, name));
     }
 
     /// Returns `nullopt` if the reference can stay as it is written.
@@ -148,9 +159,12 @@ class Binder {
         const Parts parts =
             reference.form == Form::kLiteral ? parse_name(reference.parts[0]) : reference.parts;
         const bool is_sibling = reference.role == Role::kSibling;
-        if (parts.empty() || (is_default_ && parts.size() == 1 && !is_sibling)) return std::nullopt;
+        if (parts.empty()) return std::nullopt;
+        if (is_default_ && parts.size() == 1 && !is_sibling && escaped_name(parts[0]) == parts[0])
+            return std::nullopt;
         DLOG_TRY_ASSIGN(auto name,
                         is_sibling ? resolve_sibling(reference) : resolve_name(reference, parts));
+        if (name && !name->is_verbatim) name->is_verbatim = is_verbatim(reference, *name);
         // A cast to regclass must go even then, because it would apply the reader's search path.
         const bool is_written_so = name && topic_of(*name) == parts.back() &&
                                    (parts.size() < 3 || parts[0] == "dlog") &&

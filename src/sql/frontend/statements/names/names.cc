@@ -2,11 +2,47 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "base/ascii.h"
+#include "base/hex.h"
 #include "base/quotes.h"
+#include "base/utf8.h"
 
 namespace dlog::names {
+namespace {
+
+/// The inverse of `escaped_name`, which leaves every other `_x` as it is.
+std::string unescaped_name(std::string_view topic) {
+    std::string name;
+    for (std::size_t at = 0; (at = topic.find("_x")) != topic.npos;) {
+        name += topic.substr(0, at);
+        topic.remove_prefix(at);
+        std::uint32_t code = 0;
+        std::from_chars(topic.begin() + 2, topic.end(), code, 16);
+        std::string character;
+        append_utf8(character, code);
+        const std::string escape = escaped_name(character);
+        const bool is_escape = code != 0 && escape != character && topic.starts_with(escape);
+        name += is_escape ? character : "_";
+        topic.remove_prefix(is_escape ? escape.size() : 1);
+    }
+    return name.append(topic);
+}
+
+}  // namespace
+
+std::string escaped_name(std::string_view name) {
+    std::string escaped;
+    while (!name.empty()) {
+        const auto [bytes, code] = take_character(name);
+        if (code == kNoCharacter || is_alphanumeric(bytes[0]) || bytes.find_first_of("._-") == 0)
+            escaped += bytes;
+        else
+            escaped += "_x" + upper_ascii(hex(code, code > 0xffff ? 6 : 4)) + '_';
+    }
+    return escaped;
+}
 
 std::string database_topic(std::string_view database) {
     return database.empty() ? "" : std::string(database) + "..";
@@ -17,7 +53,8 @@ std::string schema_topic(std::string_view database, std::string_view schema) {
 }
 
 std::string topic_of(const Name& name) {
-    return schema_topic(name.database, name.schema) + name.object;
+    return schema_topic(name.database, name.schema) +
+           (name.is_verbatim ? name.object : escaped_name(name.object));
 }
 
 Name name_of(std::string_view topic, const HasNamespace& exists) {
@@ -35,7 +72,7 @@ Name name_of(std::string_view topic, const HasNamespace& exists) {
         name.schema = topic.substr(0, dot);
         topic.remove_prefix(dot + 1);
     }
-    name.object = topic;
+    name.object = unescaped_name(topic);
     return name;
 }
 

@@ -11,6 +11,7 @@
 /// | database `shop`                 | `shop..`               |
 /// | schema `staging` of `shop`      | `shop..staging.`       |
 /// | function `staging.total`        | `staging.total__fn`    |
+/// | table `"a b"`                   | `a_x0020_b`            |
 ///
 /// So the topic of a namespace is named by the prefix of its members, and one prefixed ACL covers
 /// both. Views, sequences and types are named like tables.
@@ -34,10 +35,15 @@ struct Name {
     std::string schema = std::string(kPublic);
     /// Empty for the topic of a schema or database itself.
     std::string object = {};
+    /// The object is no topic, so `topic_of` does not escape its name.
+    bool is_verbatim = false;
 
     bool operator==(const Name&) const = default;
 };
 
+/// Replaces each character that Kafka does not allow in a topic name by `_xHHHH_`, as SQL/XML does
+/// for element names (ISO/IEC 9075-14 §9.1). The result is its own escaped form.
+[[nodiscard]] std::string escaped_name(std::string_view name);
 [[nodiscard]] std::string topic_of(const Name& name);
 /// The topic of a schema, and the prefix of its members. That of `public` is the database's.
 [[nodiscard]] std::string schema_topic(std::string_view database, std::string_view schema);

@@ -528,13 +528,17 @@ class Scanner {
 
     /// Some built-in functions take a name, or a whole query, as their first argument.
     void read_name_argument(const SqlToken& function) {
+        // The engine also accepts these names in quotes.
+        const auto is_one_of = [name = lower_ascii(function.value())](Words words) {
+            return std::ranges::contains(words, name);
+        };
         const bool is_sequence =
-            is_any(function, {"nextval", "currval", "setval", "pg_sequence_last_value"});
-        const bool is_graph = is_any(function, {"cypher", "sparql"});
+            is_one_of({"nextval", "currval", "setval", "pg_sequence_last_value"});
+        const bool is_graph =
+            is_one_of({"cypher", "sparql", "facts_transact", "facts_entity", "facts_history"});
         const bool is_in_from = frame().clause == Clause::kFrom;
-        const bool is_table =
-            is_any(function, {"query_table", "pragma_table_info", "pragma_show"}) ||
-            (is_in_from && is_any(function, {"histogram", "histogram_values"}));
+        const bool is_table = is_one_of({"query_table", "pragma_table_info", "pragma_show"}) ||
+                              (is_in_from && is_one_of({"histogram", "histogram_values"}));
         if (!is_sequence && !is_graph && !is_table && !(is_in_from && function.is("query"))) return;
         open();
         if (const auto after = after_literal_argument()) {

@@ -5,13 +5,10 @@
 #include <vector>
 
 #include "base/sql_lexer.h"
+#include "base/utf8.h"
 
 namespace dlog::parser {
 namespace {
-
-bool starts_character(char c) {
-    return (c & 0xC0) != 0x80;
-}
 
 std::vector<std::size_t> offsets_of(std::string_view wanted, std::string_view text) {
     std::vector<std::size_t> offsets;
@@ -27,12 +24,9 @@ std::vector<std::size_t> offsets_of(std::string_view wanted, std::string_view te
 std::uint32_t original_position(std::string_view original, std::string_view rewritten,
                                 std::uint32_t position) {
     if (position == 0 || original == rewritten) return position;
-    std::size_t at = 0;
-    for (std::uint32_t count = 0; at < rewritten.size(); ++at)
-        if (starts_character(rewritten[at]) && ++count == position) break;
+    const std::size_t at = character_position(rewritten, position - 1);
     const auto position_at = [&](std::size_t offset) {
-        return static_cast<std::uint32_t>(
-            1 + std::ranges::count_if(original.substr(0, offset), starts_character));
+        return static_cast<std::uint32_t>(1 + count_characters(original.substr(0, offset)));
     };
     const std::string_view rest = rewritten.substr(at);
     if (original.ends_with(rest)) return position_at(original.size() - rest.size());

@@ -25,6 +25,13 @@ const std::string& pinned_name(FromItem& item) {
     return item.name;
 }
 
+/// Whether a name with the qualifier `item`, or with none if it is null, can refer to the column.
+bool is_visible_through(const FromColumn& column, const FromItem* item) {
+    if (column.sources.empty()) return false;
+    return item == nullptr ? column.kind != ColumnKind::kQualified
+                           : column.kind != ColumnKind::kMerged && &column.item() == item;
+}
+
 }  // namespace
 
 ExpressionTree qualified_reference(const FromColumn& column) {
@@ -93,7 +100,7 @@ void FromList::merge(FromList right, const std::vector<Identifier>& names, duckd
         column.kind = ColumnKind::kMerged;
         merged.add(std::move(column));
         for (FromColumn* const side : {first, second}) {
-            // Nothing can refer to the column of an inner USING any more.
+            // The outer USING hides the merged column of an inner one.
             if (side->kind == ColumnKind::kMerged) side->sources.clear();
             side->kind = ColumnKind::kQualified;
         }
@@ -126,13 +133,8 @@ FromList::Columns FromList::find(const std::string& name, const FromItem* item) 
     Columns found;
     const auto places = places_.find(name);
     if (places == places_.end()) return found;
-    for (const std::size_t place : places->second) {
-        const FromColumn& column = columns_[place];
-        if (column.sources.empty()) continue;
-        if (item == nullptr ? column.kind != ColumnKind::kQualified
-                            : column.kind != ColumnKind::kMerged && &column.item() == item)
-            found.push_back(&column);
-    }
+    for (const std::size_t place : places->second)
+        if (is_visible_through(columns_[place], item)) found.push_back(&columns_[place]);
     return found;
 }
 
@@ -145,13 +147,10 @@ std::vector<FromItem*> FromList::find_items(const std::string& name) const {
 
 FromList::Columns FromList::star(const FromItem* item) const {
     Columns found;
-    for (const FromColumn& column : columns_) {
-        if (column.name.empty() || column.sources.empty() || column.kind == ColumnKind::kSystem)
-            continue;
-        if (item == nullptr ? column.kind != ColumnKind::kQualified
-                            : column.kind != ColumnKind::kMerged && &column.item() == item)
+    for (const FromColumn& column : columns_)
+        if (!column.name.empty() && column.kind != ColumnKind::kSystem &&
+            is_visible_through(column, item))
             found.push_back(&column);
-    }
     return found;
 }
 

@@ -19,10 +19,12 @@
 #include "duck/errors.h"
 #include "duck/statement_walk.h"
 #include "statements/names/names.h"
+#include "translate/allow_list.h"
 #include "translate/column_names.h"
 #include "translate/hidden_columns.h"
 #include "translate/scopes/scope.h"
 #include "translate/scopes/stored_text.h"
+#include "translate/scopes/with_queries.h"
 
 namespace dlog::duck {
 namespace {
@@ -34,13 +36,8 @@ using duckdb::TableReferenceType;
 
 /// Limits the work for a statement such as a chain of `SELECT *, *`.
 constexpr std::size_t kListedColumnsMax = 1 << 20;
-
-/// The columns of a query.
-struct QueryOutputs {
-    std::vector<std::string> names = {};
-    /// More columns may follow.
-    bool is_open = false;
-};
+/// Limits the copies of WITH queries.
+constexpr std::size_t kCopiedBytesMax = 16 << 20;
 
 bool is_bare_column(const duckdb::ParsedExpression& expression) {
     return expression.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
@@ -64,6 +61,12 @@ bool is_column_list(const duckdb::ParsedExpression& output) {
         const auto& call = part.Cast<duckdb::FunctionExpression>();
         return call.function_name == "unnest" && call.children.size() > 1;
     });
+}
+
+bool is_aggregate_of_subquery(const duckdb::ParsedExpression& call) {
+    const std::string& name = call.Cast<duckdb::FunctionExpression>().function_name;
+    return (name.ends_with("_agg") || name == "every" || is_listed({&kAggregates, 1}, name)) &&
+           call.HasSubquery();
 }
 
 class ColumnResolver {
@@ -207,16 +210,21 @@ class ColumnResolver {
 
     void visit(duckdb::CommonTableExpressionMap& with, const NameScope* outer) {
         for (const auto& [written, table] : with.map) {
-            const std::string name = source_.identifier(written).name;
+            ctes_.begin_definition({.name = source_.identifier(written).name,
+                                    .definition = table.get(),
+                                    .outer = outer});
             QueryOutputs outputs{.is_open = true};
             fold(table->aliases);
             if (table->query) outputs = visit(*table->query->node, outer);
-            ctes_.emplace_back(name, renamed(std::move(outputs), table->aliases));
+            KnownWithQuery query = ctes_.end_definition();
+            query.outputs = renamed(std::move(outputs), table->aliases);
+            ctes_.add(std::move(query));
         }
     }
 
     QueryOutputs visit(duckdb::QueryNode& query, const NameScope* outer, bool is_read = true) {
-        const std::size_t cte_count = ctes_.size();
+        const std::size_t cte_count = ctes_.visible().size();
+        const QueryLevel around = std::exchange(level_, {&query, outer});
         visit(query.cte_map, outer);
         QueryOutputs outputs{.is_open = true};
         if (query.type == QueryNodeType::SELECT_NODE) {
@@ -230,14 +238,15 @@ class ColumnResolver {
             auto& recursive = query.Cast<duckdb::RecursiveCTENode>();
             fold(recursive.aliases);
             outputs = renamed(visit(*recursive.left, outer), recursive.aliases);
-            ctes_.emplace_back(source_.identifier(recursive.ctename).name, outputs);
+            ctes_.add({source_.identifier(recursive.ctename).name, outputs});
             visit(*recursive.right, outer);
         }
-        ctes_.resize(cte_count);
+        ctes_.keep_first(cte_count);
+        level_ = around;
         return outputs;
     }
 
-    /// Nothing reads the outputs of EXISTS.
+    /// `is_read` is false under EXISTS, which ignores its outputs.
     QueryOutputs visit_select(duckdb::SelectNode& select, const NameScope* outer, bool is_read) {
         const FromList tables = select.from_table ? visit(*select.from_table, outer) : FromList();
         duckdb::case_insensitive_set_t aliases;
@@ -517,19 +526,33 @@ class ColumnResolver {
         return tables;
     }
 
+    FromList visit_with_query(duckdb::BaseTableRef& table, const KnownWithQuery& query) {
+        FromList tables = item_for(table, query.name, query.outputs, true);
+        ctes_.note_relation(query.name, &query);
+        if (stored_ != nullptr || level_.query == nullptr) return tables;
+        // No definition is longer than the statement.
+        if (ctes_.copy_for(query, table, *level_.query, level_.outer) * source_.size() >
+            kCopiedBytesMax)
+            raise(sqlstate::kStatementTooComplex,
+                  "too many subqueries read a WITH query that refers to an outer query");
+        return tables;
+    }
+
     FromList visit_named(duckdb::BaseTableRef& table) {
         if (!table.schema_name.empty()) return visit_relation(table);
         const Identifier written = source_.identifiers({table.table_name}, table.query_location)[0];
-        const QueryOutputs* similar = nullptr;
-        for (const auto& [name, outputs] : std::views::reverse(ctes_)) {
-            if (name == written.name) return item_for(table, name, outputs, true);
-            if (similar == nullptr && equal_ignoring_case(name, written.name)) similar = &outputs;
+        const KnownWithQuery* similar = nullptr;
+        for (const KnownWithQuery& query : std::views::reverse(ctes_.visible())) {
+            if (query.name == written.name) return visit_with_query(table, query);
+            if (similar == nullptr && equal_ignoring_case(query.name, written.name))
+                similar = &query;
         }
+        ctes_.note_relation(written.name, nullptr);
         if (similar == nullptr) return visit_relation(table);
         // DuckDB would prefer a WITH query whose name differs in case.
         const auto known = find_(table, written.name);
         if (!written.is_quoted && !(known && known->name == written.name))
-            return item_for(table, written.name, *similar, true);
+            return item_for(table, written.name, similar->outputs, true);
         table.schema_name = known && !known->is_topic ? TEMP_CATALOG : "public";
         return visit_relation(table);
     }
@@ -626,6 +649,8 @@ class ColumnResolver {
                 const std::string& schema = expression->Cast<duckdb::FunctionExpression>().schema;
                 if (stored_ != nullptr && !schema.empty() && schema != DEFAULT_SCHEMA)
                     stored_->note_unresolved();
+                if (is_aggregate_of_subquery(*expression))
+                    return visit_aggregate(*expression, scope);
                 break;
             }
             default:
@@ -634,6 +659,38 @@ class ColumnResolver {
         duckdb::ParsedExpressionIterator::EnumerateChildren(
             *expression, [&](ExpressionTree& child) { visit(child, scope); });
         bound_names_.resize(bound_count);
+    }
+
+    /// An aggregate of only outer columns belongs to the outer query (PostgreSQL 15 §4.2.7). DuckDB
+    /// does not look for them in subqueries.
+    void visit_aggregate(duckdb::ParsedExpression& call, const NameScope& scope) {
+        const std::size_t first = used_items_.size();
+        ++aggregate_depth_;
+        duckdb::ParsedExpressionIterator::EnumerateChildren(
+            call, [&](ExpressionTree& child) { visit(child, scope); });
+        const auto is_used_in = [&](const NameScope& level) {
+            return std::ranges::any_of(used_items_ | std::views::drop(first), [&](auto* item) {
+                return item == nullptr ? &level == &scope
+                                       : std::ranges::contains(level.tables.items(), item);
+            });
+        };
+        for (const NameScope* level = scope.outer; level != nullptr; level = level->outer)
+            if (is_used_in(*level) && !is_used_in(scope))
+                reject("an aggregate of an outer query's columns cannot contain a subquery",
+                       "Compute the aggregate in the outer query.");
+        if (--aggregate_depth_ == 0) used_items_.clear();
+    }
+
+    /// Returns whether the reference must be qualified.
+    bool note_use(const ColumnMatch& match) {
+        if (aggregate_depth_ > 0)
+            used_items_.push_back(match.column != nullptr ? &match.column->item() : match.row);
+        if (match.row != nullptr) ctes_.note_use(*match.row);
+        if (match.column == nullptr) return false;
+        bool is_outer = false;
+        for (const FromColumn::Source& source : match.column->sources)
+            is_outer |= ctes_.note_use(*source.item);
+        return is_outer;
     }
 
     void visit_column(ExpressionTree& expression, const NameScope& scope, bool is_captured) {
@@ -648,6 +705,7 @@ class ColumnResolver {
         const ColumnMatch match = match_column(scope, std::span(parts).subspan(first), at);
         if (match.uncertain != nullptr) uncertain_.emplace(match.uncertain, written[0]);
         if (stored_ != nullptr) store(match, scope, at);
+        is_captured |= note_use(match);
         if (match.column == nullptr || !(match.is_captured || is_captured)) return;
         ExpressionTree column = qualified_reference(*match.column);
         for (const std::string& field : written | std::views::drop(first + match.part_count)) {
@@ -678,8 +736,15 @@ class ColumnResolver {
     const FindRelation& find_;
     StoredText* const stored_;
     std::deque<FromItem> items_;
-    /// The visible WITH queries, the innermost last.
-    std::vector<std::pair<std::string, QueryOutputs>> ctes_;
+    WithScope ctes_;
+    /// The innermost query, and the scope around it.
+    struct QueryLevel {
+        duckdb::QueryNode* query = nullptr;
+        const NameScope* outer = nullptr;
+    } level_;
+    /// The tables of the names within `visit_aggregate`; null for an unknown one.
+    std::vector<const FromItem*> used_items_;
+    std::size_t aggregate_depth_ = 0;
     /// The parameters of the enclosing lambdas, and in QUALIFY the outputs.
     std::vector<std::string> bound_names_;
     /// The names that only DuckDB's binder can tell from an alias, and the queries that have them.

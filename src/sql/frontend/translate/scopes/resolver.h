@@ -15,7 +15,7 @@
 
 namespace dlog::duck {
 
-/// What the catalog knows of a table or view.
+/// The name and columns of a table or view.
 struct KnownRelation {
     /// Its own spelling of its name.
     std::string name;
@@ -42,7 +42,7 @@ using FindRelation = std::function<std::optional<KnownRelation>(const duckdb::Ba
 /// Throws PostgreSQL's errors. Positions refer to `statement.query`.
 void resolve_columns(duckdb::SQLStatement& statement, const FindRelation& find);
 
-/// What the names of a query mean now.
+/// A query with qualified names, and the columns that it uses.
 struct ResolvedQuery {
     /// The query, written so that no column that is added later changes its meaning: names are
     /// qualified, NATURAL becomes USING, and an alias in GROUP BY its position.

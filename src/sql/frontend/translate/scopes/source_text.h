@@ -25,6 +25,8 @@ class SourceText {
     /// `text` must outlive it.
     explicit SourceText(std::string_view text);
 
+    [[nodiscard]] std::size_t size() const { return text_.size(); }
+
     /// For a name without a position. If the text has it with and without quotes, it keeps its
     /// case.
     [[nodiscard]] Identifier identifier(const std::string& name) const;

@@ -243,9 +243,13 @@ contract::Result<void> DdlCalls::add_change(const Change& change, Plan& plan) co
     next.name = change.new_name.value_or("");
     // It would keep running with its owner's privileges, under ACLs that its owner did not choose.
     if (!next.name.empty() && next.name != current.name && !is_uncommitted(*topic) &&
-        topic->descriptor().is_live() && !log_.owns_live_query(*topic)) {
-        return contract::fail(sqlstate::kInsufficientPrivilege,
-                              "only its owner can rename a materialized view");
+        topic->descriptor().is_live()) {
+        if (topic->descriptor().model() != schema::Model::kTable)
+            return contract::fail(sqlstate::kFeatureNotSupported,
+                                  "a continuous query cannot be renamed");
+        if (!log_.owns_live_query(*topic))
+            return contract::fail(sqlstate::kInsufficientPrivilege,
+                                  "only its owner can rename a materialized view");
     }
     if (!next.name.empty() && next.name != current.name && topic->descriptor().pipeline) {
         return contract::fail(sqlstate::kFeatureNotSupported,

@@ -88,6 +88,8 @@ void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
 const char* if_short_unit(BoundArguments& arguments) {
     const std::string* const name = literal_in(*arguments[0]);
     const auto unit = name == nullptr ? std::nullopt : builtins::find_time_unit(*name);
+    // PostgreSQL takes a date as a timestamptz, and DuckDB as a timestamp.
+    if (arguments[1]->return_type.id() == LogicalTypeId::DATE) return nullptr;
     const bool has_zone = arguments[1]->return_type.id() == LogicalTypeId::TIMESTAMP_TZ;
     const bool is_short =
         unit && *unit <= TimeUnit::kYear && (!has_zone || *unit >= TimeUnit::kDay);
@@ -205,7 +207,6 @@ constexpr Builtin kCalendarBuiltins[] = {
     extract_of("text interval -> int"),
     {"date_trunc", "text timestamptz text? -> timestamptz", truncate_zoned, 0, if_short_unit},
     {"date_trunc", "text timestamp -> timestamp", truncate_local, 0, if_short_unit},
-    {"date_trunc", "text date -> timestamp", truncate_local, 0, if_short_unit},
     {"date_trunc", "text interval -> interval", truncate_interval},
     {"timezone", "text timestamptz -> timestamp", at_named_zone},
     {"timezone", "text timestamp -> timestamptz", at_named_zone},

@@ -90,6 +90,7 @@ bool cast_to_decimal(Vector& source, Vector& result, idx_t count,
     bool is_good = true;
     for (idx_t row = 0; row < count; ++row) {
         const auto text = cells.at(row);
+        if (text && parameters.error_message == nullptr) check_number_text(*text, result.GetType());
         const std::string number = text ? without_exponent(*text) : "";
         // A floating-point source is already inexact, so it may be rounded.
         const bool is_lost =
@@ -148,12 +149,17 @@ duckdb::cast_function_t decimal_to_float(const LogicalType& from) {
     return cast_decimal_to_float<duckdb::hugeint_t, Float>;
 }
 
-/// DuckDB would round '1.5'. TRY_CAST, which PostgreSQL lacks, still does.
-bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
-                          duckdb::CastParameters& parameters) {
+/// TRY_CAST, which PostgreSQL lacks, accepts all that DuckDB does.
+void check_number_texts(Vector& source, const LogicalType& type, idx_t count,
+                        const duckdb::CastParameters& parameters) {
     const Texts cells(source, count);
     for (idx_t row = 0; row < count && parameters.error_message == nullptr; ++row)
-        if (const auto text = cells.at(row)) reject_fraction(*text, result.GetType());
+        if (const auto text = cells.at(row)) check_number_text(*text, type);
+}
+
+bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
+                          duckdb::CastParameters& parameters) {
+    check_number_texts(source, result.GetType(), count, parameters);
     return duckdb::VectorOperations::DefaultTryCast(source, result, count, parameters.error_message,
                                                     parameters.strict);
 }
@@ -162,6 +168,7 @@ bool cast_text_to_integer(Vector& source, Vector& result, idx_t count,
 template <class Float>
 bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
                         duckdb::CastParameters& parameters) {
+    check_number_texts(source, result.GetType(), count, parameters);
     const bool fits = duckdb::VectorOperations::DefaultTryCast(
         source, result, count, parameters.error_message, parameters.strict);
     if (parameters.error_message != nullptr) return fits;

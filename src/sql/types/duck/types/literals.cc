@@ -50,8 +50,10 @@ bool has_fraction(std::string_view text) {
            text.find_first_not_of("0123456789+-.eE \t\n\v\f\r") == std::string_view::npos;
 }
 
-void reject_fraction(std::string_view text, const duckdb::LogicalType& type) {
-    if (has_fraction(text))
+void check_number_text(std::string_view text, const duckdb::LogicalType& type) {
+    if (type.HasAlias()) return;  // such as regclass, whose input is a name
+    if (text.contains('_') ||
+        (type.IsIntegral() && (has_fraction(text) || text.find_first_of("xXbB") != text.npos)))
         raise(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type " +
                                                         lower_ascii(type.ToString()) + ": \"" +
                                                         std::string(text.substr(0, 100)) + '"');
@@ -66,7 +68,7 @@ Value literal_of(duckdb::ClientContext& context, const Value& text,
         is_array_text(characters))
         return parameter_of(context, characters, type);
     if (type.IsJSONType()) expect_valid_json(characters);
-    if (type.IsIntegral()) reject_fraction(characters, type);
+    if (type.IsIntegral()) check_number_text(characters, type);
     if (type.id() == LogicalTypeId::DECIMAL) return decimal_literal(characters, type);
     if (!has_postgres_input(type)) return text;
     // Value::CastAs would lose the SQLSTATE of an error.

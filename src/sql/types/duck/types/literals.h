@@ -11,8 +11,9 @@ namespace dlog::duck {
 /// Returns whether the string is a number with a decimal point or exponent. PostgreSQL rejects that
 /// as integer input, and DuckDB rounds it.
 bool has_fraction(std::string_view text);
-/// Throws 22P02 for the integer type if `has_fraction(text)`.
-void reject_fraction(std::string_view text, const duckdb::LogicalType& type);
+/// Throws 22P02 for the forms that only DuckDB reads as this type: `1_000`, and for an integer also
+/// `0x10`, `0b1` and `has_fraction`.
+void check_number_text(std::string_view text, const duckdb::LogicalType& type);
 
 /// Returns a value whose DuckDB cast to `type` gives PostgreSQL's result, usually `text` itself.
 /// Throws if PostgreSQL rejects the string and DuckDB would not.
