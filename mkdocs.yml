@@ -254,4 +254,5 @@ nav:
           - decisions/0087-core-and-features.md
           - decisions/0088-toolchain.md
           - decisions/0089-names-and-plans.md
+          - decisions/0090-valid-time-and-graph-types.md
   - FAQ: faq.md

@@ -25,4 +25,4 @@ with dlog.connect() as client:
             ?subject ?predicate ?object .
             FILTER (?subject = <http://example.org/entity/123>)
         }""")
-    print(entities.rows())  # → [{'predicate': 'name', 'object': 'Alice'}]
+    print(entities.rows())  # → [{'predicate': Term('<name>'), 'object': 'Alice'}]

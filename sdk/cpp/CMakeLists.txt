@@ -7,7 +7,7 @@ target_include_directories(dlog_sdk PUBLIC include)
 include(CMakePackageConfigHelpers)
 
 dlog_closure(modules sdk)
-list(APPEND modules client_hot contract_late graphs_sparql_late blake3)
+list(APPEND modules client_hot contract_late graphs_sparql_late pgtypes_late blake3)
 list(TRANSFORM modules REPLACE "(.+)" "$<TARGET_OBJECTS:dlog_\\1>" OUTPUT_VARIABLE client_objects)
 add_library(dlog_client_archive STATIC ${client_objects})
 set_target_properties(dlog_client_archive PROPERTIES

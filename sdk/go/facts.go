@@ -2,12 +2,12 @@ package dlog
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -96,31 +96,31 @@ func decodeTerm(text string) (value any) {
 // FactChange is an element of [Facts.Transact], created by [AddFact], [SetFact] or [RemoveFact]. A value is a string,
 // bool, integer, float64, time.Time or [Term].
 type FactChange struct {
-	// ValidFrom (inclusive) and ValidTo (exclusive) say when the fact holds in the world. Zero means unbounded.
+	// ValidFrom (inclusive) and ValidTo (exclusive) are the period in the world that the change affects. Zero means
+	// unbounded.
 	ValidFrom, ValidTo time.Time
 	// Source is the fact's provenance.
-	Source            string
-	entity, attribute string
-	value             any
-	keeps, replaces   bool
+	Source                string
+	op, entity, attribute string
+	value                 any
 }
 
 // AddFact adds a value, and keeps the attribute's other values.
 func AddFact(entity, attribute string, value any) FactChange {
-	return FactChange{entity: entity, attribute: attribute, value: value, keeps: true}
+	return FactChange{op: "add", entity: entity, attribute: attribute, value: value}
 }
 
-// SetFact replaces all values of the attribute.
+// SetFact replaces all values of the attribute in the period.
 func SetFact(entity, attribute string, value any) FactChange {
-	return FactChange{entity: entity, attribute: attribute, value: value, keeps: true, replaces: true}
+	return FactChange{op: "set", entity: entity, attribute: attribute, value: value}
 }
 
-// RemoveFact retracts one value. It remains in the history.
+// RemoveFact retracts one value in the period. It remains in the history.
 func RemoveFact(entity, attribute string, value any) FactChange {
-	return FactChange{entity: entity, attribute: attribute, value: value}
+	return FactChange{op: "remove", entity: entity, attribute: attribute, value: value}
 }
 
-// Fact is a stored fact about an entity.
+// Fact is a stored fact about an entity, in one period.
 type Fact struct {
 	Attribute string
 	// Value is a string, bool, int64, float64 or time.Time if that type preserves the term, and otherwise a [Term].
@@ -141,7 +141,7 @@ type Facts struct {
 }
 
 // Facts returns a table of facts, which its first transaction creates. The usual name is "facts".
-func (c *Client) Facts(name string) Facts { return Facts{client: c, table: identifier(name)} }
+func (c *Client) Facts(name string) Facts { return Facts{client: c, table: name} }
 
 // At makes Entity return the facts that were known at a time.
 func (f Facts) At(at time.Time) Facts { f.at = at; return f }
@@ -149,54 +149,42 @@ func (f Facts) At(at time.Time) Facts { f.at = at; return f }
 // ValidAt makes Entity return only the facts that held in the world at a time.
 func (f Facts) ValidAt(at time.Time) Facts { f.validAt = at; return f }
 
-// mergeStatement returns a single statement, because the node retries one by itself after a conflict.
-func (f Facts) mergeStatement(changes []FactChange) (string, error) {
-	var rows, replaced []string
-	seen := map[string]bool{}
-	// The last change of a triple wins, and SetFact overrides all earlier changes of its attribute.
-	for _, change := range slices.Backward(changes) {
+func encodeChanges(changes []FactChange) (string, error) {
+	type members struct {
+		Op        string    `json:"op"`
+		Subject   Term      `json:"subject"`
+		Predicate Term      `json:"predicate"`
+		Object    string    `json:"object"`
+		ValidFrom time.Time `json:"valid_from,omitzero"`
+		ValidTo   time.Time `json:"valid_to,omitzero"`
+		Source    string    `json:"source,omitzero"`
+	}
+	var all []members
+	for _, change := range changes {
 		object, err := encodeTerm(change.value)
 		if err != nil {
 			return "", err
 		}
-		pair := literal(string(Entity(change.entity))) + ", " + literal(string(Entity(change.attribute)))
-		if seen[pair] {
-			continue
-		}
-		if triple := pair + ", " + literal(object); !seen[triple] {
-			seen[triple] = true
-			rows = append(rows, fmt.Sprintf("(%s, %t, %s, %s, nullif(%s, ''))", triple, change.keeps,
-				timeLiteral(change.ValidFrom), timeLiteral(change.ValidTo), literal(change.Source)))
-		}
-		if change.replaces {
-			seen[pair], replaced = true, append(replaced, "("+pair+")")
-		}
+		all = append(all, members{change.op, Entity(change.entity), Entity(change.attribute), object,
+			change.ValidFrom.UTC(), change.ValidTo.UTC(), change.Source})
 	}
-	source := "SELECT * FROM (VALUES " + strings.Join(rows, ", ") + ") AS v(s, p, o, keep, since, till, origin)"
-	if replaced != nil {
-		source += " UNION ALL SELECT subject, predicate, object, false, NULL, NULL, NULL FROM " + f.table +
-			" JOIN (VALUES " + strings.Join(replaced, ", ") + ") AS r(s, p) ON subject = s AND predicate = p WHERE graph = ''"
+	encoded, err := json.Marshal(all)
+	if err != nil {
+		return "", newError(ErrUsage, "cannot encode the changes: %v", err)
 	}
-	return `MERGE INTO ` + f.table + ` AS t
-		USING (SELECT DISTINCT ON (s, p, o) * FROM (` + source + `) ORDER BY s, p, o, keep DESC) AS c
-		ON t.subject = c.s AND t.predicate = c.p AND t.object = c.o AND t.graph = ''
-		WHEN MATCHED AND NOT c.keep THEN DELETE
-		WHEN MATCHED AND (t.valid_from IS DISTINCT FROM c.since OR t.valid_to IS DISTINCT FROM c.till)
-			THEN UPDATE SET valid_from = c.since, valid_to = c.till, source = c.origin, author = current_user
-		WHEN NOT MATCHED AND c.keep
-			THEN INSERT (subject, predicate, object, graph, valid_from, valid_to, author, source)
-			VALUES (c.s, c.p, c.o, '', c.since, c.till, current_user, c.origin)`, nil
+	return string(encoded), nil
 }
 
 // Transact applies all changes in order, or none, with the errors of [Client.Exec]. It creates the table if necessary.
 func (f Facts) Transact(ctx context.Context, changes ...FactChange) error {
-	statement, err := f.mergeStatement(changes)
+	encoded, err := encodeChanges(changes)
 	if err != nil || len(changes) == 0 {
 		return err
 	}
-	if _, err = f.client.Exec(ctx, statement); errors.Is(err, ErrNotFound) {
-		if _, err = f.client.Exec(ctx, "CREATE FACTS IF NOT EXISTS "+f.table); err == nil {
-			_, err = f.client.Exec(ctx, statement)
+	call := "CALL facts_transact(" + literal(f.table) + ", $1)"
+	if _, err = f.client.Exec(ctx, call, encoded); errors.Is(err, ErrNotFound) {
+		if _, err = f.client.Exec(ctx, "CREATE FACTS IF NOT EXISTS "+identifier(f.table)); err == nil {
+			_, err = f.client.Exec(ctx, call, encoded)
 		}
 	}
 	return err
@@ -206,36 +194,21 @@ func scanFact(row pgx.CollectableRow) (fact Fact, err error) {
 	var predicate, object string
 	var from, to pgtype.Timestamptz
 	var source, author pgtype.Text
-	var milliseconds int64
-	err = row.Scan(&predicate, &object, &fact.Removed, &from, &to, &source, &author, &milliseconds)
+	err = row.Scan(&predicate, &object, &fact.Removed, &from, &to, &source, &author, &fact.Time, nil)
 	fact.Attribute, fact.Value = strings.TrimSuffix(strings.TrimPrefix(predicate, "<"), ">"), decodeTerm(object)
 	fact.ValidFrom, fact.ValidTo, fact.Source, fact.Author = from.Time, to.Time, source.String, author.String
-	fact.Time = time.UnixMilli(milliseconds)
 	return fact, err
 }
 
 // Entity returns an entity's facts, ordered by attribute. It fails with [ErrNotFound] if the table does not exist.
 func (f Facts) Entity(ctx context.Context, entity string) ([]Fact, error) {
-	query := "SELECT predicate, object, false, valid_from, valid_to, source, author, epoch_ms(_timestamp) FROM " +
-		f.table + atClause(f.at) + " WHERE subject = $1"
-	if !f.validAt.IsZero() {
-		query += fmt.Sprintf(" AND coalesce(valid_from <= %s, true) AND coalesce(valid_to > %[1]s, true)",
-			timeLiteral(f.validAt))
-	}
-	return lookUp(ctx, f.client, f.client.config.Timeout, scanFact, query+" ORDER BY predicate, object, graph",
-		string(Entity(entity)))
+	call := "CALL facts_entity(" + literal(f.table) + ", $1" + timeArgument("at", f.at) +
+		timeArgument("valid_at", f.validAt) + ")"
+	return lookUp(ctx, f.client, f.client.config.Timeout, scanFact, call, string(Entity(entity)))
 }
 
 // History returns every assertion and retraction of an attribute, oldest first. It scans the whole topic.
 func (f Facts) History(ctx context.Context, entity, attribute string) ([]Fact, error) {
-	predicate := string(Entity(attribute))
-	prefix := "[" + quoteKeyPart(string(Entity(entity))) + "," + quoteKeyPart(predicate) + ","
-	// Timestamps order the partitions against each other. Each keeps its own order if a clock goes back.
-	return lookUp(ctx, f.client, f.client.config.QueryTimeout, scanFact, `
-		SELECT `+literal(predicate)+`, json_extract_string(_key, '$[2]'), _value IS NULL,
-			TRY_CAST(j->>'valid_from' AS TIMESTAMPTZ), TRY_CAST(j->>'valid_to' AS TIMESTAMPTZ),
-			j->>'source', coalesce(j->>'author', _headers['author']), epoch_ms(_timestamp)
-		FROM (SELECT *, TRY_CAST(_value AS JSON) AS j FROM dlog_records.`+f.table+`
-			WHERE starts_with(_key, `+literal(prefix)+`))
-		ORDER BY max(_timestamp) OVER (PARTITION BY _partition ORDER BY _offset), _partition, _offset`)
+	return lookUp(ctx, f.client, f.client.config.QueryTimeout, scanFact,
+		"CALL facts_history("+literal(f.table)+", $1, $2)", string(Entity(entity)), string(Entity(attribute)))
 }

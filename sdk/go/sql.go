@@ -29,9 +29,6 @@ func identifier(name string) string { return `"` + strings.ReplaceAll(name, `"`,
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 func timeLiteral(t time.Time) string {
-	if t.IsZero() {
-		return "NULL::TIMESTAMPTZ"
-	}
 	return t.UTC().Format("TIMESTAMPTZ '2006-01-02 15:04:05.999999+00:00'")
 }
 
@@ -469,8 +466,17 @@ type SPARQL struct {
 	At, ValidAt time.Time
 }
 
-// QuerySPARQL runs a query or update, with the errors of [Client.Exec]. Each variable is a column of strings.
+// QuerySPARQL runs a query or update, with the errors of [Client.Exec]. Values have the types of [Fact].
 func (c *Client) QuerySPARQL(ctx context.Context, query SPARQL) (Result, error) {
-	return c.Exec(ctx, fmt.Sprintf("CALL sparql(%s, %s%s%s)", literal(cmp.Or(query.Facts, "facts")),
-		literal(query.Query), timeArgument("at", query.At), timeArgument("valid_at", query.ValidAt)))
+	result, err := c.Exec(ctx, fmt.Sprintf("CALL sparql(%s, %s, terms => true%s%s)",
+		literal(cmp.Or(query.Facts, "facts")), literal(query.Query), timeArgument("at", query.At),
+		timeArgument("valid_at", query.ValidAt)))
+	for _, row := range result.Rows {
+		for name, value := range row {
+			if term, isTerm := value.(string); isTerm {
+				row[name] = decodeTerm(term)
+			}
+		}
+	}
+	return result, err
 }

@@ -235,7 +235,7 @@ full | bench)
     ;;
 esac
 [ "$level" != full ] || install_jars unpack keycloak
-[ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck
+[ "$level" != full ] || install_jars copy spark sql-frameworks debezium tck xtdb
 [[ ! $level =~ full$|bench ]] || install_npm
 [ "$level" != bench ] || install_jars copy models tiered-storage
 [ "$level" != bench ] || pip_install bench-requirements.txt

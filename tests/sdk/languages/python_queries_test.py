@@ -253,6 +253,9 @@ def test_facts_keep_their_types_and_use_the_terms_that_sparql_computes(client, n
     facts.transact(Fact.add(HOSTILE, f"p{index:02}", value) for index, value in enumerate(objects))
     assert [repr(fact.value) for fact in facts.entity(HOSTILE)] == list(map(repr, objects))
     assert [fact.value for fact in facts.history(HOSTILE, "p00")] == [HOSTILE]
+    result = client.query_sparql("SELECT ?o (1 AS ?one) { ?s ?p ?o } ORDER BY ?p", facts=name)
+    assert [repr(row["o"]) for row in result] == list(map(repr, objects))
+    assert result.to_polars().row(7) == ('"x"@fr', 1)
     assert len(client.query_sparql("SELECT ?o { ?s ?p ?o FILTER sameTerm(?o, ?o * 1e0) }", facts=name).rows()) == len(
         doubles
     )
@@ -268,7 +271,7 @@ def test_fact_changes_apply_in_order_and_keep_their_history(client, name):
     facts.transact([Fact.set("e", "a", 3)])
     assert [fact.value for fact in facts.entity("e")] == [3]
     assert facts.entity("e", at=first.time) == [first]
-    assert client.query_sparql("SELECT ?o { <e> <a> ?o }", facts=name, at=first.time).scalar() == "1"
+    assert client.query_sparql("SELECT ?o { <e> <a> ?o }", facts=name, at=first.time).scalar() == 1
     oldest, *later = facts.history("e", "a")
     assert (oldest, sorted((fact.value, fact.removed) for fact in later)) == (first, [(1, True), (3, False)])
 

@@ -62,7 +62,7 @@ class Term {
 /// Optional metadata of a fact.
 struct FactNotes {
     /// The valid time, [`valid_from`, `valid_to`): when the fact is true in the real world.
-    /// `Facts::valid_at` filters by it. An unset bound is open.
+    /// A change affects only this period. `Facts::valid_at` filters by it. An unset bound is open.
     TimePoint valid_from = {};
     TimePoint valid_to = {};
     /// The provenance of the fact: a record such as "orders/0/17", a file or a URL.
@@ -85,17 +85,17 @@ namespace fact {
 /// Returns a change that adds the value and removes all other values of the attribute.
 [[nodiscard]] FactChange set(Term entity, Term attribute, Term value, FactNotes notes = {});
 /// Returns a change that removes the value. It has no effect if the fact does not exist.
-[[nodiscard]] FactChange remove(Term entity, Term attribute, Term value);
+[[nodiscard]] FactChange remove(Term entity, Term attribute, Term value, FactNotes notes = {});
 }  // namespace fact
 
-/// A stored fact, or one change to it, with its provenance.
+/// A stored fact in one period, or one change to it, with its provenance.
 struct KnownFact {
     Term attribute;
     Term value;
     /// True if this change removed the fact. Only `history` returns such changes.
     bool is_removed = false;
     FactNotes notes = {};
-    /// The user who added or removed the fact. Empty if the record has no author.
+    /// The user who last changed the fact. Empty if the record has no author.
     std::string author = {};
     /// The timestamp and offset of the record.
     TimePoint written = {};
@@ -139,8 +139,8 @@ class Facts {
   private:
     friend class Client;
     Facts(sdk::Core* core, std::string_view table) : core_(core), table_(table) {}
-    /// Returns the table reference for a FROM clause.
-    [[nodiscard]] std::string source() const;
+    /// Returns a CALL with the table, these SQL arguments, and the handle's times.
+    [[nodiscard]] std::string call(std::string_view procedure, const std::string& arguments) const;
 
     sdk::Core* core_;
     std::string table_;

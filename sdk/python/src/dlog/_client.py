@@ -31,7 +31,7 @@ from ._ranges import Follower
 from ._receipt import Content, Keys, Receipt, checkpoint_of, digest, open_checkpoint, parse_trust, verify
 from ._resource import WAKE_INTERVAL_S, Pool, Resource
 from ._result import Result
-from ._sql import Parameters, Session, SqlTransaction, literal, open_connection
+from ._sql import Parameters, Session, SqlTransaction, literal, open_connection, time_arguments
 from ._subscription import Subscription
 from ._table import Table
 from ._terms import Term
@@ -85,10 +85,6 @@ def connect(
     given = {**(settings or {}), **{name: str(value) for name, value in named.items() if value is not None}}
     listeners = {"postgres": postgres, "http": http}
     return Client(Config(resolve(profile, given, tls), listeners, timeout, query_timeout, record_time), log_keys)
-
-
-def _time_arguments(**times: datetime | None) -> str:
-    return "".join(f", {name} => {literal(moment)}" for name, moment in times.items() if moment is not None)
 
 
 class Client(Resource):
@@ -426,15 +422,18 @@ class Client(Resource):
     ) -> Result:
         """Queries or changes a graph in openCypher. Placeholders are `$name`."""
         arguments = ", ".join(map(literal, (graph, query, to_json(parameters or {}))))
-        return self.execute(f"{'CALL' if at is None else 'SELECT * FROM'} cypher({arguments}{_time_arguments(at=at)})")
+        return self.execute(f"{'CALL' if at is None else 'SELECT * FROM'} cypher({arguments}{time_arguments(at=at)})")
 
     def query_sparql(
         self, query: str, *, facts: str = "facts", at: datetime | None = None, valid_at: datetime | None = None
     ) -> Result:
-        """Runs a SPARQL query or update. Each variable is a column of text."""
-        return self.execute(
-            f"CALL sparql({literal(facts)}, {literal(query)}{_time_arguments(at=at, valid_at=valid_at)})"
-        )
+        """Runs a SPARQL query or update. Values have the types of `Fact.value`.
+
+        In a DataFrame, a column with IRIs or mixed types has terms in N-Triples syntax.
+        """
+        options = time_arguments(at=at, valid_at=valid_at)
+        result = self.execute(f"CALL sparql({literal(facts)}, {literal(query)}, terms => true{options})")
+        return result._with_decoded_terms() if result.columns else result
 
     def stream_sql(self, query: str, parameters: Parameters = None, *, resume: str | None = None) -> Subscription:
         """Subscribes to the rows of a query and their changes. An invalid query fails at the first read.

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import psycopg
 import pyarrow as pa
 
+from . import _terms
 from ._resource import Resource
 from .errors import UsageError
 
@@ -93,10 +94,30 @@ class Result(Resource):
         columns = cursor.description or []
         tuples = cursor.fetchall() if columns else []
         arrays = [_to_array([row[index] for row in tuples], column.type_code) for index, column in enumerate(columns)]
-        result = cls(batch for batch in [pa.record_batch(arrays, names=[column.name for column in columns])])
+        result = cls._from_tuples(tuples, pa.record_batch(arrays, names=[column.name for column in columns]))
+        result.rowcount = cursor.rowcount if cursor.rowcount >= 0 else None
+        return result
+
+    @classmethod
+    def _from_tuples(cls, tuples: list[Any], batch: pa.RecordBatch) -> Result:
+        result = cls(each for each in [batch])
         result.to_arrow()
         result._tuples = tuples
-        result.rowcount = cursor.rowcount if cursor.rowcount >= 0 else None
+        return result
+
+    def _with_decoded_terms(self) -> Result:
+        """A column becomes an Arrow array of its values if all are literals of one type."""
+        columns, arrays = [], []
+        for terms in self.to_arrow().columns:
+            values = [_terms.decode(term) if isinstance(term, str) else term for term in terms.to_pylist()]
+            array = terms.combine_chunks()
+            if len({type(value) for value in values if value is not None}) == 1:
+                with contextlib.suppress(pa.ArrowException, OverflowError):
+                    array = pa.array(values)
+            columns.append(values)
+            arrays.append(array)
+        result = self._from_tuples(list(zip(*columns, strict=True)), pa.record_batch(arrays, names=self.columns))
+        result.rowcount = self.rowcount
         return result
 
     def _release(self) -> None:

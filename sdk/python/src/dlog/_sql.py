@@ -76,6 +76,10 @@ def at_clause(at: datetime | None) -> str:
     return "" if at is None else f" AT (TIMESTAMP => {literal(require_aware(at))})"
 
 
+def time_arguments(**times: datetime | None) -> str:
+    return "".join(f", {name} => {literal(moment)}" for name, moment in times.items() if moment is not None)
+
+
 def translate(error: psycopg.Error, *, commits: bool = False) -> errors.Error:
     """`commits` means that the statement may have taken effect if the connection was lost."""
     state, message = error.sqlstate, str(error).strip()

@@ -1,5 +1,7 @@
 #include "graphs/cypher/tree.h"
 
+#include <algorithm>
+#include <set>
 #include <utility>
 
 namespace dlog::cypher {
@@ -9,13 +11,19 @@ namespace {
 /// Visits clauses and gathers their expressions.
 struct ExpressionGatherer {
     std::vector<const Expression*> all = {};
+    /// The variables of patterns, which may be outer ones.
+    std::set<std::string> variables = {};
 
     void add(const ExpressionPtr& expression) {
         if (expression) all.push_back(expression.get());
     }
+    void add_element(const auto& element) {
+        variables.insert(element.variable);
+        add(element.properties);
+    }
     void add(const PathPattern& path) {
-        for (const NodePattern& node : path.nodes) add(node.properties);
-        for (const RelationshipPattern& each : path.relationships) add(each.properties);
+        for (const NodePattern& node : path.nodes) add_element(node);
+        for (const RelationshipPattern& each : path.relationships) add_element(each);
     }
     void add(const std::vector<Assignment>& assignments) {
         for (const Assignment& one : assignments) {
@@ -89,6 +97,27 @@ std::vector<const Expression*> expressions_of(const Query& query) {
     ExpressionGatherer gatherer;
     gatherer.add(query);
     return std::move(gatherer.all);
+}
+
+bool uses_variable(const Expression& expression, const std::string& variable) {
+    if (expression.form == Form::kVariable) return expression.name == variable;
+    ExpressionGatherer inner;
+    if (expression.subquery) inner.add(*expression.subquery);
+    const std::size_t scoped = first_scoped_part(expression);
+    const bool is_hidden =
+        scoped < expression.parts.size() && std::ranges::contains(expression.names, variable);
+    for (std::size_t i = 0; i < (is_hidden ? scoped : expression.parts.size()); ++i)
+        inner.add(expression.parts[i]);
+    return inner.variables.contains(variable) ||
+           std::ranges::any_of(
+               inner.all, [&](const Expression* part) { return uses_variable(*part, variable); });
+}
+
+bool is_random(const Expression& expression) {
+    if (expression.form == Form::kCall && expression.name == "rand") return true;
+    return std::ranges::any_of(expression.parts, [](const ExpressionPtr& part) {
+        return part != nullptr && is_random(*part);
+    });
 }
 
 void split_conditions(const ExpressionPtr& condition, std::vector<ExpressionPtr>& all) {

@@ -285,6 +285,10 @@ struct Query {
 /// Returns the top-level expressions of all clauses, including the clauses inside CALL and FOREACH.
 [[nodiscard]] std::vector<const Expression*> expressions_of(const Query& query);
 
+/// Whether the expression may refer to this variable of its scope.
+[[nodiscard]] bool uses_variable(const Expression& expression, const std::string& variable);
+[[nodiscard]] bool is_random(const Expression& expression);
+
 /// Appends the conjuncts (AND operands) of `condition`, which may be null, to `all`.
 void split_conditions(const ExpressionPtr& condition, std::vector<ExpressionPtr>& all);
 

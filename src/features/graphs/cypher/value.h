@@ -183,6 +183,10 @@ struct Relationship {
     NodePtr to = {};
     Map properties = {};
     bool is_deleted = false;
+
+    [[nodiscard]] const NodePtr& other_end(const Node& node) const {
+        return from->id == node.id ? to : from;
+    }
 };
 
 /// A path has one more node than relationships. It may traverse a relationship against its

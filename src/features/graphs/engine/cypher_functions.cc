@@ -10,6 +10,7 @@
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
 #include "base/sqlstate.h"
+#include "builtins/operator_syntax.h"
 #include "duck/errors.h"
 #include "duck/types/json_document.h"
 #include "duck/vectors.h"
@@ -23,6 +24,7 @@
 #include "graphs/engine/cypher_scan.h"
 #include "graphs/engine/graph_elements.h"
 #include "graphs/engine/graph_tables.h"
+#include "graphs/engine/untyped_columns.h"
 
 namespace dlog::duck {
 namespace {
@@ -66,13 +68,6 @@ duckdb::unique_ptr<duckdb::FunctionLocalState> make_world(
     return duckdb::make_uniq<World>(state.GetContext());
 }
 
-bool is_random(const cypher::Expression& expression) {
-    if (expression.form == cypher::Form::kCall && expression.name == "rand") return true;
-    return std::ranges::any_of(expression.parts, [](const cypher::ExpressionPtr& part) {
-        return part != nullptr && is_random(*part);
-    });
-}
-
 /// Parses the expression once, at bind time.
 duckdb::unique_ptr<duckdb::FunctionData> bind_call(
     duckdb::ClientContext& context, duckdb::ScalarFunction& function,
@@ -83,7 +78,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_call(
     data->expression =
         cypher_value_or_raise(cypher::parse_expression(text.IsNull() ? "null" : text.ToString()));
     for (std::size_t i = 1; i < arguments.size(); ++i) data->names.push_back(std::to_string(i - 1));
-    if (is_random(*data->expression)) function.SetVolatile();
+    if (cypher::is_random(*data->expression)) function.SetVolatile();
     return data;
 }
 
@@ -295,8 +290,16 @@ duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context
     call.sql =
         cypher_value_or_raise(cypher::translate(query, graph.sql, world.environment()), text);
     call.graph = graph.topic;
+    std::vector<GraphColumn> columns;
+    for (const auto& [name, type] : query.columns)
+        columns.push_back({.name = name,
+                           .is_json = cypher_column_type(type).IsJSONType(),
+                           .is_untyped = type == cypher::Type::kAny ||
+                                         type == cypher::Type::kTemporal ||
+                                         type == cypher::Type::kDuration});
     call.query = std::move(query);
-    return plan_cypher_call(*input.binder, std::move(call));
+    return with_column_types(context, input, columns,
+                             plan_cypher_call(*input.binder, std::move(call)));
 }
 
 void add_cypher_table_function(duckdb::ClientContext& context) {
@@ -311,6 +314,7 @@ void add_cypher_table_function(duckdb::ClientContext& context) {
         function.bind_replace = replace_call;
         function.named_parameters["params"] = LogicalType::ANY;
         function.named_parameters["at"] = LogicalType::TIMESTAMP_TZ;
+        function.named_parameters[builtins::kDeclaredOption] = LogicalType::ANY;
         functions.AddFunction(function);
     }
     duckdb::CreateTableFunctionInfo info(std::move(functions));
@@ -383,6 +387,7 @@ void add_cypher_functions(duckdb::DatabaseInstance& database) {
                               spend_budget, bind_budget);
         budget.SetVolatile();
         add_cypher_scalar(context, std::move(budget));
+        add_cypher_scalar(context, untyped_marker());
         add_cypher_table_function(context);
     });
 }

@@ -11,12 +11,11 @@ class EntityFixture {
     EntityFixture() {
         REQUIRE(sql("CREATE FACTS f") == "");
         REQUIRE(
-            sql("INSERT INTO f (subject, predicate, object, graph, valid_from, valid_to) VALUES "
-                "('<a>', '<name>', '\"A\\\"da\"@en', '', '1969-12-31 23:59:59.9996Z', 'infinity'), "
-                "('<a>', '<knows>', '<b>', '', NULL, NULL), "
-                "('<a>', '<knows>', '<b>', '<other>', NULL, NULL), "
-                "('<a>', '<knows>', '<a>', '', NULL, NULL), "
-                "('<b>', '<knows>', '_:c', '', NULL, NULL)") == "");
+            sql("INSERT INTO f (subject, predicate, object, graph, periods) VALUES "
+                "('<a>', '<name>', '\"A\\\"da\"@en', '', "
+                "'[{\"valid_from\":\"1969-12-31T23:59:59Z\"}]'), "
+                "('<a>', '<knows>', '<b>', '', NULL), ('<a>', '<knows>', '<b>', '<other>', NULL), "
+                "('<a>', '<knows>', '<a>', '', NULL), ('<b>', '<knows>', '_:c', '', NULL)") == "");
     }
 
     /// Returns the rows in order. A statement with LIMIT is always planned.
@@ -49,7 +48,7 @@ class EntityFixture {
 TEST_CASE("a SELECT of one entity has the columns, rows and order of its plan") {
     EntityFixture facts;
     const std::string all =
-        "SELECT Predicate, object, epoch_ms(valid_from), epoch_ms(valid_to), source, "
+        "SELECT Predicate, object, periods, source, "
         "epoch_ms(_timestamp), _offset FROM f WHERE subject = $1 ORDER BY predicate, object, graph";
     CHECK(facts.compare(all, {"<a>"}).starts_with("<knows>|<a>|"));
     CHECK(facts.compare(all, {"<nobody>"}) == "");
@@ -95,9 +94,10 @@ TEST_CASE("a statement about one entity begins no query of DuckDB's") {
     CHECK(sql("FROM sparql('f', 'SELECT ?o { <b> ?p ?o }', terms => true, at => now())") ==
           "_:c\n");
     CHECK(sql("CALL sparql('f', 'SELECT ?s { ?s <knows> <b> }')") == "a\n");
-    CHECK(sql("SELECT object, epoch_ms(valid_from), _offset FROM f AT (TIMESTAMP => "
+    CHECK(sql("SELECT object, periods, _offset FROM f AT (TIMESTAMP => "
               "make_timestamptz(1600000000000000)) WHERE subject = $1 ORDER BY predicate, graph",
               {"<b>"}) == "_:c|NULL|4\n");
+    CHECK(sql("CALL facts_entity('f', $1, at => now())", {"<b>"}).starts_with("<knows>|_:c|"));
     CHECK(query_number() - number == 1);
 }
 

@@ -17,6 +17,7 @@
 #include "duck/errors.h"
 #include "duck/regular_expressions.h"
 #include "duck/vectors.h"
+#include "graphs/engine/fact_statements.h"
 #include "graphs/sparql/evaluator.h"
 #include "graphs/sparql/parser.h"
 #include "graphs/sparql/term.h"
@@ -311,6 +312,7 @@ void add_sparql_functions(duckdb::DatabaseInstance& database) {
         add_sparql_scalar(context, reducing("sparql_sum", {texts}, sum_lists));
         add_sparql_scalar(context, reducing("sparql_average", {texts}, average_lists));
         add_sparql_scalar(context, reducing("sparql_join", {texts, text}, join_lists));
+        add_sparql_scalar(context, valid_at_function());
     });
 }
 

@@ -6,13 +6,14 @@
 #include <vector>
 
 #include <duckdb/parser/expression/function_expression.hpp>
-#include <duckdb/parser/tableref/subqueryref.hpp>
 
 #include "base/quotes.h"
 #include "base/sqlstate.h"
+#include "builtins/operator_syntax.h"
 #include "contract/cluster_time.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
+#include "graphs/engine/untyped_columns.h"
 #include "graphs/sparql/parser.h"
 #include "graphs/sparql/term.h"
 #include "graphs/sparql/translator.h"
@@ -66,11 +67,8 @@ std::string quads_of(const std::string& table, const Options& options) {
         return sql_string(value.ToString()) + "::TIMESTAMPTZ";
     };
     if (const auto at = option(options, "at")) quads += " AT (TIMESTAMP => " + time_of(*at) + ")";
-    if (const auto at = option(options, "valid_at")) {
-        const std::string time = time_of(*at);
-        quads = "(SELECT * FROM " + quads + " WHERE coalesce(valid_from <= " + time +
-                ", true) AND coalesce(valid_to > " + time + ", true))";
-    }
+    if (const auto at = option(options, "valid_at"))
+        quads = "(SELECT * FROM " + quads + " WHERE facts_valid_at(periods, " + time_of(*at) + "))";
     return quads;
 }
 
@@ -96,6 +94,19 @@ void expect_table(duckdb::ClientContext& context, const std::string& name) {
                    .hint = "CREATE FACTS " + name + " creates a table of RDF triples."});
 }
 
+/// The columns of `sparql::to_sql`. Terms have their types in their text, and compare as terms.
+std::vector<GraphColumn> result_columns(const sparql::Query& query, bool has_terms) {
+    if (query.form == sparql::Query::Form::kAsk) return {{"answer"}};
+    if (query.form != sparql::Query::Form::kSelect) return {{"subject"}, {"predicate"}, {"object"}};
+    if (query.select.projections.empty()) return {{"_"}};
+    std::vector<GraphColumn> columns;
+    for (const sparql::Projection& projection : query.select.projections)
+        columns.push_back(
+            {.name = query.variables.at(static_cast<std::size_t>(projection.variable)),
+             .is_untyped = !has_terms});
+    return columns;
+}
+
 duckdb::unique_ptr<duckdb::TableRef> put_query(duckdb::ClientContext& context,
                                                duckdb::TableFunctionBindInput& input) {
     // A parameter is NULL while its statement is prepared.
@@ -114,17 +125,18 @@ duckdb::unique_ptr<duckdb::TableRef> put_query(duckdb::ClientContext& context,
         .default_graphs = graphs_in(input.named_parameters, "default_graphs"),
         .named_graphs = graphs_in(input.named_parameters, "named_graphs")};
     if (dataset.is_given()) query->dataset = dataset;
-    const auto has_terms = option(input.named_parameters, "terms");
+    const auto terms = option(input.named_parameters, "terms");
+    const bool has_terms = terms && terms->GetValue<bool>();
     expect_table(context, input.inputs[0].ToString());
     const sparql::Source source{
         .quads = quads_of(input.inputs[0].ToString(), input.named_parameters), .now = now_term()};
-    const auto sql = sparql::to_sql(*query, source, has_terms && has_terms->GetValue<bool>());
+    const auto sql = sparql::to_sql(*query, source, has_terms);
     if (!sql) reject_text(sql.error(), text);
     duckdb::Parser parser(context.GetParserOptions());
     parser.ParseQuery(*sql);
-    return duckdb::make_uniq<duckdb::SubqueryRef>(
-        duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::SelectStatement>(
-            std::move(parser.statements.at(0))));
+    QueryTree& rows = parser.statements.at(0)->Cast<duckdb::SelectStatement>().node;
+    return with_column_types(context, input, result_columns(*query, has_terms),
+                             as_table(std::move(rows), kSparqlFunction));
 }
 
 /// A SPARQL update. Its operations run in the session's transaction, or together in a new one.
@@ -179,10 +191,12 @@ class SparqlUpdate : public contract::Statement {
     const sparql::Update update_;
 };
 
-/// Returns the call's arguments as strings, or an empty list unless all are non-null constants.
+/// Returns the call's table and text, or an empty list unless both are non-null constants and the
+/// only option is `terms`, which a client passes without knowing the kind of its text.
 std::vector<std::string> constants_of(const duckdb::FunctionExpression& call) {
     std::vector<std::string> texts;
     for (const auto& argument : call.children) {
+        if (argument->GetAlias() == "terms") continue;
         if (argument->GetExpressionClass() != duckdb::ExpressionClass::CONSTANT) return {};
         const auto& value = argument->Cast<duckdb::ConstantExpression>().value;
         if (value.IsNull()) return {};
@@ -218,6 +232,7 @@ void add_sparql_function(duckdb::DatabaseInstance& database) {
     function.named_parameters["terms"] = LogicalType::BOOLEAN;
     function.named_parameters["default_graphs"] = LogicalType::LIST(LogicalType::VARCHAR);
     function.named_parameters["named_graphs"] = LogicalType::LIST(LogicalType::VARCHAR);
+    function.named_parameters[builtins::kDeclaredOption] = LogicalType::ANY;
     add_table_function(database, std::move(function));
 }
 

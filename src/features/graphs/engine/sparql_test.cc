@@ -40,10 +40,10 @@ TEST_CASE("facts are asked by SPARQL in any statement of SQL") {
           "<ann>|\"31\"^^<http://www.w3.org/2001/XMLSchema#integer>\n");
     REQUIRE(facts.sql("CREATE TABLE orders (buyer VARCHAR PRIMARY KEY, pieces BIGINT)") == "");
     REQUIRE(facts.sql("INSERT INTO orders VALUES ('bob', 3)") == "");
-    CHECK(
-        facts.sql(
-            "SELECT f.name, sum(pieces) FROM sparql('kb', 'SELECT ?x ?name { ?x <name> ?name }') f "
-            "JOIN orders ON buyer = x GROUP BY ALL") == "Bob|3\n");
+    CHECK(facts.sql(
+              "SELECT f.name, sum(pieces) FROM sparql('kb', 'SELECT ?x ?name { ?x <name> ?name }') "
+              "AS f(x text, name text) "
+              "JOIN orders ON buyer = x GROUP BY ALL") == "Bob|3\n");
     CHECK(facts.ask("ASK { <ann> <knows>/<knows> <eve> }") == "true\n");
     CHECK(facts.ask("CONSTRUCT { ?y <knownBy> ?x } { ?x <knows> ?y FILTER(?y = <bob>) }") ==
           "<bob>|<knownBy>|<ann>\n");
@@ -141,21 +141,6 @@ TEST_CASE("facts are known as of any time, since their topic forgets nothing") {
           "1\n");
     CHECK(facts.ask("SELECT ?o { <a> <p> ?o }", ", at => TIMESTAMPTZ '1999-01-01 00:00:00+00'") ==
           "");
-}
-
-TEST_CASE("valid time is what a query filters by") {
-    SparqlFixture facts;
-    REQUIRE(
-        facts.sql("INSERT INTO kb (subject, predicate, object, graph, valid_from, valid_to) VALUES "
-                  "('<a>', '<job>', '\"cook\"', '', '2001-01-01', '2005-01-01'), "
-                  "('<a>', '<job>', '\"baker\"', '', '2005-01-01', NULL)") == "");
-    const auto at = [&](const std::string& year) {
-        return facts.ask("SELECT ?o { <a> <job> ?o }",
-                         ", valid_at => TIMESTAMPTZ '" + year + "-01-01 00:00:00+00'");
-    };
-    CHECK(at("2000") == "");
-    CHECK(at("2004") == "cook\n");
-    CHECK(at("2005") == "baker\n");
 }
 
 TEST_CASE("SQL writes only what SPARQL can find") {

@@ -189,17 +189,20 @@ Result<std::string> modify_sql(const Operation& operation, const Update& update,
            " AS fresh FROM (" + solutions.sql + ")) " + quads;
 }
 
-std::string copy_sql(const Operation& operation, const Source& source) {
+/// A triple keeps its valid periods and its source, unless ADD finds it in the target already.
+std::vector<std::string> copy_sql(const Operation& operation, const std::string& table) {
     if (operation.from == operation.to) return {};
-    const auto quads = [&](const std::string& graph, const std::string& as, const char* is_new) {
-        return "SELECT subject, predicate, object, " + quoted(as) + " AS graph, " + is_new +
-               " AS is_new FROM " + source.quads + " WHERE graph = " + quoted(graph);
+    const auto clear = [&](const std::string& graph) {
+        return "DELETE FROM " + table + " WHERE graph = " + quoted(graph);
     };
-    std::string sql = quads(operation.from, operation.to, "true");
-    if (operation.clears_target) sql += " UNION ALL " + quads(operation.to, operation.to, "false");
-    if (operation.clears_source)
-        sql += " UNION ALL " + quads(operation.from, operation.from, "false");
-    return sql;
+    std::vector<std::string> statements;
+    if (operation.clears_target) statements.push_back(clear(operation.to));
+    statements.push_back("MERGE INTO " + table + " AS t USING (SELECT * REPLACE (" +
+                         quoted(operation.to) + " AS graph, current_user AS author) FROM " + table +
+                         " WHERE graph = " + quoted(operation.from) + ") AS c" + kSameQuad +
+                         "WHEN NOT MATCHED THEN INSERT");
+    if (operation.clears_source) statements.push_back(clear(operation.from));
+    return statements;
 }
 
 std::string clear_sql(const Operation& operation, const std::string& table) {
@@ -248,7 +251,7 @@ Result<std::vector<std::string>> to_sql(const Update& update, const Source& sour
                 statements.push_back(clear_sql(operation, table));
                 break;
             case Operation::Kind::kCopy:
-                changes = copy_sql(operation, source);
+                statements.append_range(copy_sql(operation, table));
                 break;
             case Operation::Kind::kData:
                 if (!operation.added.empty() || !operation.removed.empty())

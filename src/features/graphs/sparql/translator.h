@@ -31,7 +31,7 @@ struct Source {
 /// CONSTRUCT and DESCRIBE get the term columns `subject`, `predicate` and `object`.
 [[nodiscard]] Result<std::string> to_sql(const Query& query, const Source& source, bool has_terms);
 
-/// Returns one SQL statement per operation, to be run in a single transaction. `table` is the write
+/// Returns the SQL statements, to be run in a single transaction. `table` is the write
 /// target and also has an `author` column. `source` reads the same table.
 [[nodiscard]] Result<std::vector<std::string>> to_sql(const Update& update, const Source& source,
                                                       const std::string& table);

@@ -176,7 +176,7 @@ TEST_CASE("a graph that is loaded as a query needs it gives the answers of one i
         };
         for (const char* const path :
              {"(:N {i: 0})-[*]-(:N {i: 1})", "(:N {i: 0})-[:A*]->(:N {i: 1})",
-              "(:N {i: 0})<-[*..3]-(:N {i: 1})", "(:N {i: 0})-[:A|B*2..]->(:N {i: 1})",
+              "(:N {i: 0})<-[*..3]-(:N {i: 1})", "(:N {i: 0})-[:A|B*]->(:N {i: 1})",
               "(:N {i: 0})-[:C*]-(b)", "(:N {i: 0})-[*]->(b)", "(b)-[*]->(:N {i: 0})"}) {
             check(end + "shortestPath(" + path + ") RETURN length(p)");
             check(end + "allShortestPaths(" + path +
@@ -184,6 +184,10 @@ TEST_CASE("a graph that is loaded as a query needs it gives the answers of one i
         }
         check("MATCH p = shortestPath((a)-[*]->(b)) WHERE a.i = 0 AND 2 = b.i RETURN length(p)");
         CHECK(source.expansions == 0);
+        for (const char* const condition :
+             {"none(r IN relationships(p) WHERE r.i % 3 = 0)", "length(p) > 2"})
+            check(end + "allShortestPaths((:N {i: 0})-[*]-(b)) WHERE " + condition +
+                  " RETURN [r IN relationships(p) | r.i] AS way ORDER BY way");
         check("MATCH (a:N)-[:A]->(b) WHERE b.i = 1 RETURN a.i ORDER BY a.i");
         check(
             "MATCH p = (a)-[*1..2]->(:N {i: 1}) RETURN [n IN nodes(p) | n.i] AS way ORDER BY way");

@@ -1,72 +1,22 @@
 #include "graphs/cypher/interpreter/matcher.h"
 
 #include <algorithm>
-#include <unordered_map>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
 #include "graphs/cypher/interpreter/lookup.h"
+#include "graphs/cypher/interpreter/shortest_matcher.h"
 
 namespace dlog::cypher {
 
 namespace {
-
-const NodePtr& other_end(const Relationship& relationship, const Node& node) {
-    return relationship.from->id == node.id ? relationship.to : relationship.from;
-}
 
 List as_list(const std::vector<RelationshipPtr>& relationships, bool is_reversed) {
     List list;
     for (const RelationshipPtr& each : relationships) list.emplace_back(each);
     if (is_reversed) std::ranges::reverse(list);
     return list;
-}
-
-/// The last step of a path by which the breadth-first search reached a node.
-struct PathStep {
-    RelationshipPtr last;
-    NodePtr from;
-};
-
-struct Reached {
-    NodePtr node;
-    std::size_t distance = 0;
-    std::vector<PathStep> ways = {};
-};
-using AllReached = std::unordered_map<std::int64_t, Reached>;
-
-/// With at most this many candidate end nodes, the shortest paths to each are searched in the
-/// source.
-constexpr std::size_t kEndsMax = 100;
-
-/// Calls `use` with each shortest path to `end`, until it returns false. It is iterative, since a
-/// path can be as long as the graph is large.
-Result<bool> each_path(const AllReached& all, const Reached& end,
-                       const std::function<Result<bool>(std::vector<RelationshipPtr>)>& use) {
-    struct Place {
-        const Reached* at = nullptr;
-        std::size_t next = 0;  ///< index into `at->ways`
-    };
-    std::vector<Place> places = {{.at = &end}};
-    // The relationships from the end node back to the node on top of the stack.
-    std::vector<RelationshipPtr> back;
-    while (!places.empty()) {
-        Place& place = places.back();
-        if (place.at->distance == 0) {
-            DLOG_TRY_ASSIGN(const bool goes_on, use({back.rbegin(), back.rend()}));
-            if (!goes_on) return false;
-        }
-        if (place.next == place.at->ways.size()) {
-            places.pop_back();
-            if (!back.empty()) back.pop_back();
-            continue;
-        }
-        const PathStep& way = place.at->ways[place.next++];
-        back.push_back(way.last);
-        places.push_back({.at = &all.at(way.from->id)});
-    }
-    return true;
 }
 
 }  // namespace
@@ -214,7 +164,7 @@ Result<bool> Matcher::go_on(Walk& walk, std::size_t step, const NodePtr& node) {
                 .ends = graph_.needs().of(next)},
         .properties = *std::move(properties)};
     if (walk.path->shortest != PathPattern::Shortest::kNo)
-        return follow_shortest(walk, step, node, wanted);
+        return ShortestMatcher(*this, walk, node, wanted).run();
     return pattern.hops ? follow_many(walk, step, node, wanted)
                         : follow_one(walk, step, node, wanted);
 }
@@ -241,7 +191,7 @@ Result<bool> Matcher::follow_one(Walk& walk, std::size_t step, const NodePtr& no
         DLOG_TRY(spend());
         if (!fits(wanted, node, each) || is_used(each)) continue;
         used_.push_back(each.get());
-        auto goes_on = arrive(walk, step, {each}, other_end(*each, *node));
+        auto goes_on = arrive(walk, step, {each}, each->other_end(*node));
         used_.pop_back();
         if (!goes_on || !*goes_on) return goes_on;
     }
@@ -302,7 +252,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
         const RelationshipPtr& each = at.relationships[at.next++];
         DLOG_TRY(spend());
         if (!fits(wanted, at.node, each) || is_used(each)) continue;
-        const NodePtr to = other_end(*each, *at.node);
+        const NodePtr to = each->other_end(*at.node);
         way.push_back(each);
         used_.push_back(each.get());
         if (static_cast<std::int64_t>(way.size()) >= hops.least) {
@@ -318,157 +268,27 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
     return true;
 }
 
-Result<bool> Matcher::follow_shortest(Walk& walk, std::size_t step, const NodePtr& node,
-                                      const Wanted& wanted) {
-    const bool finds_all = walk.path->shortest == PathPattern::Shortest::kAll;
-    DLOG_TRY_ASSIGN(const auto areas, find_areas(walk.path->nodes[walk.node_index(step + 1)], node,
-                                                 wanted, finds_all));
-    if (!areas) return search(walk, step, node, wanted, nullptr);
-    for (const Area& area : *areas) {
-        DLOG_TRY_ASSIGN(const bool goes_on, search(walk, step, node, wanted, &area));
-        if (!goes_on) return false;
-    }
-    return true;
-}
-
-/// If there are few candidate end nodes, finds the shortest paths to them by id, which loads little
-/// else. The result is sorted nearest first.
-Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const NodePattern& end,
-                                                                      const NodePtr& node,
-                                                                      const Wanted& wanted,
-                                                                      bool finds_all) {
-    if (!graph_.can_find_paths() || !wanted.properties.empty()) return std::nullopt;
-    DLOG_TRY_ASSIGN(const auto ends, find_ends(end));
-    if (!ends) return std::nullopt;
-    PathQuery query{.from = node->id,
-                    .direction = wanted.hop.direction,
-                    .types = wanted.pattern.types,
-                    .most = wanted.hops().most.value_or(INT64_MAX),
-                    .finds_all = finds_all};
-    for (const Relationship* const each : used_) query.without.push_back(each->id);
-    std::vector<Area> areas;
-    for (const std::int64_t id : *ends) {
-        query.to = id;
-        query.steps_max = static_cast<std::size_t>(std::max<std::int64_t>(steps_left_, 0));
-        DLOG_TRY_ASSIGN(const auto ways, graph_.find_shortest(query));
-        if (!ways) return std::nullopt;
-        DLOG_TRY(spend(ways->steps));
-        if (ways->length == 0) continue;
-        Area& area = areas.emplace_back(Area{.end = id, .length = ways->length});
-        for (const std::int64_t each : ways->relationships) {
-            const RelationshipPtr& relationship = graph_.relationship(each);
-            area.relationships[relationship->from->id].push_back(relationship);
-            area.relationships[relationship->to->id].push_back(relationship);
-        }
-    }
-    std::ranges::sort(areas, {}, [](const Area& area) { return std::pair(area.length, area.end); });
-    return areas;
-}
-
-/// Returns the candidate end nodes of a path, or nullopt if there are too many or they depend on
-/// the path.
-Result<std::optional<std::vector<std::int64_t>>> Matcher::find_ends(const NodePattern& end) {
-    std::vector<std::int64_t> ends;
-    if (const Value* const known = bound(end.variable)) {
-        if (known->kind() == Kind::kNode) ends.push_back(known->node()->id);
-        return ends;
-    }
-    // This fails if the properties use a variable of the path that is not bound yet.
-    const auto wanted = wanted_properties(end.properties);
-    if (!wanted || (*wanted && (*wanted)->empty())) return std::nullopt;
-    if (!*wanted) return ends;
-    DLOG_TRY(find_nodes(end, **wanted, [&](const NodePtr& node) -> Result<bool> {
-        ends.push_back(node->id);
-        return ends.size() <= kEndsMax;
-    }));
-    if (ends.size() > kEndsMax) return std::nullopt;
-    return ends;
-}
-
-/// Returns the relationships of `from` that match the pattern and are not yet in the match.
-Result<std::vector<RelationshipPtr>> Matcher::usable_relationships(const NodePtr& from,
-                                                                   const Wanted& wanted,
-                                                                   const Area* area) {
-    std::vector<RelationshipPtr> all;
-    if (area != nullptr) {
-        all = area->relationships.at(from->id);
-    } else {
-        DLOG_TRY_ASSIGN(all, graph_.relationships_of(*from, wanted.hop));
-    }
-    std::vector<RelationshipPtr> usable;
-    for (RelationshipPtr& each : all) {
-        DLOG_TRY(spend());
-        if (fits(wanted, from, each) && !is_used(each)) usable.push_back(std::move(each));
-    }
-    return usable;
-}
-
-/// Breadth-first search, restricted to `area` if it is not null.
-Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
-                             const Wanted& wanted, const Area* area) {
-    const Hops hops = wanted.hops();
-    const bool finds_all = walk.path->shortest == PathPattern::Shortest::kAll;
-    // If the end node is known, ignore paths to other nodes.
-    std::optional<std::int64_t> only;
-    if (area != nullptr) {
-        only = area->end;
-    } else if (const Value* const end =
-                   bound(walk.path->nodes[walk.node_index(step + 1)].variable)) {
-        if (end->kind() != Kind::kNode) return true;
-        only = end->node()->id;
-    }
-    AllReached all;
-    std::vector<std::int64_t> border = {node->id};
-    all[node->id] = {.node = node};
-    const auto emit_paths = [&](const Reached& end) {
-        return each_path(all, end, [&](std::vector<RelationshipPtr> way) -> Result<bool> {
-            DLOG_TRY(spend(way.size()));
-            return arrive(walk, step, std::move(way), end.node);
-        });
-    };
-    for (std::size_t distance = 1; !border.empty(); ++distance) {
-        if (hops.most && static_cast<std::int64_t>(distance) > *hops.most) break;
-        std::vector<std::int64_t> next;
-        for (const std::int64_t id : border) {
-            const NodePtr from = all.at(id).node;
-            DLOG_TRY_ASSIGN(const auto relationships, usable_relationships(from, wanted, area));
-            for (const RelationshipPtr& each : relationships) {
-                const NodePtr& to = other_end(*each, *from);
-                const auto [place, is_new] =
-                    all.try_emplace(to->id, Reached{.node = to, .distance = distance});
-                if (is_new) next.push_back(to->id);
-                if (place->second.distance == distance && (is_new || finds_all))
-                    place->second.ways.push_back({each, from});
-            }
-        }
-        // Emit the paths of this level now, so that the nearest end nodes come first.
-        for (const std::int64_t id : next) {
-            if (static_cast<std::int64_t>(distance) < hops.least) break;
-            if (only && *only != id) continue;
-            DLOG_TRY_ASSIGN(const bool goes_on, emit_paths(all.at(id)));
-            if (!goes_on) return false;
-            if (only) return true;
-        }
-        border = std::move(next);
-    }
-    return true;
-}
-
 Result<bool> Matcher::end(const Walk& walk) {
-    const auto index = static_cast<std::size_t>(walk.path - match_->paths.data());
-    if (walk.path->variable.empty()) return find_path(index + 1);
+    const auto go_to_next = [&]() -> Result<bool> {
+        if (walk.accepts) {
+            DLOG_TRY_ASSIGN(const bool is_accepted, walk.accepts());
+            if (!is_accepted) return true;
+        }
+        return find_path(static_cast<std::size_t>(walk.path - match_->paths.data()) + 1);
+    };
+    if (walk.path->variable.empty()) return go_to_next();
     Path path;
     path.nodes.push_back(bound(walk.path->nodes.front().variable)->node());
     for (const auto& found : walk.found) {
         std::vector<RelationshipPtr> way = found;
         if (walk.is_reversed) std::ranges::reverse(way);
         for (RelationshipPtr& each : way) {
-            path.nodes.push_back(other_end(*each, *path.nodes.back()));
+            path.nodes.push_back(each->other_end(*path.nodes.back()));
             path.relationships.push_back(std::move(each));
         }
     }
     bind(walk.path->variable, Value(std::move(path)));
-    auto goes_on = find_path(index + 1);
+    auto goes_on = go_to_next();
     unbind();
     return goes_on;
 }

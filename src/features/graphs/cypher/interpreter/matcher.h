@@ -6,7 +6,6 @@
 #include <functional>
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "graphs/cypher/error.h"
@@ -34,12 +33,16 @@ class Matcher {
     [[nodiscard]] Result<void> find(const Match& match, const Scope& scope, const Found& found);
 
   private:
+    friend class ShortestMatcher;
+
     /// The traversal of one path pattern. It starts at the last node if only that node is known.
     struct Walk {
         const PathPattern* path = nullptr;
         bool is_reversed = false;
         /// The relationships matched by each relationship pattern, in traversal order.
         std::vector<std::vector<RelationshipPtr>> found = {};
+        /// If set, it decides on each complete path, whose variables are bound.
+        std::function<Result<bool>()> accepts = {};
 
         [[nodiscard]] std::size_t node_index(std::size_t step) const {
             return is_reversed ? path->nodes.size() - 1 - step : step;
@@ -53,18 +56,6 @@ class Matcher {
         const RelationshipPattern& pattern;
         Hop hop;
         Map properties;
-
-        /// The allowed length of a shortest path, in relationships.
-        [[nodiscard]] Hops hops() const {
-            return pattern.hops.value_or(Hops{.least = 1, .most = 1});
-        }
-    };
-    /// The subgraph that contains all shortest paths to one node.
-    struct Area {
-        std::int64_t end = 0;
-        std::int64_t length = 0;  ///< length of the shortest paths
-        /// Keyed by the ids of their end nodes.
-        std::unordered_map<std::int64_t, std::vector<RelationshipPtr>> relationships = {};
     };
     /// Called for each node that may match a pattern. Returns whether to continue.
     using Candidate = std::function<Result<bool>(const NodePtr&)>;
@@ -84,16 +75,6 @@ class Matcher {
                             const Wanted& wanted);
     Result<bool> follow_many(Walk& walk, std::size_t step, const NodePtr& node,
                              const Wanted& wanted);
-    Result<bool> follow_shortest(Walk& walk, std::size_t step, const NodePtr& node,
-                                 const Wanted& wanted);
-    Result<std::optional<std::vector<Area>>> find_areas(const NodePattern& end, const NodePtr& node,
-                                                        const Wanted& wanted, bool finds_all);
-    Result<std::optional<std::vector<std::int64_t>>> find_ends(const NodePattern& end);
-    Result<std::vector<RelationshipPtr>> usable_relationships(const NodePtr& from,
-                                                              const Wanted& wanted,
-                                                              const Area* area);
-    Result<bool> search(Walk& walk, std::size_t step, const NodePtr& node, const Wanted& wanted,
-                        const Area* area);
     Result<bool> arrive(Walk& walk, std::size_t step, std::vector<RelationshipPtr> way,
                         const NodePtr& node);
     Result<bool> end(const Walk& walk);

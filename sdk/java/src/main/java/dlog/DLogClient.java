@@ -434,8 +434,10 @@ public final class DLogClient implements AutoCloseable {
 
     /** Queries the facts that were known {@code at} one time and held at {@code validAt}. Null disables each. */
     public Result querySparql(String facts, String query, Instant at, Instant validAt) {
-        return execute("CALL sparql(" + literal(facts) + ", " + literal(query) + timeArgument("at", at)
-                + timeArgument("valid_at", validAt) + ")");
+        Result result = execute("CALL sparql(" + literal(facts) + ", " + literal(query) + ", terms => true"
+                + timeArgument("at", at) + timeArgument("valid_at", validAt) + ")");
+        for (var row : result.rows()) row.replaceAll((_, value) -> value instanceof String t ? Term.decode(t) : value);
+        return result;
     }
 
     /** Returns a partition's key chain as the node reports it. Store it, and verify later receipts with it. */
