@@ -198,3 +198,12 @@ INSERT INTO after_rename.m VALUES (4);
 REFRESH MATERIALIZED VIEW after_rename.a;
 REFRESH MATERIALIZED VIEW after_rename.z;
 TABLE after_rename.a UNION ALL TABLE after_rename.z;
+
+-- a RANGE frame measures intervals by their length
+CREATE TABLE spans (n int, i interval);
+INSERT INTO spans VALUES (1, '1 month'), (2, '30 days'), (3, '29 days 25 hours'), (4, '1 month -2 days'), (5, '-1 day'),
+  (6, '1 day -50 hours'), (7, NULL), (8, '720 hours'), (9, '1 year -300 days');
+SELECT n, sum(n) OVER (ORDER BY i RANGE BETWEEN interval '1 day' PRECEDING AND interval '1 hour' FOLLOWING) FROM spans;
+SELECT n, sum(n) OVER (ORDER BY i DESC RANGE BETWEEN interval '1 month' PRECEDING AND CURRENT ROW) FROM spans;
+SELECT n, sum(n) OVER (ORDER BY i RANGE BETWEEN CURRENT ROW AND interval '2 days' FOLLOWING) FROM spans;
+SELECT DISTINCT ON (n) n, generate_series(1, 1) FROM spans;

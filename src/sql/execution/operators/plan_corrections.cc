@@ -122,14 +122,20 @@ void limit_frame_offsets(duckdb::ClientContext& context, duckdb::BoundWindowExpr
 }
 
 /// With an offset, DuckDB finds the bounds of a RANGE frame by a binary search that compares
-/// intervals in another order than its sort.
-void check_range_frame(const duckdb::BoundWindowExpression& call) {
+/// intervals in another order than its sort. PostgreSQL orders them by their length.
+void order_range_by_length(duckdb::ClientContext& context, duckdb::BoundWindowExpression& call) {
     using enum duckdb::WindowBoundary;
-    for (const duckdb::WindowBoundary bound : {call.start, call.end})
-        if ((bound == EXPR_PRECEDING_RANGE || bound == EXPR_FOLLOWING_RANGE) &&
-            call.orders.at(0).expression->return_type.id() == LogicalTypeId::INTERVAL)
-            reject("RANGE with an offset is not supported for an interval column",
-                   "Order by extract(epoch FROM ...), and give the offset in seconds.");
+    const auto has_offset = [](duckdb::WindowBoundary bound) {
+        return bound == EXPR_PRECEDING_RANGE || bound == EXPR_FOLLOWING_RANGE;
+    };
+    if (!has_offset(call.start) && !has_offset(call.end)) return;
+    for (BoundPtr* const value :
+         {&call.orders.at(0).expression, &call.start_expr, &call.end_expr}) {
+        if (!*value || (*value)->return_type.id() != LogicalTypeId::INTERVAL) continue;
+        BoundArguments interval;
+        interval.push_back(std::move(*value));
+        *value = bind_function(context, "epoch_us", std::move(interval));
+    }
 }
 
 /// DuckDB evaluates an aggregate's arguments also for the rows that its FILTER rejects.
@@ -194,7 +200,7 @@ void correct_expressions(duckdb::Binder& binder, duckdb::LogicalOperator& plan) 
         if (part->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE)
             sort_distinct_input(binder.context, part->Cast<duckdb::BoundAggregateExpression>());
         if (part->GetExpressionClass() == ExpressionClass::BOUND_WINDOW) {
-            check_range_frame(part->Cast<duckdb::BoundWindowExpression>());
+            order_range_by_length(binder.context, part->Cast<duckdb::BoundWindowExpression>());
             limit_frame_offsets(binder.context, part->Cast<duckdb::BoundWindowExpression>());
         }
         if (part->GetExpressionClass() == ExpressionClass::BOUND_CAST) {

@@ -266,7 +266,12 @@ void check_distinct_sets(duckdb::SelectNode& select) {
         return modifier->type == duckdb::ResultModifierType::DISTINCT_MODIFIER &&
                !modifier->template Cast<duckdb::DistinctModifier>().distinct_on_targets.empty();
     };
-    if (std::ranges::none_of(select.modifiers, is_distinct_on)) return;
+    const auto is_order = [](const auto& modifier) {
+        return modifier->type == duckdb::ResultModifierType::ORDER_MODIFIER;
+    };
+    if (std::ranges::none_of(select.modifiers, is_distinct_on) ||
+        std::ranges::none_of(select.modifiers, is_order))
+        return;
     const auto is_unnest = [](const duckdb::ParsedExpression& part) {
         return part.GetExpressionClass() == ExpressionClass::FUNCTION &&
                part.Cast<FunctionExpression>().function_name == "unnest";

@@ -26,8 +26,8 @@ Place child_context(const duckdb::ParsedExpression& expression, Place place);
 /// `text` is the user's statement.
 bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view text);
 
-/// PostgreSQL expands the sets in the outputs after DISTINCT ON, unless one is a sort key. DuckDB
-/// expands them first, so this throws 0A000. Call it after `unnest_set_function`.
+/// With ORDER BY, PostgreSQL expands the sets in the outputs after DISTINCT ON, unless one is a
+/// sort key. DuckDB expands them first, so this throws 0A000. Call it after `unnest_set_function`.
 void check_distinct_sets(duckdb::SelectNode& select);
 
 /// Translates a function in FROM. In `FROM generate_series(1, 3) AS i`, the column is also named
