@@ -47,7 +47,6 @@ ACCEPTED: dict[str, list[Accepted]] = {
                  "Functions that see trailing spaces reject a bpchar without a length (docs/limitations.md)."),
         Accepted("chr", r"^accepts: chr\('0'", "Text may contain NUL, since records may."),
         Accepted("like escape", "^accepts: NULL", "The escape character is not checked if the text is NULL."),
-        Accepted("right", "^value.*'-2147483648'", "PostgreSQL overflows when it negates the count."),
     ],
     "numbers": [
         Accepted("", "^accepts.*-> '-?0'; .*(out of range: underflow|out of range for type (real|double))",
