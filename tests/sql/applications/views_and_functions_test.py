@@ -355,9 +355,17 @@ def test_what_cannot_be_right_is_rejected(sql):
     # A body whose column is gone must not find one of its caller.
     sql.execute("ALTER TABLE source DROP COLUMN n")
     assert answer(sql, "SELECT n_of(1) FROM (SELECT 5 AS n) caller") == "error 42703"
-    sql.execute("CREATE VIEW stored AS SELECT id FROM source; CREATE MATERIALIZED VIEW kept AS SELECT id FROM stored")
-    for change in ["TABLE source RENAME TO x", "TABLE source RENAME id TO x", "VIEW stored RENAME TO x"]:
-        assert answer(sql, f"ALTER {change}") == "error 2BP01", change
+
+
+@pytest.mark.full
+def test_a_materialized_view_follows_renames_below_a_view(sql):
+    sql.execute("""CREATE TABLE base (id INT PRIMARY KEY); CREATE VIEW stored AS SELECT id FROM base;
+                   CREATE MATERIALIZED VIEW kept AS SELECT id FROM stored""")
+    for change in ["TABLE base RENAME TO moved", "TABLE moved RENAME id TO x", "VIEW stored RENAME TO restored"]:
+        sql.execute(f"ALTER {change}")
+    sql.execute("INSERT INTO moved VALUES (7)")
+    sql.execute("REFRESH MATERIALIZED VIEW kept")
+    assert sql.execute("SELECT id FROM kept").fetchall() == [(7,)]
 
 
 @pytest.mark.full

@@ -155,10 +155,14 @@ void raise(const contract::Error& error) {
 }
 
 void raise(const contract::Error& error, duckdb::optional_idx at) {
-    // The exception type lets TRY() catch data exceptions (SQLSTATE class 22).
+    // The exception type lets TRY() catch data exceptions (SQLSTATE class 22), and lets DDL go on
+    // after it finds a view whose column is gone.
+    const bool is_unresolved = error.sqlstate == sqlstate::kUndefinedColumn ||
+                               error.sqlstate == sqlstate::kAmbiguousColumn;
     const auto type = error.sqlstate == sqlstate::kQueryCanceled ? ExceptionType::INTERRUPT
                       : error.sqlstate == sqlstate::kOutOfMemory ? ExceptionType::OUT_OF_MEMORY
                       : error.sqlstate.starts_with("22")         ? ExceptionType::INVALID_INPUT
+                      : is_unresolved                            ? ExceptionType::BINDER
                                                                  : ExceptionType::EXECUTOR;
     auto more = duckdb::Exception::InitializeExtraInfo(at);
     more["sqlstate"] = error.sqlstate;
